@@ -11,8 +11,8 @@ import (
 
 func TestInputInArithmeticGetsWarning(t *testing.T) {
 	for line, want := range map[string]string{
-		`echo $(({} + 1))`:             "inside $((…))",
-		`echo "$(((1 + 2) * {}))"`:     "inside $((…))",
+		`echo $(({} + 1))`:             "a placeholder in arithmetic",
+		`echo "$(((1 + 2) * {}))"`:     "a placeholder in arithmetic",
 		`echo $(($(wc -l <{}) + 1))`:   "",
 		`echo $(({#} * (1 + 2))) {}`:   "",
 		"echo $((1 << 2))\necho {}":    "",

@@ -25,9 +25,9 @@ func TestPipeWarnsOnceOfACutCell(t *testing.T) {
 		status := command.Run(&con.Env, strings.Fields("map -dry-run -pipe "+c.flags+" cat"))
 
 		said := con.Err.String()
-		wantLines := min(1, len(c.want))
-		if status != 0 || !strings.Contains(said, c.want) || strings.Count(said, "\n") != wantLines {
-			t.Errorf("%s: status %d, stderr %q; want %d lines with %q", c.name, status, said, wantLines, c.want)
+		wantWarnings := min(1, len(c.want))
+		if status != 0 || !strings.Contains(said, c.want) || countMessages(said) != wantWarnings {
+			t.Errorf("%s: status %d, stderr %q; want %d warnings with %q", c.name, status, said, wantWarnings, c.want)
 		}
 	}
 }

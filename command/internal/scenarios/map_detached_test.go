@@ -53,10 +53,10 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	}
 	id, _ := run(0, "map", "-detach", "-out", "{}.out:got/{}", "good", ":::", "a", "bad")
 	id = strings.TrimSpace(id)
-	if _, stderr := run(1, "wait", id); !strings.Contains(stderr, "exit 3: no such input") {
+	if _, stderr := run(1, "wait", id); !strings.Contains(stderr, "exit status 3: no such input") {
 		t.Errorf("wait says %q", stderr)
 	}
-	if stdout, _ := run(0, "status", id); !strings.Contains(stdout, "1/2 done, 1 failed") || !strings.Contains(stdout, "exit 3: no such input") {
+	if stdout, _ := run(0, "status", id); !strings.Contains(stdout, "1/2 done, 1 failed") || !strings.Contains(stdout, "exit status 3: no such input") {
 		t.Errorf("status says %q", stdout)
 	}
 	run(0, "fetch", "-out-dir", "dir", id)
@@ -72,7 +72,7 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	if got, err := os.ReadFile("got/bad"); err != nil || string(got) != "better bad" {
 		t.Errorf("the file of the second try has %q, %v", got, err)
 	}
-	if _, stderr := run(0, "retry", again); !strings.Contains(stderr, "nothing to repeat") {
+	if _, stderr := run(0, "retry", again); !strings.Contains(stderr, "nothing to retry") {
 		t.Errorf("retry of a run without failures says %q", stderr)
 	}
 	other, _ := run(0, "map", "-detach", "good", ":::", "bad")
@@ -86,7 +86,7 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	if _, stderr := run(0, "cancel", "-all"); !strings.Contains(stderr, "cancelled 0 tasks") {
 		t.Errorf("cancel -all says %q", stderr)
 	}
-	if _, stderr := run(0, "tasks", "-limit", "1"); !strings.Contains(stderr, "the list ends after 1 run;") {
+	if _, stderr := run(0, "tasks", "-limit", "1"); !strings.Contains(stderr, "showing only 1 job\n") {
 		t.Errorf("tasks says %q", stderr)
 	}
 }
@@ -95,7 +95,7 @@ func TestDetachedMapNeedsStateDirectory(t *testing.T) {
 	t.Parallel()
 	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	c := cmdtest.NewConsole("")
-	if status := command.Run(&c.Env, []string{"map", "-addr", addr, "-detach", "echo", ":::", "a"}); status != cmdutil.ExitOwn || !strings.Contains(c.Err.String(), "no state directory") {
+	if status := command.Run(&c.Env, []string{"map", "-addr", addr, "-detach", "echo", ":::", "a"}); status != cmdutil.ExitOwn || !strings.Contains(c.Err.String(), "needs an agent with a state directory") {
 		t.Errorf("status %d, %q", status, c.Err.String())
 	}
 }
@@ -187,9 +187,9 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 	if err := os.WriteFile("b", nil, 0o644); err != nil { // in place of a directory
 		t.Fatal(err)
 	}
-	fetch(1, "write b: it is not a directory", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
+	fetch(1, "write b: not a directory", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
 	os.Remove("b")
-	fetch(0, "fetched 6 files of 3 tasks", "b/1")
+	fetch(0, "downloaded 6 files from 3 tasks", "b/1")
 }
 
 // The status of the run has the errors, grouped by cause.
@@ -211,7 +211,7 @@ func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 	command.Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "*.txt", "x", ":::", "bad", "good", "worse"})
 	id := strings.TrimSpace(c.Out.String())
 	command.Run(&cmdtest.NewConsole("").Env, []string{"wait", "-addr", addr, id})
-	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: fetched 1 file of 1 task\n")
+	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: downloaded 1 file from 1 task\n")
 }
 
 // fetchLab is an agent with a detached run of map, whose tasks make the large files a.out and b.out.
@@ -253,7 +253,7 @@ func (l *fetchLab) call(status int, said string, args ...string) string {
 	c := cmdtest.NewConsole("")
 	got := command.Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...))
 
-	removal := regexp.MustCompile(`at \S+ because a user or a program asked for that`)
+	removal := regexp.MustCompile(`at \S+, because a user or a program requested it`)
 	if got != status || !strings.HasSuffix(removal.ReplaceAllString(c.Err.String(), "on request"), said) {
 		l.t.Errorf("%q = %d, %q; want %d, %q", args, got, &c.Err, status, said)
 	}
@@ -280,19 +280,19 @@ func TestFetchKeepsFilesOfTaskThatEndsMeanwhile(t *testing.T) {
 		l.done(2)
 	}
 
-	missing := "1 of 2 results are missing, because tasks had not ended; to follow them: scagent attach " + l.run[len(l.run)-8:]
-	l.call(0, "fetched 1 file of 1 task\nscagent: "+missing+"\n", "fetch", l.run)
-	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+	missing := "warning: missing 1 of 2 results, because the job hasn't finished\nscagent: hint: follow it with: scagent attach " + l.run[len(l.run)-8:]
+	l.call(0, "downloaded 1 file from 1 task\nscagent: "+missing+"\n", "fetch", l.run)
+	l.call(0, "downloaded 2 files from 2 tasks\n", "fetch", l.run)
 }
 
 func TestFetchOfOneTaskLeavesRunComplete(t *testing.T) {
 	l := newFetchLab(t)
 	l.release()
-	l.call(0, "fetched 1 file of 1 task\n", "fetch", l.done(2)[0].ID.String())
+	l.call(0, "downloaded 1 file from 1 task\n", "fetch", l.done(2)[0].ID.String())
 	if _, err := os.Stat("a.out"); err != nil {
 		t.Errorf("the file is not at the path of map: %v", err)
 	}
-	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+	l.call(0, "downloaded 2 files from 2 tasks\n", "fetch", l.run)
 }
 
 func TestFetchOfTaskWithEmptyInputUsesPathOfMap(t *testing.T) {
@@ -312,7 +312,8 @@ func TestFetchBringsFilesThatAreLeft(t *testing.T) {
 	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	l.call(1, "files of 1 task; unless they were fetched before, submit these tasks again (removed on request)\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+	l.call(1, "files of 1 task\nscagent: note: the job's files or output were removed on request\n"+
+		"scagent: hint: unless you already downloaded them, submit the task again\nscagent: downloaded 1 file from 1 task\n", "fetch", l.run)
 }
 
 func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
@@ -320,7 +321,7 @@ func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
 	l.release()
 	l.done(2)
 	l.call(0, "", "fetch", l.run)
-	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+	l.call(0, "downloaded 2 files from 2 tasks\n", "fetch", l.run)
 
 	if err := l.DropFiles(l.done(2)[0].Run); err != nil {
 		t.Fatal(err)
@@ -329,8 +330,8 @@ func TestFetchAfterRemovalSaysOnceThatFilesAreGone(t *testing.T) {
 	c := cmdtest.NewConsole("")
 	status := cmdtest.Run(&c.Env, []string{"fetch", "-addr", l.addr, l.run})
 	said := c.Err.String()
-	if status != 1 || strings.Count(said, "\n") != 1 || !strings.Contains(said, "no longer has the files of 2 tasks") {
-		t.Errorf("fetch = %d, %q; want 1, and one line about the files", status, said)
+	if status != 1 || countMessages(said) != 2 || strings.Count(said, "were removed") != 1 || !strings.Contains(said, "no longer has the files of 2 tasks") {
+		t.Errorf("fetch = %d, %q; want 1, and one error about the files with its reason", status, said)
 	}
 }
 

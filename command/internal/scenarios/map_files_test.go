@@ -73,7 +73,7 @@ func TestInputIsAppendedUnlessPassedOtherwise(t *testing.T) {
 
 func TestMapSaysThatEnvOrDirReplacesAppendedInput(t *testing.T) {
 	t.Parallel()
-	const note = "scagent: the input is not appended to the command, because -env or -dir uses it; if the command needs it too, add {}\n"
+	const note = "scagent: note: the input isn't appended to the command, because -env or -dir uses it\nscagent: hint: if the command needs it too, add {}\n"
 
 	for _, c := range []struct{ line, command, stderr string }{
 		{"-env INPUT={} x", "x", note},
@@ -97,11 +97,23 @@ func TestMapStdinFiles(t *testing.T) {
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-stdin", "a", "cat", ":::", "1", "2"}, 0, "aa", "")
 }
 
+// wantMapSays runs a map that prints only messages.
+func wantMapSays(t *testing.T, addr string, args []string, status int, want string) {
+	t.Helper()
+
+	con := cmdtest.NewConsole("")
+	got := command.Run(&con.Env, append([]string{"map", "-addr", addr}, args...))
+	if got != status || con.Out.String() != "" || withoutJobIDs(con.Err.String()) != want {
+		t.Errorf("map %q = %d, prints %q and says\n%swant %d and\n%s", args, got, con.Out.String(), con.Err.String(), status, want)
+	}
+}
+
 func TestFailedTaskKeepsEarlierResult(t *testing.T) {
 	_, addr := cmdtest.NewAgent(t, pack)
 	cmdtest.EnterDir(t, "a", "a.gz")
-	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-on", "w1", "-in", "{}", "-out", "{}.gz", "gzip", "{}", "fail", ":::", "a"}, 1, "",
-		"scagent: input 1: its result, which may be incomplete, is in a.gz.failed\nscagent: input 1, \"a\", on w1: exit 1\n")
+	wantMapSays(t, addr, []string{"-on", "w1", "-in", "{}", "-out", "{}.gz", "gzip", "{}", "fail", ":::", "a"}, 1,
+		"scagent: warning: input 1: the task's result may be incomplete, and was saved in a.gz.failed\n"+
+			"scagent: error: 1 task failed on w1 with exit status 1 (input \"a\")\n"+hintsForOneFailure)
 	cmdtest.WantFiles(t, map[string]string{"a.gz": "a.gz", "a.gz.failed": "packed a"})
 }
 
@@ -113,17 +125,19 @@ func TestMapRejectsFilesOutsideWorkDirectory(t *testing.T) {
 		status       int
 		args         []string
 	}{
-		{"above", "scagent: input 1: -in: ../a is outside of this directory, and so has no path in the work directory; give it one, also in the command: -in '{}:{/}'\n",
+		{"above", "scagent: error: input 1: -in: ../a is outside the current directory, so it needs a name on the worker\nscagent: hint: use that name in the command, and give it with: -in '{}:{/}'\n",
 			125, []string{"-in", "{}", "gzip", ":::", "../a"}},
-		{"absolute result", "scagent: input 1: -out: /tmp/a.gz is outside of this directory, and so has no path in the work directory; give it one, also in the command: -out '{/}.gz:{}.gz'\n",
+		{"absolute result", "scagent: error: input 1: -out: /tmp/a.gz is outside the current directory, so it needs a name on the worker\nscagent: hint: use that name in the command, and give it with: -out '{/}.gz:{}.gz'\n",
 			125, []string{"-out", "{}.gz", "gzip", ":::", "/tmp/a"}},
-		{"one result twice", "scagent: input 2, \"b\": its result x is also the result of input 1\n", 1, []string{"-in", "{}", "-out", "{}.gz:x", "gzip", "{}", ":::", "a", "b"}},
-		{"no such file", "scagent: input 1, \"c\": -in: stat c: no such file or directory\n", 1, []string{"-in", "{}", "-out", "{}.gz", "gzip", "{}", ":::", "c", "b"}},
-		{"a pattern with a name", "scagent map: -out is \"{}*:{}\"; a pattern can match several files, which cannot all have the same path here; leave out the part after the colon (see: scagent map -h)\n",
+		{"one result twice", "scagent: error: 1 of 2 tasks failed (input \"b\"): its result x would overwrite the result of input 1\n" + hintsForOneFailure,
+			1, []string{"-in", "{}", "-out", "{}.gz:x", "gzip", "{}", ":::", "a", "b"}},
+		{"no such file", "scagent: error: 1 of 2 tasks failed (input \"c\"): -in: stat c: no such file or directory\n" + hintsForOneFailure,
+			1, []string{"-in", "{}", "-out", "{}.gz", "gzip", "{}", ":::", "c", "b"}},
+		{"a pattern with a name", "scagent: error: invalid -out \"{}*:{}\": a pattern can match several files, so it can't have a single destination\nscagent: hint: remove the part after the colon\n",
 			125, []string{"-out", "{}*:{}", "gzip", ":::", "a"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cmdtest.NewConsole("").Want(t, append([]string{"map", "-addr", addr}, c.args...), c.status, "", c.stderr)
+			wantMapSays(t, addr, c.args, c.status, c.stderr)
 		})
 	}
 	cmdtest.WantFiles(t, map[string]string{"b.gz": "packed b", "x": "packed a"})
@@ -135,18 +149,23 @@ func TestHintForMissingFiles(t *testing.T) {
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	})
 	cmdtest.EnterDir(t, "d/a", "b")
+
+	const (
+		local   = " is a local file, and wasn't uploaded to the worker\nscagent: hint: "
+		noShell = " wasn't expanded, because the command didn't run in a shell\nscagent: hint: run it in a shell with: "
+	)
 	for _, c := range []struct{ want, command string }{
-		{"d/a is a file here, and not on the worker; -in {} sends each task its own\n", "map -k cat ::: d/a"},
-		{"d/a is a file here, and not on the worker; -in d/{} sends each task its own\n", "map -k cat d/{} ::: a"},
-		{"b is a file here, and not on the worker; -in b sends it\n", "map -k cat b ::: 1 2"},
-		{"b is a file here, and not on the worker; -in b sends it\n", "submit cat b"},
-		{"d/a is a file here, and not on the worker; -in d/a:d/a sends it\n", "submit cat d/a"},
-		{"b is a file here, and not on the worker; -in b sends it\n", "map -json cat b ::: 1"},
-		{"no shell has expanded /var/*.gz; to run a shell line, use: -shell 'ls /var/*.gz'\n", "submit -on w1 ls /var/*.gz"},
-		{"no shell has expanded ~/c; to run a shell line, use: -shell 'cp ~/c ~/e'\n", "submit cp ~/c ~/e"},
-		{`no shell has expanded $HOME/c; to run a shell line, use: -shell 'cat $HOME/c '\''a.*b'\'''` + "\n", "submit cat $HOME/c a.*b"},
-		{"no shell has expanded {}/*.gz; to run a shell line, use: -shell 'ls {}/*.gz'\n", "map ls {}/*.gz ::: /var"},
-		{`-out reads a[1]/f as a pattern, so its directory was not made; for that exact name, use: -out 'a\[1]/f'` + "\n", "submit -relative -out a[1]/f touch a[1]/f"},
+		{"d/a" + local + "upload each task's file with -in {}\n", "map -k cat ::: d/a"},
+		{"d/a" + local + "upload each task's file with -in d/{}\n", "map -k cat d/{} ::: a"},
+		{"b" + local + "upload it with -in b\n", "map -k cat b ::: 1 2"},
+		{"b" + local + "upload it with -in b\n", "submit cat b"},
+		{"d/a" + local + "upload it with -in d/a:d/a\n", "submit cat d/a"},
+		{"b" + local + "upload it with -in b\n", "map -json cat b ::: 1"},
+		{"/var/*.gz" + noShell + "-shell 'ls /var/*.gz'\n", "submit -on w1 ls /var/*.gz"},
+		{"~/c" + noShell + "-shell 'cp ~/c ~/e'\n", "submit cp ~/c ~/e"},
+		{"$HOME/c" + noShell + `-shell 'cat $HOME/c '\''a.*b'\'''` + "\n", "submit cat $HOME/c a.*b"},
+		{"{}/*.gz" + noShell + "-shell 'ls {}/*.gz'\n", "map ls {}/*.gz ::: /var"},
+		{"-out treats a[1]/f as a pattern, so its directory wasn't created\n" + `scagent: hint: to match that exact name, use: -out 'a\[1]/f'` + "\n", "submit -relative -out a[1]/f touch a[1]/f"},
 		{"", "map ls ::: /var/*.gz"},
 		{"", "submit sed c s/x*/c/"},
 		{"", "submit cat c"},
@@ -156,11 +175,7 @@ func TestHintForMissingFiles(t *testing.T) {
 		words := strings.Fields(c.command)
 		command.Run(&con.Env, append([]string{words[0], "-addr", addr}, words[1:]...))
 		_, got, _ := strings.Cut(con.Err.String(), "scagent: ")
-		if line, _, ok := strings.Cut(got, "\n"); ok {
-			line, _, _ = strings.Cut(line, "; to send this whole directory")
-			got = line + "\n"
-		}
-		if c.want == "" && strings.Contains(got, "here") || c.want != "" && got != c.want {
+		if c.want == "" && strings.Contains(got, "note: ") || c.want != "" && !strings.HasPrefix(got, "note: "+c.want) {
 			t.Errorf("%s says %q, want %q", c.command, con.Err.String(), c.want)
 		}
 	}

@@ -19,9 +19,9 @@ func TestMapExitStatus(t *testing.T) {
 		if got := command.Run(&con.Env, []string{"map", "-addr", addr, "exit"}); got != want {
 			t.Errorf("%d failures: status %d, want %d", n, got, want)
 		}
-		// The failures have one cause, and so one line. Other lines may name a worker that fails everything.
-		if said := con.Err.String(); strings.Count(said, "\n")-strings.Count(said, "it gets one at a time\n") != 1 {
-			t.Errorf("%d failures: want one line about them, got:\n%s", n, said)
+		// The failures have one cause, and so one message. Other lines may name a worker that fails everything.
+		if said := con.Err.String(); countMessages(said)-strings.Count(said, "it now gets one at a time\n") != 1 {
+			t.Errorf("%d failures: want one message about them, got:\n%s", n, said)
 		}
 	}
 }
@@ -33,9 +33,15 @@ func TestFailuresAreGroupedByCause(t *testing.T) {
 	if got := command.Run(&con.Env, []string{"map", "-addr", addr, "-on", "w1", "exit", ":::", "1", "2", "1", "1", "1", "1", "1", "0"}); got != 7 {
 		t.Errorf("status %d, want 7", got)
 	}
-	lines := strings.SplitAfter(con.Err.String(), "\n")
+	lines := strings.SplitAfter(withoutJobIDs(con.Err.String()), "\n")
 	slices.Sort(lines)
-	if got, want := strings.Join(lines, ""), "scagent: 6 failed: exit 1, on w1: input 1, \"1\"; 3, \"1\"; 4, \"1\"; 5, \"1\"; 6, \"1\"; and 1 more\nscagent: input 2, \"2\", on w1: exit 2\n"; got != want {
+
+	const want = `scagent: error: 1 of 8 tasks failed on w1 with exit status 2 (input "2")
+scagent: error: 6 of 8 tasks failed on w1 with exit status 1 (inputs "1", "1", "1", "1", "1" and 1 more)
+scagent: hint: rerun them with: scagent retry -wait ID
+scagent: hint: see the failures with: scagent status ID
+`
+	if got := strings.Join(lines, ""); got != want {
 		t.Errorf("stderr is\n%swant\n%s", got, want)
 	}
 }

@@ -80,7 +80,7 @@ func TestMapKeepsTheRefOfARepositoryThatOnlyWorkersReach(t *testing.T) {
 	missing := filepath.Join(enterRepository(t), "missing")
 
 	status, stdout, stderr := runWithGitAgent(t, "map", "-git", missing, "-ref", "main", "--", "x", ":::", "1")
-	if status != 0 || !strings.HasPrefix(stdout, "git "+missing+" main ") || !strings.Contains(stderr, "this host cannot read "+missing) {
+	if status != 0 || !strings.HasPrefix(stdout, "git "+missing+" main ") || !strings.Contains(stderr, "can't read "+missing+" from this host") {
 		t.Errorf("status %d, stdout %q, stderr %q", status, stdout, stderr)
 	}
 }
@@ -89,12 +89,12 @@ func TestMapRejectsBadGitOptionsBeforeAnyTask(t *testing.T) {
 	enterRepository(t)
 
 	for args, want := range map[string]string{
-		"-git . -ref v9 -- x ::: 1":   `it has no branch, tag or commit "v9"`,
-		"-git . -ref a..b -- x ::: 1": "git allows no such name",
-		"-git nonsense -- x ::: 1":    "is not understood",
+		"-git . -ref v9 -- x ::: 1":   `has no branch, tag or commit "v9"`,
+		"-git . -ref a..b -- x ::: 1": "git help check-ref-format",
+		"-git nonsense -- x ::: 1":    "expected USER/REPO",
 		"-git . ::: 1":                "-git needs a command",
-		"-pre make -- x ::: 1":        "-pre goes with -git only",
-		"-git . -js f ::: 1":          "-git and -js exclude each other",
+		"-pre make -- x ::: 1":        "-pre needs -git",
+		"-git . -js f ::: 1":          "-git and -js can't be used together",
 	} {
 		status, stdout, stderr := runWithGitAgent(t, "map", strings.Fields(args)...)
 		if status != 125 || stdout != "" || !strings.Contains(stderr, want) {
@@ -111,7 +111,7 @@ func TestLocalRepositoryWithChangesGetsAWarning(t *testing.T) {
 
 	cmdtest.WriteText(t, "f", "two")
 	cmdtest.WriteText(t, "new", "")
-	want := dir + ` has uncommitted changes that will not run: "f" and 1 more;`
+	want := "tasks won't see the uncommitted changes in " + dir + ": \"f\" and 1 more\n"
 	for _, args := range [][]string{
 		{"submit", "-git", dir, "--", "x"},
 		{"submit", "-git", "file://" + dir, "--", "x"},

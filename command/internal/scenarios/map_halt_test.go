@@ -23,7 +23,8 @@ func TestMapHaltPercentage(t *testing.T) {
 		con := cmdtest.NewConsole("1\n1\n0\n1\n")
 		status := command.Run(&con.Env, append([]string{"map", "-addr", addr, "-j1"}, strings.Fields(args)...))
 		_, why, halted := strings.Cut(con.Err.String(), "scagent: halted after ")
-		if halted != (want != "") || !strings.HasSuffix(strings.TrimSuffix(why, "\n"), want) || (status == 0) != (want == "1 task succeeded") {
+		why, _, _ = strings.Cut(why, "\n")
+		if halted != (want != "") || !strings.HasSuffix(why, want) || (status == 0) != (want == "1 task succeeded") {
 			t.Errorf("map %s = %d, %q; want a halt after %s", args, status, con.Err.String(), want)
 		}
 	}

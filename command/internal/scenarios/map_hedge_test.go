@@ -30,7 +30,7 @@ func TestRetryKeepsHedge(t *testing.T) {
 		u.run(2, "wait %s", id)
 
 		u.run(1, "retry -attempts 1 %s", id)
-		if strings.Count(u.stderr, "\n") != 1 || !strings.Contains(u.stderr, "hedge starts a task twice") {
+		if strings.Count(u.stderr, "\n") != 1 || !strings.Contains(u.stderr, "hedge needs at least 2 attempts") {
 			u.t.Errorf("retry -attempts 1 says %q, want one line about hedge", u.stderr)
 		}
 
@@ -41,7 +41,7 @@ func TestRetryKeepsHedge(t *testing.T) {
 func TestHedgeIsRefusedWithOneAttempt(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		u.run(125, "map -hedge -attempts 1 echo ::: a")
-		if !strings.Contains(u.stderr, "-hedge and -attempts 1 exclude each other") {
+		if !strings.Contains(u.stderr, "-hedge can't be used with -attempts 1") {
 			u.t.Errorf("map says %q", u.stderr)
 		}
 	})

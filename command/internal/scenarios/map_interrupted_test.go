@@ -49,12 +49,12 @@ func TestMapSaysThatItWasCancelledBetweenTwoInputs(t *testing.T) {
 	io.WriteString(inputs, "a\n")
 	run := l.done(1)[0].Run.String()
 	l.call(0, "", "cancel", run)
-	if got := <-status; got != cmdutil.ExitCancelled || !strings.Contains(c.Err.String(), "1 done, 0 failed, 0 cancelled, 0 never started, the rest was not read") {
+	if got := <-status; got != cmdutil.ExitCancelled || !strings.Contains(c.Err.String(), "1 done, 0 failed, 0 cancelled, 0 never started, and the remaining inputs weren't read") {
 		t.Errorf("map = %d, %q; want %d and how far it came", got, &c.Err, cmdutil.ExitCancelled)
 	}
-	l.call(cmdutil.ExitOwn, "was interrupted before its last input; run map for the rest\n", "wait", run)
+	l.call(cmdutil.ExitOwn, "was interrupted before its last input\nscagent: hint: run scagent map on the remaining inputs\n", "wait", run)
 	c = cmdtest.NewConsole("")
-	if command.Run(&c.Env, []string{"retry", "-addr", l.addr, run}); !strings.Contains(c.Err.String(), "inputs that it had not read by then are not repeated") {
+	if command.Run(&c.Env, []string{"retry", "-addr", l.addr, run}); !strings.Contains(c.Err.String(), "the retry doesn't include inputs that it never read") {
 		t.Errorf("retry says %q", &c.Err)
 	}
 }

@@ -59,14 +59,14 @@ func stopMap(t *testing.T, stop func(l *fetchLab, c *cmdtest.Console, id string)
 
 func TestInterruptedMapSaysThatRetryRunsAllInputs(t *testing.T) {
 	id, said := stopMap(t, func(_ *fetchLab, c *cmdtest.Console, _ string) { c.SignalQueue <- os.Interrupt })
-	if want := " never started; scagent retry " + id + " runs all that are not done\n"; !strings.Contains(said, want) {
+	if want := " never started\nscagent: hint: run the unfinished tasks with: scagent retry " + id + "\n"; !strings.Contains(said, want) {
 		t.Errorf("map says %q, want %q", said, want)
 	}
 }
 
 func TestMapSaysThatAnotherClientHasCancelledIt(t *testing.T) {
 	id, said := stopMap(t, func(l *fetchLab, _ *cmdtest.Console, id string) { l.call(0, "", "cancel", id) })
-	if !strings.Contains(said, "scagent: cancelled") || !strings.Contains(said, "scagent retry "+id+" runs all that are not done\n") {
+	if !strings.Contains(said, "scagent: cancelled") || !strings.Contains(said, "run the unfinished tasks with: scagent retry "+id+"\n") {
 		t.Errorf("map says %q, want the cancellation and the command that continues", said)
 	}
 }

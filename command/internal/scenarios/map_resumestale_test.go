@@ -37,8 +37,8 @@ func (p *savingPool) succeed(n int, results ...string) {
 
 // namedAsChanged returns the files in the message of -resume, or any other output as it is.
 func namedAsChanged(said string) string {
-	said = strings.TrimPrefix(said, "scagent: -joblog log: inputs are skipped although their files have changed since they ran: ")
-	files, _, _ := strings.Cut(said, "; to run what has changed, use -reuse instead of -resume")
+	said = strings.TrimPrefix(said, "scagent: warning: -joblog log: skipped inputs whose files have changed since they ran: ")
+	files, _, _ := strings.Cut(said, "\nscagent: hint: to run what has changed, use -reuse instead of -resume")
 	return filepath.ToSlash(files)
 }
 
@@ -130,7 +130,7 @@ func TestResumeNamesChangedFilesOfProjectThatItsLineNames(t *testing.T) {
 		p.run(0, line)
 
 		p.edit("b script notes")
-		if got, want := namedAsChanged(p.run(0, line)), "b, script; to run them again"; !strings.HasPrefix(got, want) {
+		if got, want := namedAsChanged(p.run(0, line)), "b, script\nscagent: hint: to run them again"; !strings.HasPrefix(got, want) {
 			t.Errorf("map says %q, want %q", got, want)
 		}
 	})

@@ -59,7 +59,7 @@ func TestSourceCombinations(t *testing.T) {
 func TestTerminalAsSourceIsAnnounced(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ args, want string }{
-		{"gzip a.log", "scagent: inputs are read from this terminal, one a line, until ^D; on the command line they come after :::\n"},
+		{"gzip a.log", "scagent: note: reading inputs from the terminal, one per line, until Ctrl-D\nscagent: hint: to give inputs on the command line, put them after :::\n"},
 		{"gzip ::: a.log", ""},
 		{"-array 1-2 gzip", ""},
 	} {
@@ -106,7 +106,7 @@ func TestEmptySource(t *testing.T) {
 		"x ::: a b :::: - ::: c": "standard input", "x ::: a b :::": "the command line", "x :::: - ::: a": "standard input", "x ::: a ::::+ -": "standard input",
 	} {
 		out, said := cmdtest.DryRunOf(t, strings.NewReader(""), strings.Fields(args)...)
-		if want := "scagent: " + name + " has no inputs, so there is nothing to combine\n"; out != "" || said != want {
+		if want := "scagent: warning: " + name + " has no inputs, so there is nothing to combine\n"; out != "" || said != want {
 			t.Errorf("map %s prints %q and says %q, want %q", args, out, said, want)
 		}
 	}
@@ -116,10 +116,10 @@ func TestUnevenColumnsWarning(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ args, stdin, out, said string }{
 		{"-colsep , echo {2} {}", "a,b\nd,e,f\ng,h,i", "echo b a b\necho e d e f\necho h g h i\n",
-			"scagent: standard input: the input that begins with \"d\" has 3 columns, more than the first line; only {} has the others\n"},
-		{"-header echo {a}", "", "", "scagent: standard input has no inputs; with -header the first is the name of its column\n"},
-		{"-header -func f {b}", "a\n1\n", "", "scagent: {b} is not a column and stays as plain text (columns: \"a\")\n" +
-			"scagent: argument 1, \"{b}\", is neither JSON nor a replacement string; write ::: before the inputs\n"},
+			"scagent: warning: standard input: the row starting with \"d\" has 3 columns, more than the first row\nscagent: note: only {} includes the extra columns\n"},
+		{"-header echo {a}", "", "", "scagent: error: standard input is empty, but -header expects column names in its first input\n"},
+		{"-header -func f {b}", "a\n1\n", "", "scagent: warning: {b} isn't a column, so it's left unchanged (columns: \"a\")\n" +
+			"scagent: error: argument 1 (\"{b}\") isn't valid JSON or a placeholder\nscagent: hint: put ::: before the inputs\n"},
 	} {
 		if out, said := cmdtest.DryRunOf(t, strings.NewReader(c.stdin), strings.Fields(c.args)...); out != c.out || said != c.said {
 			t.Errorf("map %s prints %q and says %q, want %q and %q", c.args, out, said, c.out, c.said)

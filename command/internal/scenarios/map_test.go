@@ -140,7 +140,7 @@ func TestMapHaltNow(t *testing.T) {
 	})
 	con := cmdtest.NewConsole("")
 	status := command.Run(&con.Env, []string{"map", "-addr", addr, "-halt", "now,fail=1", "-array", "1-100000", "x"})
-	if !strings.HasSuffix(con.Err.String(), "tasks failed\n") || status != 1 || stopped.Load()+1 != running.Load() {
+	if !strings.HasSuffix(withoutJobIDs(con.Err.String()), "tasks failed\n"+hintsForOneFailure) || status != 1 || stopped.Load()+1 != running.Load() {
 		t.Errorf("status = %d, %d of %d were stopped: %s", status, stopped.Load(), running.Load(), con.Err.String())
 	}
 }
@@ -193,9 +193,10 @@ func TestMapInterrupt(t *testing.T) {
 		con.SignalQueue <- os.Interrupt
 	}()
 	status := command.Run(&con.Env, []string{"map", "-addr", addr, "-joblog", os.DevNull, "x"})
-	want := "scagent: stopping the tasks; ^C once more to kill them\n" +
-		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, the rest was not read; scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.String() +
-		" runs all that are not done, except those that the agent did not get; the same command with -resume continues\n"
+	want := "scagent: stopping the tasks (press Ctrl-C again to kill them)\n" +
+		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, and the remaining inputs weren't read\n" +
+		"scagent: hint: run the unfinished tasks (except inputs that were never submitted) with: scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.String() +
+		"\nscagent: hint: to continue, run the same command with -resume\n"
 	if status != 130 || con.Out.String() != "up\nup\nup\nup\n" || con.Err.String() != want {
 		t.Errorf("map = %d, %q, stderr %q; want 130, four lines, stderr %q", status, con.Out.String(), con.Err.String(), want)
 	}

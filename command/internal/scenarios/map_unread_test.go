@@ -152,7 +152,7 @@ func TestRetrySaysThatItsStatusLeavesOutOpenTasks(t *testing.T) {
 }
 
 func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
-	for name, taskTime := range map[string]time.Duration{"nothing to repeat": 0, "a cancelled task": 20 * time.Second} {
+	for name, taskTime := range map[string]time.Duration{"nothing to retry": 0, "a cancelled task": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, _ := newFilterPool(t, func(ctx context.Context, _ *tasks.Attempt, _ io.Reader) {
@@ -167,10 +167,10 @@ func TestRetryFailsForJobWithUnreadInputs(t *testing.T) {
 
 				con = slowMapConsole(c, 0)
 				status := command.Run(&con.Env, strings.Fields("retry -wait last"))
-				if status != cmdutil.ExitOwn || !strings.Contains(con.Err.String(), "run map for the rest") {
+				if status != cmdutil.ExitOwn || !strings.Contains(con.Err.String(), "run scagent map on the remaining inputs") {
 					t.Errorf("retry -wait = %d, want %d with advice: %s", status, cmdutil.ExitOwn, &con.Err)
 				}
-				if hasRepeated := !strings.Contains(con.Err.String(), "nothing to repeat"); hasRepeated != (taskTime > 0) {
+				if hasRepeated := !strings.Contains(con.Err.String(), "nothing to retry"); hasRepeated != (taskTime > 0) {
 					t.Errorf("retry -wait says %q", &con.Err)
 				}
 				wantInterrupted(t, c)

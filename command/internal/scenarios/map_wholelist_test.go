@@ -69,8 +69,8 @@ func TestRetryFinishesListOfClosedTerminal(t *testing.T) {
 				c.hangUp()
 
 				p.restartSubmitter()
-				p.wantSaid(0, "status last", "1/4 done, 1 cancelled, 2 not sent")
-				if got := p.scagent("attach", "last"); got.status == 0 || !strings.Contains(got.stderr, "2 more inputs were never sent") {
+				p.wantSaid(0, "status last", "1/4 done, 1 cancelled, 2 not submitted")
+				if got := p.scagent("attach", "last"); got.status == 0 || !strings.Contains(got.stderr, "2 more inputs were never submitted") {
 					t.Errorf("attach = %+v, want a failure that names the rest", got)
 				}
 
@@ -86,7 +86,7 @@ func TestRetryFinishesListOfClosedTerminal(t *testing.T) {
 
 				p.run(0, "attach -joblog log last")
 				p.wantSaid(0, "status last", "4/4 done, 1 retry")
-				p.wantSaid(0, "retry last", "nothing to repeat")
+				p.wantSaid(0, "retry last", "nothing to retry")
 
 				log, _ := os.ReadFile("log")
 				if want := `\n1\t.* a\n2\t.* b\n3\t.* c\n4\t.* d\n$`; !regexp.MustCompile(want).Match(log) {
@@ -116,7 +116,7 @@ func TestRetryReadsUnsentFilesOnlyForTheirPlace(t *testing.T) {
 				leave(p)
 				p.writeNamed("private")
 				for range 2 { // a retry does not make its user the submitter
-					p.wantSaid(1, "retry -wait "+id, "its files were not sent; run scagent retry as")
+					p.wantSaid(1, "retry -wait "+id, "its files weren't uploaded, so run scagent retry as")
 				}
 			})
 		})
@@ -144,8 +144,8 @@ func TestResumeContinuesFromCheckpointOfEqualTask(t *testing.T) {
 	for name, c := range map[string]struct{ flags, file, from, said string }{
 		"equal":          {flags: "-resume", file: "code", from: "half"},
 		"other limit":    {flags: "-resume -timeout 1h", file: "code", from: "half"},
-		"other variable": {flags: "-resume -env A=1", file: "code", said: "without their checkpoints"},
-		"other file":     {flags: "-resume", file: "edit", said: "without their checkpoints"},
+		"other variable": {flags: "-resume -env A=1", file: "code", said: "won't resume from their checkpoints"},
+		"other file":     {flags: "-resume", file: "edit", said: "won't resume from their checkpoints"},
 		"new joblog":     {file: "code"},
 	} {
 		t.Run(name, func(t *testing.T) {

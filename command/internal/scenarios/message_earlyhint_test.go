@@ -25,14 +25,14 @@ func TestTimedJobGetsHintAtOnce(t *testing.T) {
 
 	// Commas separate the arguments. An empty text means no hint.
 	for line, want := range map[string]string{
-		"submit,-every,1h,./backup":             "./backup is a file here, and is not sent to the worker; -in backup sends it",
-		"submit,-at,+1h,python3,job.py":         "if the command reads it, -in job.py sends it",
-		"submit,-at,+1h,-shell,./backup -v":     "-in backup sends it",
-		"submit,-at,+1h,-file,backup,job.py":    "-in job.py sends it",
-		"submit,-every,1h,rm,-f,/tmp/*.old":     "no shell will expand /tmp/*.old; to run a shell line, use: -shell",
-		"submit,-every,1h,df | mail":            "this was taken as the name of one program",
-		"map,-every,1h,./backup,:::,1":          "-in backup sends it",
-		"map,-at,+1h,gzip,{},:::,job.py,report": "-in {} sends each task its own",
+		"submit,-every,1h,./backup":             "./backup is a local file, and won't be uploaded to the worker\nscagent: hint: upload it with -in backup",
+		"submit,-at,+1h,python3,job.py":         "if the command reads it, upload it with -in job.py",
+		"submit,-at,+1h,-shell,./backup -v":     "upload it with -in backup",
+		"submit,-at,+1h,-file,backup,job.py":    "upload it with -in job.py",
+		"submit,-every,1h,rm,-f,/tmp/*.old":     "/tmp/*.old won't be expanded, because the command doesn't run in a shell\nscagent: hint: run it in a shell with: -shell",
+		"submit,-every,1h,df | mail":            "the whole command was treated as a program name",
+		"map,-every,1h,./backup,:::,1":          "upload it with -in backup",
+		"map,-at,+1h,gzip,{},:::,job.py,report": "upload each task's file with -in {}",
 		"submit,-every,1h,-in,backup,./backup":  "",
 		"submit,-every,1h,-in,bin,bin/tool":     "",
 		"submit,-every,1h,-dir,/srv,./backup":   "",
@@ -48,7 +48,7 @@ func TestTimedJobGetsHintAtOnce(t *testing.T) {
 
 		hints := ""
 		for l := range strings.Lines(c.Err.String()) {
-			if !strings.Contains(l, "stores this job") {
+			if !strings.Contains(l, "stores this job") && !strings.Contains(l, "to store jobs on other hosts") {
 				hints += l
 			}
 		}

@@ -133,7 +133,7 @@ func TestNoticeOfFailureOmitsHiddenFilesAndCaches(t *testing.T) {
 		p.edit("write,old/CACHEDIR.TAG")
 		const line = "submit -project edit write,d/.state/x write,old/x write,new/CACHEDIR.TAG write,new/A "
 
-		p.says(1, line+"write,log fail", `changes to "log" were not applied`)
+		p.says(1, line+"write,log fail", `changes to "log" weren't applied`)
 		if said := p.run(1, line+"fail"); strings.Contains(said, "its changes") {
 			t.Errorf("submit prints %q", said)
 		}

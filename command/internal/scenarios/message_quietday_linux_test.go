@@ -21,11 +21,11 @@ func (p *projectPool) onTerminal(line string) string {
 	})
 }
 
-// notesOf runs commands on a terminal, and returns what scagent itself has said.
+// notesOf runs commands on a terminal, and returns the lines that scagent itself has said, except for the closing lines of jobs.
 func (p *projectPool) notesOf(lines ...string) (notes []string) {
 	for _, line := range lines {
 		for said := range strings.Lines(p.onTerminal(line)) {
-			if strings.Contains(said, "scagent: ") {
+			if strings.Contains(said, "scagent: ") && !strings.HasPrefix(said, "scagent: finished on ") {
 				notes = append(notes, said)
 			}
 		}
@@ -46,7 +46,9 @@ func TestOrdinaryDayIsQuiet(t *testing.T) {
 			"submit -detach -on n2 -project edit write,d",
 			"attach last",
 		)
-		if len(notes) != 1 || !strings.Contains(notes[0], "different path") { // simulated workers cannot mount
+
+		// Simulated workers cannot mount. The note about that has a reason and a hint.
+		if len(notes) != 3 || !strings.Contains(notes[0], "different path") || !strings.Contains(notes[2], "use relative paths") {
 			t.Errorf("the day has the notes %q, want only one about the path", notes)
 		}
 		p.wantFiles("b= c= d=")
@@ -90,8 +92,8 @@ func TestStoredPathIsReportedEveryTime(t *testing.T) {
 func TestHostThatMustStayOnIsReportedOnce(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		notes := p.notesOf("submit -detach -at +1h edit", "submit -detach -at +1h edit")
-		if len(notes) != 1 || !strings.Contains(notes[0], "must stay on") {
-			t.Errorf("two delayed jobs have the notes %q, want one about the host", notes)
+		if len(notes) != 2 || !strings.Contains(notes[0], "must stay on") || !strings.Contains(notes[1], "scagent help keep") {
+			t.Errorf("two delayed jobs have the notes %q, want one about the host, with its hint", notes)
 		}
 		time.Sleep(2 * time.Hour)
 	})
@@ -124,7 +126,7 @@ func TestTerminalsGetPlainWordsAndScriptsTheReleasedOnes(t *testing.T) {
 				e.Stdout = &shown
 			})
 
-			if got := shown.String(); !strings.Contains(got, c.onTerminal) || strings.Contains(got, c.inPipe) {
+			if got := "\n" + shown.String(); !strings.Contains(got, c.onTerminal) || strings.Contains(got, c.inPipe) {
 				t.Errorf("%s on a terminal prints\n%s\nwant %q and not %q", c.line, got, c.onTerminal, c.inPipe)
 			}
 			p.says(0, c.line, c.inPipe)

@@ -43,7 +43,7 @@ func TestQuietHidesNoLoss(t *testing.T) {
 			{"map -q omits ::: a", 0, "left out"},
 			{"submit -q -all -out a strays", 2, "stray"},
 			{"submit -q kills", 0, ""},
-			{"logs -q " + id, 1, "cannot be shown"},
+			{"logs -q " + id, 1, "can't show the result"},
 			{"logs -json " + id, 1, "1 function"},
 			{"logs -stream stderr " + id, 0, ""},
 		} {

@@ -52,7 +52,7 @@ func TestSummaryNamesTheWorkersOfAFailedSetupOnce(t *testing.T) {
 		return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: "setup failed: damaged"}
 	})
 
-	const want = `20 failed: setup failed: damaged (on w1, w2; no other worker is left): input 1, "a"; 2,`
+	const want = `20 of 20 tasks failed (inputs "a", "a", "a", "a", "a" and 15 more): setup failed: damaged (on w1, w2; no other worker is left)` + "\n"
 	if said := messagesOf(b, "map -setup make run :::"+strings.Repeat(" a", 20)); !strings.Contains(said, want) {
 		t.Errorf("map says %q, want %q in it", said, want)
 	}
@@ -75,7 +75,7 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 	check := func(flags, want string) {
 		t.Helper()
 		if want != "" {
-			want = fmt.Sprintf("scagent: left out: %s\n", want)
+			want = fmt.Sprintf("scagent: warning: skipping some workers: %s\n", want)
 		}
 		if said := messagesOf(b, "submit "+flags+" run"); said != want {
 			t.Errorf("submit %s says %q, want %q", flags, said, want)
@@ -83,14 +83,14 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 	}
 
 	add("a", tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true})
-	check("-all", "a is only running images (add -image)")
+	check("-all", "a runs tasks only in images (add -image)")
 	check("-all -except a", "")
 	check(`-where name=="w1"`, "")
 	check("", "")
 
 	add("b", tasks.Worker{})
 	add("c", tasks.Worker{})
-	check("-all -setup make", "a is only running images (add -image); b, c are too old for -setup")
+	check("-all -setup make", "a runs tasks only in images (add -image), and b, c are too old for -setup")
 }
 
 func TestEarlierStartsOmitWorkerThatCouldNotStartTheTask(t *testing.T) {

@@ -149,7 +149,7 @@ func (x *trial) checkLogs(j *job, id string) {
 // checkWait compares the exit status of wait for a job that has ended.
 func (x *trial) checkWait(j *job) {
 	a := x.scagent("wait", "-q", "-timeout", "5s", j.id)
-	if (a.status == 0) != j.succeeded() || strings.Contains(a.stderr, "not all tasks have ended") {
+	if (a.status == 0) != j.succeeded() || strings.Contains(a.stderr, "the unfinished tasks were not cancelled") {
 		x.t.Fatalf("wait for %s exits with %d; its tasks are %s", j.name, a.status, j.states())
 	}
 }

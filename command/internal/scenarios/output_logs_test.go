@@ -53,8 +53,9 @@ func TestLogsOfEndedTask(t *testing.T) {
 	}
 
 	t.Run("more than is kept", func(t *testing.T) {
-		const notice = "scagent: w1: 5 bytes of stdout were cut out of the middle\n"
-		const failure = notice + "scagent: the output of 1 task is not whole, because the agent has not kept all of it; check its -retain-bytes and its disk, and run the job again\n"
+		const notice = "scagent: warning: w1: 5 bytes are missing from the middle of stdout\n"
+		const failure = notice + "scagent: error: the output of 1 task is incomplete, because the agent didn't keep all of it\n" +
+			"scagent: hint: check the agent's -retain-bytes and free disk space, then run the job again\n"
 
 		id := submit("-on", "w1", "big", fmt.Sprint(kept+5))
 		logs := func(flag string) []string { return []string{"logs", flag, "-addr", addr, id} }
@@ -93,7 +94,7 @@ func TestLogsOfRunningTask(t *testing.T) {
 	deadline := time.After(10 * time.Second)
 	for got := ""; got != "w1: a\nw1: half\n"; {
 		c := cmdtest.NewConsole("")
-		if status := command.Run(&c.Env, []string{"logs", "-stream", "stdout", "-addr", addr, run}); status != 0 || !strings.Contains(c.Err.String(), "had not ended") {
+		if status := command.Run(&c.Env, []string{"logs", "-stream", "stdout", "-addr", addr, run}); status != 0 || !strings.Contains(c.Err.String(), "the job hasn't finished") {
 			t.Fatalf("logs = %d, %s", status, c.Err.String())
 		}
 		got = c.Out.String()
@@ -120,7 +121,7 @@ func TestLogsOfRunningTask(t *testing.T) {
 	}
 	cmdtest.NewConsole("").Want(t, []string{"cancel", "-q", "-addr", addr, run}, 0, "", "")
 	<-reasons
-	if status := <-ended; status != 0 || c.Out.String() != "w1: a\nw1: half\n" || !strings.HasPrefix(c.Err.String(), "w1: e\nscagent: 1 of 1 results") {
+	if status := <-ended; status != 0 || c.Out.String() != "w1: a\nw1: half\n" || !strings.HasPrefix(c.Err.String(), "w1: e\nscagent: warning: missing 1 of 1 result") {
 		t.Errorf("logs -f = %d, %q, stderr %q", status, c.Out.String(), c.Err.String())
 	}
 }

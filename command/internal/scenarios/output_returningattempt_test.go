@@ -146,7 +146,7 @@ func TestOlderAttemptWinsWithAllOfItsLongOutput(t *testing.T) {
 			t.Run(c.name+"/"+line, func(t *testing.T) {
 				suite.ThoroughUnless(t, line == c.lines[0])
 				got := followWriters(t, line, olderWins(before, c.second, rest))
-				warns := strings.Contains(got.stderr, "ignore") || strings.Contains(got.stderr, "cut out")
+				warns := strings.Contains(got.stderr, "ignore") || strings.Contains(got.stderr, "are missing")
 				if got.status != 0 || got.stdout != whole || warns {
 					t.Errorf("status %d, %d bytes, and the messages %q; want the %d bytes of one attempt, and no warning", got.status, len(got.stdout), got.stderr, len(whole))
 				}
@@ -163,7 +163,7 @@ func TestOlderAttemptThatIsPrintedAgainIsWhole(t *testing.T) {
 		{"the newer one continues otherwise", numberedLines(0, 16_000), numberedLines(15_000, 16_000)},
 	} {
 		got := followWriters(t, "submit write", olderWins(before, c.second, "end\n"))
-		if want := before + c.printed + before + "end\n"; got.stdout != want || strings.Contains(got.stderr, "cut out") {
+		if want := before + c.printed + before + "end\n"; got.stdout != want || strings.Contains(got.stderr, "are missing") {
 			t.Errorf("%s: %d bytes, and the messages %q; want %d without a cut", c.name, len(got.stdout), got.stderr, len(want))
 		}
 	}
@@ -188,7 +188,7 @@ func TestLogsNamesOutputThatWorkerHasDropped(t *testing.T) {
 		close(w.texts)
 	})
 
-	if note := fmt.Sprint(len(whole)-len(got.stdout), " bytes of stdout were cut out"); !strings.Contains(got.stderr, note) {
+	if note := fmt.Sprint(len(whole)-len(got.stdout), " bytes are missing from the middle of stdout"); !strings.Contains(got.stderr, note) {
 		t.Errorf("logs prints %d of %d bytes, and says %q; want %q", len(got.stdout), len(whole), got.stderr, note)
 	}
 }
@@ -197,8 +197,8 @@ func TestOlderAttemptIsNotSaidToStartAgain(t *testing.T) {
 	for _, line := range []string{"submit write", "submit -group write", "logs -f"} {
 		got := followWriters(t, line, olderWins("one\n", "other\n", "two\n")).stderr
 
-		namesBoth := strings.Contains(got, "starts again, attempt 2") && strings.Contains(got, "returns to attempt 1")
-		if !namesBoth || strings.Contains(got, "starts again, attempt 1") {
+		namesBoth := strings.Contains(got, "restarted (attempt 2)") && strings.Contains(got, "switched back to attempt 1")
+		if !namesBoth || strings.Contains(got, "restarted (attempt 1)") {
 			t.Errorf("%s says %q; want the start of attempt 2, and the return to attempt 1", line, got)
 		}
 	}
@@ -247,7 +247,7 @@ func TestRestartedAgentSaysThatUnreachedWorkerMayRunTheTask(t *testing.T) {
 		p.api = p.Agent(submitter).APIHandler()
 		time.Sleep(time.Second)
 
-		if got, want := p.scagent("status", id).stdout, "attempt 1 may still run there"; !strings.Contains(got, want) {
+		if got, want := p.scagent("status", id).stdout, "attempt 1 may still be running there"; !strings.Contains(got, want) {
 			p.t.Errorf("status prints\n%s\nwant %q", got, want)
 		}
 	})
@@ -264,7 +264,7 @@ func TestTaskWithCheckpointGetsOneNoticeWhenItMoves(t *testing.T) {
 		close(second.texts)
 	})
 
-	if got.stdout != "step 1\nstep 2\n" || strings.Count(got.stderr, "starts again") != 1 || !strings.Contains(got.stderr, "from its last checkpoint") {
+	if got.stdout != "step 1\nstep 2\n" || strings.Count(got.stderr, "restarted") != 1 || !strings.Contains(got.stderr, "from its last checkpoint") {
 		t.Errorf("submit = %+v; want both steps, and one notice that names the checkpoint", got)
 	}
 }
@@ -280,11 +280,11 @@ func TestCancelNamesSilentWorkerOfItsJob(t *testing.T) {
 			p.isolate(older.node)
 			time.Sleep(30 * time.Second)
 
-			if got := p.scagent("cancel", submit()); got.status != 0 || strings.Contains(got.stderr, "silent") {
+			if got := p.scagent("cancel", submit()); got.status != 0 || strings.Contains(got.stderr, "isn't responding") {
 				p.t.Errorf("%s: cancel of another job = %+v; want no silent worker", line, got)
 			}
 
-			want := fmt.Sprint(older.node, " is silent, and may run its cancelled tasks until it answers again")
+			want := fmt.Sprint(older.node, " isn't responding, so its cancelled tasks may run until it reconnects")
 			if got := p.scagent("cancel", id); got.status != 0 || !strings.Contains(got.stderr, want) {
 				p.t.Errorf("%s: cancel = %+v; want %q", line, got, want)
 			}

@@ -41,10 +41,10 @@ func TestBenchPrintsFigures(t *testing.T) {
 	addr, asked := newBench(t, nil, fs...)
 	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr}, 0, ""+
 		"METRIC                   VALUE  UNIT           N  WHAT\n"+
-		"noop_latency_p50          61.2  us         20000  a function that does nothing, one call at a time: the median\n"+
-		"noop_throughput         343694  tasks/s   687645  the same, 1000 under way at once\n"+
-		"payload_in                 712  MB/s           3  64MiB of random bytes to one worker\n"+
-		"fanout_p50                0.10  ms           200  the function on all workers, until the last has answered: the median\n"+
+		"noop_latency_p50          61.2  us         20000  median time of an empty function, one call at a time\n"+
+		"noop_throughput         343694  tasks/s   687645  an empty function, 1000 calls at once\n"+
+		"payload_in                 712  MB/s           3  64MiB of random bytes uploaded to one worker\n"+
+		"fanout_p50                0.10  ms           200  median time until all workers have run an empty function\n"+
 		"of\\x1blater               1.00  x              1\n", "")
 	if asked.N != 0 || asked.Inflight != 1000 || asked.Size != 64<<20 || len(asked.Only) != 0 || asked.Where != "" {
 		t.Errorf("without options the agent is asked for %+v", *asked)
@@ -70,10 +70,10 @@ func TestBenchErrors(t *testing.T) {
 	t.Parallel()
 	full := &api.Error{Code: api.CodeTooMany, Message: "another one measures", Status: http.StatusServiceUnavailable}
 	addr, _ := newBench(t, full)
-	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: another one measures\n")
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: error: another one measures\n")
 	// After figures, the error is in the stream.
 	addr, _ = newBench(t, errors.New("payload: a task\nfailed"), api.Figure{Metric: "fanout_p50", Value: 1, Unit: "ms", N: 1})
-	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr, "-json"}, 1, `{"metric":"fanout_p50","value":1,"unit":"ms","n":1}`+"\n", "scagent: payload: a task failed\n")
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr, "-json"}, 1, `{"metric":"fanout_p50","value":1,"unit":"ms","n":1}`+"\n", "scagent: error: payload: a task failed\n")
 	// An agent that dies must not look like the end of the figures.
 	addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Write([]byte(`{"metric":"fanout_p50","value":1,"unit":"ms","n":1}` + "\n"))
@@ -81,7 +81,7 @@ func TestBenchErrors(t *testing.T) {
 		panic(http.ErrAbortHandler)
 	}))
 	c := cmdtest.NewConsole("")
-	if status := command.Run(&c.Env, []string{"bench", "-addr", addr, "-json"}); status != 1 || !strings.Contains(c.Err.String(), "hung up") {
+	if status := command.Run(&c.Env, []string{"bench", "-addr", addr, "-json"}); status != 1 || !strings.Contains(c.Err.String(), "closed the connection") {
 		t.Errorf("an agent that hangs up: status %d, %q; want 1 and that it did", status, c.Err.String())
 	}
 }
@@ -89,24 +89,24 @@ func TestBenchErrors(t *testing.T) {
 func TestBenchUsageErrors(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"-only x":                      `-only is "x"; want one of latency, throughput, command, payload, fanout`,
-		"-only latency,":               `-only is "latency,"; want names separated by commas`,
-		"-n -1":                        "n is -1; want 1 to 1000000",
-		"-n 1000001":                   "n is 1000001; want 1 to 1000000",
-		"-n many":                      `-n is "many"; want a whole number`,
-		"-inflight 100001":             "inflight is 100001; want 1 to 100000",
-		"-size -1":                     "size is -1; want 1 to 17179869184",
-		"-size 17GiB":                  "size is 18253611008; want 1 to 17179869184",
-		"-size 1MB":                    `-size is "1MB"; want bytes, such as 1000000, 64KiB, 64MiB or 1GiB`,
-		"-size MiB":                    `-size is "MiB"; want bytes, such as 1000000, 64KiB, 64MiB or 1GiB`,
-		"-size 1.5GiB":                 `-size is "1.5GiB"; want bytes, such as 1000000, 64KiB, 64MiB or 1GiB`,
-		"-size 9999999999999999999GiB": `-size is "9999999999999999999GiB"; want bytes, such as 1000000, 64KiB, 64MiB or 1GiB`,
-		"-size 9000000000000000000GiB": `-size is "9000000000000000000GiB"; want bytes, such as 1000000, 64KiB, 64MiB or 1GiB`,
+		"-only x":                      `invalid -only "x": expected one of latency, throughput, command, payload, fanout`,
+		"-only latency,":               `invalid -only "latency,": expected names separated by commas`,
+		"-n -1":                        "invalid n -1: expected 1 to 1000000, or 0 to measure for a second or two",
+		"-n 1000001":                   "invalid n 1000001: expected 1 to 1000000, or 0 to measure for a second or two",
+		"-n many":                      `invalid -n "many": expected a whole number`,
+		"-inflight 100001":             "invalid inflight 100001: expected 1 to 100000, or 0 for 1000",
+		"-size -1":                     "invalid size -1: expected 1 to 17179869184 bytes, or 0 for 67108864",
+		"-size 17GiB":                  "invalid size 18253611008: expected 1 to 17179869184 bytes, or 0 for 67108864",
+		"-size 1MB":                    `invalid -size "1MB": expected a size such as 1000000, 64KiB, 64MiB or 1GiB`,
+		"-size MiB":                    `invalid -size "MiB": expected a size such as 1000000, 64KiB, 64MiB or 1GiB`,
+		"-size 1.5GiB":                 `invalid -size "1.5GiB": expected a size such as 1000000, 64KiB, 64MiB or 1GiB`,
+		"-size 9999999999999999999GiB": `invalid -size "9999999999999999999GiB": expected a size such as 1000000, 64KiB, 64MiB or 1GiB`,
+		"-size 9000000000000000000GiB": `invalid -size "9000000000000000000GiB": expected a size such as 1000000, 64KiB, 64MiB or 1GiB`,
 		"-where ((":                    "where: query: column 2: unexpected end: a value or a closing bracket is missing",
-		"now":                          `unexpected argument "now"; want none`,
+		"now":                          `unexpected argument "now"`,
 	} {
 		c := cmdtest.NewConsole("")
-		if status := command.Run(&c.Env, append([]string{"bench"}, strings.Fields(args)...)); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent bench: "+want) || strings.Count(c.Err.String(), "\n") != 1 || c.Out.String() != "" {
+		if status := command.Run(&c.Env, append([]string{"bench"}, strings.Fields(args)...)); status != 2 || c.Err.String() != "scagent: error: "+want+"\nscagent: hint: for usage, see: scagent bench -h\n" || c.Out.String() != "" {
 			t.Errorf("bench %s = %d, %q, %q; want 2 and %q", args, status, c.Out.String(), c.Err.String(), want)
 		}
 	}
@@ -127,7 +127,7 @@ func TestBenchEndsOnSignal(t *testing.T) {
 		<-began
 		c.SignalQueue <- os.Interrupt
 	}()
-	c.Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: interrupted\n")
+	c.Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: error: interrupted\n")
 	select {
 	case <-ended:
 	case <-time.After(time.Minute):

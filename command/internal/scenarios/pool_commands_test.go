@@ -40,7 +40,7 @@ func TestSimpleCommands(t *testing.T) {
 	if got := string(b.State().Data); got != `[1]` {
 		t.Errorf("data is %s", got)
 	}
-	cmdtest.NewConsole("").Want(t, run("join", "10.0.0.5", "10.0.0.6"), 0, "", "scagent: joined at 2 of 2 addresses\n")
+	cmdtest.NewConsole("").Want(t, run("join", "10.0.0.5", "10.0.0.6"), 0, "", "scagent: joined the pool through 2 of 2 addresses\n")
 	cmdtest.NewConsole("").Want(t, run("join", "-q", "10.0.0.7"), 0, "", "")
 	cmdtest.NewConsole("").Want(t, run("join", "-json", "10.0.0.8"), 0, "{\"joined\":1}\n", "")
 	if got := strings.Join(b.State().Joined, " "); got != "10.0.0.5 10.0.0.6 10.0.0.7 10.0.0.8" {

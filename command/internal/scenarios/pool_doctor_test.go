@@ -42,7 +42,8 @@ func TestDoctorPrintsFindings(t *testing.T) {
 		t.Errorf("the agent was asked about %q", got)
 	}
 	cmdtest.NewConsole("").Want(t, run("-json"), 1, `[{"cause":"udp-blocked","text":"UDP is\nblocked","remedy":"open it","command":"ufw allow 44201"},{"cause":"alone","text":"alone","remedy":"start one"}]`+"\n", "")
-	cmdtest.NewConsole("").Want(t, run("a b"), 2, "", `scagent doctor: seed "a b": no host; want host, host:port, [v6]:port, srv:NAME or http://tracker:port (see: scagent doctor -h)`+"\n")
+	cmdtest.NewConsole("").Want(t, run("a b"), 2, "", "scagent: error: invalid address \"a b\": the host is missing or invalid\n"+
+		"scagent: hint: use HOST, HOST:PORT, [IPV6]:PORT, srv:NAME or http://TRACKER:PORT\n")
 	p.fail = errors.New("the agent is closed")
-	cmdtest.NewConsole("").Want(t, run(), 1, "", "scagent: the agent is closed\n")
+	cmdtest.NewConsole("").Want(t, run(), 1, "", "scagent: error: the agent is closed\n")
 }

@@ -79,7 +79,7 @@ func TestEventRequestBody(t *testing.T) {
 	most := strings.Repeat("<", api.MaxEventDataBytes-2)
 	cmdtest.NewConsole(most).Want(t, []string{"event", "-addr", addr, "a", "-"}, 0, "", "")
 	cmdtest.NewConsole(most+"<").Want(t, []string{"event", "-addr", addr, "a", "-"}, 2, "",
-		"scagent event: standard input has more than 1048576 bytes; an event carries no more (see: scagent event -h)\n")
+		"scagent: error: standard input is too large: an event can carry at most 1048576 bytes\nscagent: hint: for usage, see: scagent event -h\n")
 }
 
 func TestEventReportsUndelivered(t *testing.T) {
@@ -90,13 +90,13 @@ func TestEventReportsUndelivered(t *testing.T) {
 	answer(api.Sent{Sent: 1, Failed: []api.Reply{
 		{Name: "nosuch", Error: "no member has this name"}, {ID: "aaaabbbbcc", Name: "n2", Error: "it does not answer\x1b"}, {ID: "ddddeeeeff", Name: "n2", Error: "gone"},
 	}}, nil)
-	why := "scagent: nosuch: no member has this name\nscagent: n2: it does not answer\\x1b\nscagent: n2-ddddeeee: gone\n"
+	why := "scagent: error: nosuch: no member has this name\nscagent: error: n2: it does not answer\\x1b\nscagent: error: n2-ddddeeee: gone\n"
 	cmdtest.NewConsole("").Want(t, args, 1, "", why)
 	cmdtest.NewConsole("").Want(t, append(args, "-q"), 1, "", why)
 	cmdtest.NewConsole("").Want(t, append(args, "-json"), 1, `{"sent":1,"failed":[{"id":"","name":"nosuch","error":"no member has this name"},`+
 		`{"id":"aaaabbbbcc","name":"n2","error":"it does not answer\u001b"},{"id":"ddddeeeeff","name":"n2","error":"gone"}]}`+"\n", why)
 	answer(api.Sent{}, fmt.Errorf("%w: nobody is there", tasks.ErrNoMatch))
-	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody is there\n")
+	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: error: "+tasks.ErrNoMatch.Error()+": nobody is there\n")
 }
 
 func TestEventRequestPrintsReplies(t *testing.T) {
@@ -128,7 +128,7 @@ func TestEventRequestPrintsReplies(t *testing.T) {
 		return nil
 	}
 	args := []string{"event", "-addr", addr, "-request", "load"}
-	why := "scagent: n2: it did not reply within 10s\n"
+	why := "scagent: error: n2: it did not reply within 10s\n"
 	want = `{"event":"load","target":{"all":true},"request":true,"timeout_seconds":10}`
 	cmdtest.NewConsole("").Want(t, args, 1, "n1: {\"load\":0.5}\nn1-ddddeeee: \"text\\n\"\nn\\x1b3: null\n", why)
 	cmdtest.NewConsole("").Want(t, append(args, "-json"), 1, `{"id":"aaaabbbbcc","name":"n1","data":{"load":0.5}}
@@ -143,11 +143,11 @@ func TestEventRequestPrintsReplies(t *testing.T) {
 	want = `{"event":"load","target":{"on":["n1"]},"request":true,"timeout_seconds":10}`
 	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 0, "{\"load\":0.5}\n", "")
 	replies = []api.Reply{{ID: "ccccddddee", Name: "n1", Error: "no handler for it"}}
-	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: n1: no handler for it\n")
+	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: error: n1: no handler for it\n")
 	b.OnRequest = func(context.Context, api.SendRequest, func(api.Reply) error) error {
 		return fmt.Errorf("%w: nobody", tasks.ErrNoMatch)
 	}
-	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody\n")
+	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: error: "+tasks.ErrNoMatch.Error()+": nobody\n")
 }
 
 // TestEventRequestPrintsRepliesImmediately sends the second reply when the first was printed, and then
@@ -205,30 +205,35 @@ func TestEventUsageErrors(t *testing.T) {
 	if !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
+
+	const (
+		hint  = "\nscagent: hint: "
+		usage = hint + "for usage, see: scagent event -h"
+	)
 	for _, c := range []struct {
 		args []string
 		want string
 	}{
-		{nil, "want the name of the event"},
-		{[]string{"a b"}, `not the name of an event: "a b"; want parts of letters, digits, _ and -, with dots between them, such as build.done`},
-		{[]string{"build.*"}, `not the name of an event: "build.*"; want parts of letters, digits, _ and -, with dots between them, such as build.done`},
-		{[]string{"workerAvailable"}, `not the name of an event: "workerAvailable" is reserved for the events of agents; choose another name`},
-		{[]string{"a", "hello", "world"}, `unexpected argument "world"; want a name and data; put data with spaces in quotes`},
-		{[]string{"a", "-5"}, "unknown flag -5"},
-		{[]string{"-all", "-on", "n1", "a"}, tasks.ErrBadTarget.Error() + ": all excludes on and where; want one of the three"},
-		{[]string{"-where", "", "a"}, "-where is empty; want an expression, or -all"},
-		{[]string{"-where", "data.x", "-on", "n1", "a"}, tasks.ErrBadTarget.Error() + ": on excludes where and n; it already names the workers"},
-		{[]string{"-timeout", "1s", "a"}, "-timeout goes with -request only"},
-		{[]string{"-request", "-timeout", "0s", "a"}, "-timeout is 0s; want more than 0, and at most 1h"},
-		{[]string{"-request", "-timeout", "2h", "a"}, "-timeout is 2h0m0s; want more than 0, and at most 1h"},
-		{[]string{"a", "@" + missing}, err.Error()},
-		{[]string{"a", "@" + binary}, binary + ": line 1 is not UTF-8 (byte 0x80): it looks like a code page such as Windows-1252; save it as UTF-8"},
-		{[]string{"a", "\xff"}, "DATA is neither JSON nor text in UTF-8"},
+		{nil, "missing event name" + usage},
+		{[]string{"a b"}, `invalid event name "a b": expected letters, digits, _ and -, in parts separated by dots, such as build.done` + usage},
+		{[]string{"build.*"}, `invalid event name "build.*": expected letters, digits, _ and -, in parts separated by dots, such as build.done` + usage},
+		{[]string{"workerAvailable"}, `invalid event name: "workerAvailable" is reserved for the agent's own events` + hint + "choose another name"},
+		{[]string{"a", "hello", "world"}, `unexpected argument "world" after the event's name and data` + hint + "quote data that contains spaces"},
+		{[]string{"a", "-5"}, "unknown flag -5" + usage},
+		{[]string{"-all", "-on", "n1", "a"}, tasks.ErrBadTarget.Error() + ": all can't be combined with on or where" + usage},
+		{[]string{"-where", "", "a"}, "-where is empty" + hint + "give it an expression, or remove it"},
+		{[]string{"-where", "data.x", "-on", "n1", "a"}, tasks.ErrBadTarget.Error() + ": on can't be combined with where or n, because it already names the workers" + usage},
+		{[]string{"-timeout", "1s", "a"}, "-timeout can only be used with -request" + usage},
+		{[]string{"-request", "-timeout", "0s", "a"}, "invalid -timeout 0s: expected more than 0 and at most 1h" + usage},
+		{[]string{"-request", "-timeout", "2h", "a"}, "invalid -timeout 2h0m0s: expected more than 0 and at most 1h" + usage},
+		{[]string{"a", "@" + missing}, err.Error() + usage},
+		{[]string{"a", "@" + binary}, binary + ": line 1 isn't UTF-8 (byte 0x80), and looks like a code page such as Windows-1252" + hint + "save it as UTF-8"},
+		{[]string{"a", "\xff"}, "DATA isn't valid JSON or UTF-8 text" + usage},
 	} {
-		cmdtest.NewConsole("").Want(t, append([]string{"event"}, c.args...), 2, "", "scagent event: "+c.want+" (see: scagent event -h)\n")
+		cmdtest.NewConsole("").Want(t, append([]string{"event"}, c.args...), 2, "", "scagent: error: "+c.want+"\n")
 	}
 	c := cmdtest.NewConsole("")
-	if status := command.Run(&c.Env, []string{"event", "-where", "data.x ==", "a"}); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent event: -where: ") {
+	if status := command.Run(&c.Env, []string{"event", "-where", "data.x ==", "a"}); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent: error: -where: ") {
 		t.Errorf("event -where with no query = %d, %q", status, c.Err.String())
 	}
 }

@@ -26,8 +26,8 @@ func (r remover) ForceLeave(node string) (api.Member, error) {
 func TestForceLeaveRemovesFailedMember(t *testing.T) {
 	t.Parallel()
 	addr := cmdtest.Serve(t, server.NewHandler(remover{apitest.New(t, cmdtest.Script)}, server.Options{}))
-	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n2", "-addr", addr}, 0, "", "scagent: n2 (x2) is removed from the list of members\n")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n2", "-addr", addr}, 0, "", "scagent: removed n2 (x2) from the member list\n")
 	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-q", "n2", "-addr", addr}, 0, "", "")
-	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n1", "-addr", addr}, 1, "", "scagent: member \"n1\" is not removed: it is alive; to remove it, run scagent leave on its host\n")
-	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-addr", addr}, 2, "", "scagent force-leave: want the name or the id of one member (see: scagent force-leave -h)\n")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n1", "-addr", addr}, 1, "", "scagent: error: member \"n1\" is not removed: it's still alive\nscagent: hint: to remove it, run \"scagent leave\" on its host\n")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-addr", addr}, 2, "", "scagent: error: expected the name or ID of one member\nscagent: hint: for usage, see: scagent force-leave -h\n")
 }

@@ -48,13 +48,14 @@ func TestInviteListsAndWithdraws(t *testing.T) {
 	}
 
 	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a", "typo"), 1, "",
-		"scagent: this host has no open invitation \"typo\"; it has ended, or another host made it; see: scagent invite -list\n")
+		"scagent: error: no open invitation matches \"typo\"\nscagent: note: it may have ended, or been created on another host\n"+
+			"scagent: hint: list this host's invitations with: scagent invite -list\n")
 	cmdtest.NewConsole("").Want(t, with("-withdraw", "-uses", "2"), 2, "",
-		"scagent invite: -worker, -for and -uses are for a new invitation; leave them out with -list and -withdraw (see: scagent invite -h)\n")
+		"scagent: error: -worker, -for and -uses only apply to a new invitation, not to -list or -withdraw\nscagent: hint: for usage, see: scagent invite -h\n")
 	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a"), 0, "",
-		"scagent: the invitation 0000000a is withdrawn; 1 host has used it and stays in the pool: pi (10.0.0.9)\n")
-	cmdtest.NewConsole("").Want(t, with("-withdraw", code.Text()), 0, "", "scagent: the invitation "+code.ID()+" is withdrawn\n")
-	cmdtest.NewConsole("").Want(t, with("-withdraw"), 0, "", "scagent: the invitation 0000000b is withdrawn\n")
+		"scagent: withdrew invitation 0000000a\nscagent: note: 1 host already used it and stays in the pool: pi (10.0.0.9)\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw", code.Text()), 0, "", "scagent: withdrew invitation "+code.ID()+"\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw"), 0, "", "scagent: withdrew invitation 0000000b\n")
 	cmdtest.NewConsole("").Want(t, with("-list"), 0, "", "scagent: this host has no open invitations\n")
 	cmdtest.NewConsole("").Want(t, with("-list", "-json"), 0, "[]\n", "")
 }
@@ -76,7 +77,7 @@ func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
 		c := cmdtest.NewConsole("")
 		c.Stderr = c.Stdout
 		command.Run(&c.Env, args)
-		if want += "scagent: tasks can read every file\n"; !strings.HasSuffix(c.Out.String(), want) {
+		if want += "scagent: note: tasks can read every file\n"; !strings.HasSuffix(c.Out.String(), want) {
 			t.Errorf("%s prints %q, want the ending %q", args[0], c.Out.String(), want)
 		}
 	}

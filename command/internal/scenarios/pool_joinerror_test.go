@@ -10,7 +10,7 @@ import (
 
 func TestCommandsSayThatJoinHasNotSucceeded(t *testing.T) {
 	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		const complaint = "has not joined 10.0.0.4"
+		const complaint = "can't join 10.0.0.4"
 		lines := []string{"members", "members -json", "info", "submit -detach train", "map -detach train ::: a"}
 
 		p.must(p.Agent(submitter).SetJoin([]string{"10.0.0.4"}))

@@ -49,7 +49,7 @@ func TestMonitorFilters(t *testing.T) {
 		t.Errorf("it prints %v", got)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"monitor", "build*"}, 2, "",
-		"scagent monitor: not the name of an event: \"build*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.** (see: scagent monitor -h)\n")
+		"scagent: error: invalid event name \"build*\"\nscagent: hint: use * for one whole part, or ** at the end for one or more, as in build.* and build.**\n")
 }
 
 // TestMonitorReconnects expects that monitor continues after the last printed event with the same
@@ -63,7 +63,7 @@ func TestMonitorReconnects(t *testing.T) {
 			fmt.Fprintf(w, "id: %d\nevent: a.b\ndata: {\"seq\":%d,\"time\":\"2026-01-01T00:00:00Z\",\"event\":\"a.b\",\"from\":\"n%d\"}\n\n", n, n, n)
 		}
 	}))
-	cmdtest.NewConsole("").Want(t, []string{"monitor", "-addr", addr, "a.*"}, 1, "00:00:00.000 a.b from n1\n00:00:00.000 a.b from n2\n", "scagent: the agent hung up\n")
+	cmdtest.NewConsole("").Want(t, []string{"monitor", "-addr", addr, "a.*"}, 1, "00:00:00.000 a.b from n1\n00:00:00.000 a.b from n2\n", "scagent: error: the agent closed the connection\n")
 	if got, want := strings.Join(queries, " "), "event=a.%2A after=1&event=a.%2A after=2&event=a.%2A"; got != want {
 		t.Errorf("it asked for %s, want %s", got, want)
 	}

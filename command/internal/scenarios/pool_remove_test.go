@@ -26,14 +26,14 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 		removes           bool
 		says              []string
 	}{
-		{"no terminal", "laptop", "", false, 1, false, []string{"will be removed", "add: -yes", "older version cannot receive the new secret: old; upgrade"}},
+		{"no terminal", "laptop", "", false, 1, false, []string{"will be removed", "add -yes", "too old to receive the new secret: old\nscagent: hint: upgrade"}},
 		{"declined", "laptop", "n\n", false, 1, false, []string{"[y/N]", "nothing was changed"}},
-		{"confirmed", "laptop", "y\n", false, 0, true, []string{"or worker token on its return", "has the new secret"}},
-		{"yes", "-yes laptop", "", false, 0, true, []string{"a job of laptop: backup; to end it: scagent cancel", "old; copy the secret file"}},
-		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"not confirmed it: nas (disk full)"}},
-		{"repeated", "gone", "", false, 0, true, []string{"laptop is removed already"}},
-		{"warnings", "-yes laptop", "", false, 0, true, []string{"tv does not get the new secret: nas knows it", "only in its state directory: read-only", "must be invited again"}},
-		{"no host", "-yes", "", false, 2, false, []string{"at least one host"}},
+		{"confirmed", "laptop", "y\n", false, 0, true, []string{"or worker token on its return", "uses the new secret"}},
+		{"yes", "-yes laptop", "", false, 0, true, []string{"job from laptop: backup\nscagent: hint: stop it with: scagent cancel", "old\nscagent: hint: copy this host's secret file"}},
+		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"haven't confirmed it: nas (disk full)"}},
+		{"repeated", "gone", "", false, 0, true, []string{"you already removed laptop"}},
+		{"warnings", "-yes laptop", "", false, 0, true, []string{"tv won't get the new secret, because it is known to nas", "only in its state directory: read-only", "invite it again"}},
+		{"no host", "-yes", "", false, 2, false, []string{"missing host name or ID"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			applied := make(chan api.RemoveRequest, 1)

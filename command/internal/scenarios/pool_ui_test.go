@@ -23,7 +23,7 @@ func TestUIServesPageUntilInterrupted(t *testing.T) {
 	c := cmdtest.NewConsole("")
 	ended := make(chan int)
 	go func() { ended <- command.Run(&c.Env, []string{"ui", "-no-open", "-addr", addr}) }()
-	waitFor(t, func() bool { return strings.Contains(c.Err.String(), "until ^C") })
+	waitFor(t, func() bool { return strings.Contains(c.Err.String(), "press Ctrl-C to stop") })
 	base, token := cmdtest.SignIn(t, c.Out.String())
 	for _, try := range []struct {
 		path, token string
@@ -64,13 +64,13 @@ func TestUIServesPageUntilInterrupted(t *testing.T) {
 func TestUIWithoutAgent(t *testing.T) {
 	t.Parallel()
 	c := cmdtest.NewConsole("")
-	if status := command.Run(&c.Env, []string{"ui", "-no-open", "-addr", "unix:///nowhere/1.sock"}); status != 1 || !strings.Contains(c.Err.String(), "no agent answers") || c.Out.String() != "" {
-		t.Errorf("ui = %d, %q, stdout %q; want 1 and that no agent answers", status, c.Err.String(), c.Out.String())
+	if status := command.Run(&c.Env, []string{"ui", "-no-open", "-addr", "unix:///nowhere/1.sock"}); status != 1 || !strings.Contains(c.Err.String(), "no agent is running") || c.Out.String() != "" {
+		t.Errorf("ui = %d, %q, stdout %q; want 1 and that no agent is running", status, c.Err.String(), c.Out.String())
 	}
 	b := apitest.New(t, cmdtest.Script)
 	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
-	cmdtest.NewConsole("").Want(t, []string{"ui", "-http", "0.0.0.0:80", "-addr", addr}, 1, "", "scagent: -http is \"0.0.0.0:80\"; want 127.0.0.1:PORT\n")
-	cmdtest.NewConsole("").Want(t, []string{"ui", "x"}, 2, "", "scagent ui: unexpected argument \"x\"; want none (see: scagent ui -h)\n")
+	cmdtest.NewConsole("").Want(t, []string{"ui", "-http", "0.0.0.0:80", "-addr", addr}, 1, "", "scagent: error: invalid -http \"0.0.0.0:80\": expected 127.0.0.1:PORT\n")
+	cmdtest.NewConsole("").Want(t, []string{"ui", "x"}, 2, "", "scagent: error: unexpected argument \"x\"\nscagent: hint: for usage, see: scagent ui -h\n")
 }
 
 // TestUIOpensBrowser uses a browser that records its argument. Only this user may use the code in it,

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/command"
 )
 
-const costNotice = "each worker needs the whole project"
+const costNotice = "each worker must receive the whole project"
 
 // makePhotos makes files that have 18 MiB together.
 func makePhotos(t *testing.T, names string) {
@@ -69,7 +69,7 @@ func TestMapSuggestsLineForInputsThatFillProject(t *testing.T) {
 		"an order of the user":     {photos: flat, args: "-project x ::: p/4 p/1 p/2 p/3", want: "x ::: p/4 p/1 p/2 p/3"},
 		"quotes in a name":         {photos: "it's/1 it's/2 it's/3 it's/4", args: "-project x ::: PHOTOS", want: `-exclude 'it'\''s' -in '{}' -dry-run -project x ::: 'it'\''s'/*`},
 		"only -in is given":        {photos: flat, args: "-project -in {} x ::: PHOTOS", want: "map -exclude p -dry-run -project -in '{}' x"},
-		"a variable has the input": {photos: flat, args: "-project -env A={} x ::: PHOTOS", want: "leave the inputs out with -exclude"},
+		"a variable has the input": {photos: flat, args: "-project -env A={} x ::: PHOTOS", want: "skip the inputs with -exclude"},
 
 		"both flags are given":   {photos: flat, args: "-project -exclude p -in {} x ::: PHOTOS"},
 		"a private agent":        {photos: flat, args: "-project -local x ::: PHOTOS"},
@@ -107,7 +107,7 @@ func TestCostNoticeLeavesStandardInputToTasks(t *testing.T) {
 			e.Stdin = list
 			e.Stdout = &printed
 		})
-		if !strings.Contains(said, "given the same standard input") || printed.String() != "x p/1\n" {
+		if !strings.Contains(said, "and the same standard input") || printed.String() != "x p/1\n" {
 			t.Errorf("map says %q and prints %q, want the notice and the line of one task", said, printed.String())
 		}
 	})
@@ -121,7 +121,7 @@ func TestSuggestedLineChangesInputsInPlace(t *testing.T) {
 				p.edit("write,p/script")
 
 				said := p.runOn("map -dry-run -project edit append,p/script, append,{},+ ::: "+photos, func(*command.Env) {})
-				_, line, _ := strings.Cut(said, "\n  scagent ")
+				_, line, _ := strings.Cut(said, "\nscagent:   scagent ")
 				line = strings.NewReplacer("'", "", "-dry-run ", "", "\n", "").Replace(line)
 
 				if said := p.run(0, "%s", line); strings.Contains(said, costNotice) {

@@ -17,7 +17,7 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("write,old write,log,passed")
 
-			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `its changes to "log", "new", "old" were not applied`)
+			said := p.says(1, "submit -project "+flags+" edit write,new "+failingEdit[len("edit "):], `its changes to "log", "new", "old" weren't applied`)
 			if !strings.Contains(said, "-always") || !strings.HasSuffix(filesBelow(p.top), " old=") {
 				t.Errorf("the command prints %q, and leaves %s", said, filesBelow(p.top))
 			}
@@ -36,8 +36,8 @@ func TestFailedTaskChangesNothingButKeepsItsChanges(t *testing.T) {
 func TestTaskThatTimesOutKeepsItsChangesOutsideOfProject(t *testing.T) {
 	for _, flags := range []string{"", "-always", "-out model"} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
-			p.says(124, "submit -project -timeout 1s "+flags+" edit write,model,saved hang", `its changes to "model" were not applied`)
-			p.says(1, "fetch -always last", "it has timed out")
+			p.says(124, "submit -project -timeout 1s "+flags+" edit write,model,saved hang", `its changes to "model" weren't applied`)
+			p.says(1, "fetch -always last", "because it timed out")
 
 			p.run(0, "fetch -always -out-dir peek last")
 			p.wantFiles("peek/model=saved")
@@ -52,7 +52,7 @@ func TestKeptChangesAreNoOutputs(t *testing.T) {
 			t.Errorf("submit prints %s, want no files", got.stdout)
 		}
 
-		p.says(1, "fetch last", "were not applied")
+		p.says(1, "fetch last", "weren't applied")
 		p.wantFiles("old=")
 	})
 }
@@ -100,9 +100,9 @@ func largeFiles(names ...string) (steps string) {
 
 func TestPartOfKeptChangesIsNotAppliedInPlace(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log" were not applied`)
+		p.says(1, "submit -project edit write,log,failed"+largeFiles("a", "b", "c", "d")+" fail", `"a", "b", "c", "log" weren't applied`)
 
-		p.says(1, "fetch -always last", "only a part of its changes is kept")
+		p.says(1, "fetch -always last", "only some of them were kept")
 		p.wantFiles("")
 
 		p.run(0, "fetch -always -out-dir peek last log")
@@ -114,7 +114,7 @@ func TestJobKeepsLimitedChanges(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.run(2, "map -project -j 1 edit%s fail ::: 1 2", largeFiles("{}-a", "{}-b", "{}-c"))
 
-		p.says(1, "fetch -always last", "only a part of its changes is kept")
+		p.says(1, "fetch -always last", "only some of them were kept")
 		if got := filesBelow(p.top); strings.Count(got, "=") != 3 {
 			t.Errorf("the project has %s, want the three files of the first task", got)
 		}
@@ -123,11 +123,11 @@ func TestJobKeepsLimitedChanges(t *testing.T) {
 
 func TestFailureGetsTheHintThatFits(t *testing.T) {
 	for _, c := range []struct{ had, flags, complaint, want string }{
-		{"write,.git/HEAD", "", "fatal: not a git repository", "../.git lies above the project"},
-		{"write,app/.git/HEAD", "-exclude .git", "fatal: not a git repository", "it travels unless"},
+		{"write,.git/HEAD", "", "fatal: not a git repository", "../.git is outside the project"},
+		{"write,app/.git/HEAD", "-exclude .git", "fatal: not a git repository", "to upload it, don't skip .git"},
 		{"write,go.mod", "", "go: go.mod file not found in current directory", "-project-root .."},
-		{"write,node_modules/.bin/jest", "", "sh: 1: jest: not found", "../node_modules/.bin/jest lies above"},
-		{"write,app/venv/bin/pytest", "-exclude venv", "make: venv/bin/pytest: No such file or directory", "which make takes as built"},
+		{"write,node_modules/.bin/jest", "", "sh: 1: jest: not found", "../node_modules/.bin/jest is outside the project"},
+		{"write,app/venv/bin/pytest", "-exclude venv", "make: venv/bin/pytest: No such file or directory", "which make treats as already built"},
 	} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			p.edit("mkdir,app " + c.had)
@@ -142,7 +142,7 @@ func TestFailureGetsTheHintThatFits(t *testing.T) {
 }
 
 func TestFailureDoesNotWaitForRoomForItsChanges(t *testing.T) {
-	for node, want := range map[int]string{submitter: "were not kept", 2: "failed"} {
+	for node, want := range map[int]string{submitter: "weren't kept", 2: "failed"} {
 		inProjectPool(t, func(t *testing.T, p *projectPool) {
 			full := filepath.Join(p.stateDir(node), "blobs")
 			defer fulldisk.Free(full)
@@ -171,6 +171,6 @@ func TestFilesOfTaskThatMovedBranchCanBeFetchedAside(t *testing.T) {
 func TestOtherChangeInRepositoryGetsHintForOlderWorkers(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,.git/HEAD")
-		p.says(1, "submit -project -in .git edit write,.git/config", "a worker up to release 7")
+		p.says(1, "submit -project -in .git edit write,.git/config", "workers with release 7 or older")
 	})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSentScriptThatIsNotFoundNamesItsInterpreter(t *testing.T) {
-	const hint = "./sim needs /bin/cat, which n2 may lack; to run with the programs of this host, add -image mine"
+	const hint = "./sim needs /bin/cat, which may be missing on n2\nscagent: hint: to use this host's programs, add -image mine"
 
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.must(os.WriteFile("sim", []byte("#! /bin/cat -u\n"), 0o755))

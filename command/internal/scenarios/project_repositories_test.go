@@ -33,7 +33,7 @@ func TestOtherRepositoriesComeAndGo(t *testing.T) {
 		"a dead pointer goes with its directory": {had: "write,d/.git,x write,e", line: submit + "rm,d", want: "e=", trash: "d/.git=x"},
 		"a stash fails":                          {had: had, line: submit + "write,d/.git/refs/stash,1 rm,d/a", status: 1, says: "refs/stash"},
 		"my commit keeps it from being removed": {
-			had: had, meanwhile: "write,d/.git/refs/heads/b", line: submit + "rm,d", status: 125, says: "has not seen your",
+			had: had, meanwhile: "write,d/.git/refs/heads/b", line: submit + "rm,d", status: 125, says: "didn't see your",
 			want: "d/.git/HEAD=1" + others + " d/.git/refs/heads/b= d/a=",
 		},
 		"a linked one takes no change": {

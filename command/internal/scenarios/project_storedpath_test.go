@@ -73,7 +73,7 @@ func TestTaskThatWaitsForItsPathLeavesItsSlotToOthers(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 
-		if status := p.line("status %s", waiting).stdout; !strings.Contains(status, `waits for another task of this project, because "CMakeCache.txt" contains`) {
+		if status := p.line("status %s", waiting).stdout; !strings.Contains(status, `is waiting for another task of this project, because "CMakeCache.txt" contains`) {
 			t.Errorf("status does not give the reason:\n%s", status)
 		}
 		if took := p.took("submit -on n2 edit list"); took > 10*time.Second {

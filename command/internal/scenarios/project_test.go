@@ -86,7 +86,7 @@ func TestProjectLosesNothing(t *testing.T) {
 		"a file that was removed here conflicts":         {had: "write,a", meanwhile: "rm,a", line: submit + "write,a,its", status: 125, want: "CONFLICT/a=its"},
 		"an edit stays if the task wrote the sent bytes": {had: "write,a,1", meanwhile: "write,a,2", line: submit + "write,a,1", want: "a=2"},
 		"a new mode here stays":                          {had: "write,a", meanwhile: "chmod,a,700", line: submit + "write,a,1", want: "a(700)=1"},
-		"two tasks conflict":                             {line: "map -project -j 1 edit write,a,{} ::: 1 2", status: 125, says: "another task", want: "CONFLICT/a=2 a=1"},
+		"two tasks conflict":                             {line: "map -project -j 1 edit write,a,{} ::: 1 2", status: 125, says: "tasks wrote different contents", want: "CONFLICT/a=2 a=1"},
 		"equal bytes do not":                             {line: "map -project edit write,a,1 write,{} ::: b c", want: "a=1 b= c="},
 		"caches do not":                                  {line: "map -project -j 1 edit write,c/CACHEDIR.TAG write,c/v/a,{} ::: 1 2", want: "c/CACHEDIR.TAG= c/v/a=2"},
 		"a replaced file that was not sent stays in the cache": {
@@ -117,12 +117,12 @@ func TestProjectRefusesWithRemedy(t *testing.T) {
 		for flags, remedy := range map[string]string{
 			"-reuse":             "-in and -out",
 			"-every 1h":          "use -git",
-			"-dir /":             "leave out -dir",
+			"-dir /":             "remove -dir",
 			"-git a/b":           "clone",
 			"-all":               "-one",
 			"-checkpoint c":      "-out",
 			"-project-root /":    "root directory",
-			"-project-root data": "above it",
+			"-project-root data": "choose a parent",
 			"-in /etc/passwd":    "FILE:NAME",
 			"-local -detach":     "scagent agent",
 			"-project-max 1KiB":  "scagent submit -exclude /data -project -project-max 1KiB edit",
@@ -166,7 +166,7 @@ func TestRetrySendsProjectOnlyIfAsked(t *testing.T) {
 		p.run(1, "map -project edit append,{},+ ::: a b")
 
 		p.edit("write,b")
-		p.says(1, "retry -wait last", "add -project to retry")
+		p.says(1, "retry -wait last", "retry with -project")
 		p.run(0, "retry -wait -project last")
 		p.wantFiles("a=+ b=+")
 
@@ -223,7 +223,7 @@ func TestOwnOutputNeitherTravelsNorConflicts(t *testing.T) {
 			e.Stdout = out
 			e.ErrTerminal = true
 		})
-		if !strings.Contains(said, `"out" is the output of this command`) {
+		if !strings.Contains(said, `"out" receives this command's output`) {
 			t.Errorf("a terminal shows %q, want where the task's version of out is", said)
 		}
 
@@ -261,9 +261,9 @@ func TestNothingIsDroppedInSilence(t *testing.T) {
 		"a file of a task that prints":         {line: "submit edit list write,a", says: "scagent submit -project edit list write,a"},
 		"a changed file of a kept directory":   {had: "large,big,x write,d/a", line: "submit -in . edit append,d/a,+", says: "wrote d/a"},
 		"where -project would rename an input": {had: "write,d/a", line: "submit -in d/a edit write,b", says: "scagent submit -out b -in d/a"},
-		"numbered directories":                 {line: "map -out a edit write,a,{} ::: x", says: "numbered directories, as in 1/a", want: "1/a=x"},
-		"old files":                            {had: "write,d/old", line: "submit -out d edit write,d/new", says: `did not produce: "old"`, want: "d/new= d/old="},
-		"a file that was not sent":             {had: "write,d/a", line: "submit edit append,d/a", status: 1, says: "d/a is a file here"},
+		"numbered directories":                 {line: "map -out a edit write,a,{} ::: x", says: "numbered directories, such as 1/a", want: "1/a=x"},
+		"old files":                            {had: "write,d/old", line: "submit -out d edit write,d/new", says: `didn't produce: "old"`, want: "d/new= d/old="},
+		"a file that was not sent":             {had: "write,d/a", line: "submit edit append,d/a", status: 1, says: "d/a is a local file"},
 		"an excluded file":                     {had: "write,d/a", line: "submit -project -exclude d edit append,d/a", status: 1, says: "scagent submit -in d/a -project"},
 		"one file with two names":              {had: "write,a,1", line: "map -in . -in . -in {} edit list chmod,{},644 ::: a", says: "a=1"},
 	})

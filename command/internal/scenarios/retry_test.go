@@ -255,7 +255,7 @@ func TestRetryLeavesTaskOfExcludedHostFailed(t *testing.T) {
 		u.run(1, "wait %s", id)
 
 		u.run(cmdutil.ExitFailed, "retry -on w2 %s", id)
-		u.wantMessage("no worker is left")
+		u.wantMessage("leaves no worker for the tasks")
 	})
 }
 
@@ -302,10 +302,11 @@ func TestRetrySendsChangedFilesOnlyOnRequest(t *testing.T) {
 		u.write("conf/c", "new")
 
 		u.wantText("the output", u.run(3, "retry -wait %s", id), "w1 c=old data/b=old src/a=old")
-		u.wantMessage("conf/c, src/a have changed here, but the old files run")
+		u.wantMessage("conf/c, src/a have changed, but the retry of ")
+		u.wantMessage("uses the old versions")
 
 		u.wantText("the output", u.run(3, "retry -wait -in src %s", id), "w1 c=old data/b=old src/a=new")
-		u.wantMessage(": conf/c has changed here")
+		u.wantMessage(": conf/c has changed, but")
 
 		u.write("data/b", "new")
 		u.wantText("the output", u.run(3, "retry -wait -in conf/c -in data/b:data/b %s", id), "w1 c=new data/b=new src/a=new")
@@ -351,7 +352,7 @@ func TestWarningOfChangedFileHasFlagsThatSendIt(t *testing.T) {
 				}
 
 				u.run(status, "retry -wait %s", id)
-				u.wantMessage("add to retry: " + c.flags + "\n")
+				u.wantMessage("retry with: " + c.flags + "\n")
 				u.wantText("the output", u.run(status, "retry -wait %s %s", c.flags, id), c.want)
 			})
 		})
@@ -398,7 +399,7 @@ func TestRetryOfDirectoryLeavesOutDeletedFiles(t *testing.T) {
 		os.Remove("src/gone")
 
 		u.run(3, "retry -wait %s", id)
-		u.wantMessage("src/gone has changed here")
+		u.wantMessage("src/gone has changed, but")
 		u.wantText("the output", u.run(3, "retry -wait -in src %s", id), "w1 src/a=old")
 	})
 }
@@ -409,7 +410,7 @@ func TestRetryWaitReportsResultsOfTwoJobsWithOneName(t *testing.T) {
 		second := u.failedJob(3, "submit -detach -on w2 -out result fail")
 
 		u.run(1, "retry -wait %s %s -- good", first, second)
-		u.wantMessage("result: another of these jobs has a result of that name")
+		u.wantMessage("result: another of these jobs has a result with the same name")
 		u.wantFile("result", "w1")
 	})
 }
@@ -447,7 +448,7 @@ func TestRetryOfOldRoundDoesNotRepeatSuccess(t *testing.T) {
 		u.run(0, "retry -wait -on w1 %s -- good", id)
 
 		u.wantText("retry of the round that was made up for", u.run(0, "retry %s", old), "")
-		u.wantMessage("nothing to repeat")
+		u.wantMessage("nothing to retry")
 	})
 }
 

@@ -109,7 +109,7 @@ func TestExecCopiesExactStreamsFromEachHost(t *testing.T) {
 
 			p.program.exit <- 0
 			p.run(0, "wait %s", p.id)
-			p.wantRefusal(p.id, "has ended")
+			p.wantRefusal(p.id, "has already finished")
 		})
 	}
 }
@@ -165,12 +165,12 @@ func TestExecListsTasksOfJob(t *testing.T) {
 		}
 		p.run(3, "exec %s -- copy x", before[strings.LastIndex(before, " "):])
 
-		p.wantRefusal(p.run(0, "submit -q -detach -on n2 train"), "does not run yet")
+		p.wantRefusal(p.run(0, "submit -q -detach -on n2 train"), "hasn't started yet")
 	})
 }
 
 func TestExecLeavesNoCommandBehind(t *testing.T) {
-	const lost = "the connection to worker n2 was lost"
+	const lost = "lost the connection to worker n2"
 	for _, c := range []struct {
 		name   string
 		event  func(*execPool, *cmdtest.Console)
@@ -234,6 +234,6 @@ func TestExecNeedsNoDashesBeforeCommand(t *testing.T) {
 		if got := p.run(3, "exec %s copy -h", p.id); got != "-h" {
 			t.Errorf("the command got the argument %q, want -h", got)
 		}
-		p.wantRefusal(p.id+" -it", "put options before it")
+		p.wantRefusal(p.id+" -it", "put flags before the ID")
 	})
 }

@@ -210,8 +210,8 @@ func TestForwardEndsWithTaskDespiteStalledReader(t *testing.T) {
 		}
 
 		l.task.exit <- 3
-		c.wantEnd(0, "the task no longer runs on n2")
-		cmdtest.WantMessage(t, c.Err.String(), "cut short")
+		c.wantEnd(0, "the task is no longer running on n2")
+		cmdtest.WantMessage(t, c.Err.String(), "may be incomplete")
 	})
 }
 
@@ -224,7 +224,7 @@ func TestForwardDeliversLastAnswerOfTask(t *testing.T) {
 
 		c := l.forward(submitter, "8888")
 		wantEcho(t, c.dial(), make([]byte, 1<<20))
-		c.wantEnd(0, "no longer runs")
+		c.wantEnd(0, "no longer running")
 	})
 }
 
@@ -244,8 +244,8 @@ func TestForwardDeliversToSlowReaderAfterTask(t *testing.T) {
 			}
 		}
 
-		c.wantEnd(0, "no longer runs")
-		if said := c.Err.String(); strings.Contains(said, "cut short") {
+		c.wantEnd(0, "no longer running")
+		if said := c.Err.String(); strings.Contains(said, "may be incomplete") {
 			t.Errorf("forward warns of a complete connection: %s", said)
 		}
 	})
@@ -260,8 +260,8 @@ func TestForwardCutsOffProgramThatOutlivesTask(t *testing.T) {
 
 		l.task.exit <- 0
 		time.Sleep(10 * time.Second)
-		cmdtest.WantMessage(t, c.Err.String(), "cut short")
-		c.wantEnd(0, "no longer runs")
+		cmdtest.WantMessage(t, c.Err.String(), "may be incomplete")
+		c.wantEnd(0, "no longer running")
 	})
 }
 
@@ -309,7 +309,7 @@ func TestForwardReportsClosedPortOnceAndContinues(t *testing.T) {
 		}
 
 		time.Sleep(time.Second)
-		if got := c.Err.String(); strings.Count(got, "nothing listens on port 8888") != 1 {
+		if got := c.Err.String(); strings.Count(got, "nothing is listening on localhost:8888") != 1 {
 			t.Errorf("forward has printed %q, want one line about the closed port", got)
 		}
 
@@ -321,7 +321,7 @@ func TestForwardReportsClosedPortOnceAndContinues(t *testing.T) {
 func TestForwardExplainsTakenLocalPort(t *testing.T) {
 	inPortLab(t, "127.0.0.1", policy.Policy{}, func(t *testing.T, l *portLab) {
 		l.forward(submitter, "9000:8888")
-		l.forward(submitter, "9000:8888").wantEnd(1, "port 9000 of this host is taken")
+		l.forward(submitter, "9000:8888").wantEnd(1, "local port 9000 is already in use")
 	})
 }
 
@@ -351,14 +351,14 @@ func TestWorkerRefusesAndLogsForbiddenExecAndForward(t *testing.T) {
 
 func TestForwardRejectsBadPorts(t *testing.T) {
 	for _, ports := range []string{"", "0", "http", "65536", "80:", ":80", "80:0", "70000:80", "db:5432", "80:db:80"} {
-		want := fmt.Sprintf("scagent forward: the port is %q; want PORT or LOCAL:PORT, from 1 to 65535 and without a host (see: scagent forward -h)\n", ports)
+		want := fmt.Sprintf("scagent: error: invalid port %q: expected PORT or LOCAL:PORT, from 1 to 65535 and without a host name\nscagent: hint: for usage, see: scagent forward -h\n", ports)
 		cmdtest.NewConsole("").Want(t, []string{"forward", "7k2m5x4q", ports}, 2, "", want)
 	}
 }
 
 func TestForwardSaysThatEveryUserCanConnect(t *testing.T) {
 	inPortLab(t, "127.0.0.1", policy.Policy{}, func(t *testing.T, l *portLab) {
-		if said := l.forward(submitter, "8888").Err.String(); strings.Count(said, "every user of this host") != 1 {
+		if said := l.forward(submitter, "8888").Err.String(); strings.Count(said, "any user on this host") != 1 {
 			t.Errorf("forward says %q, want one line about other users", said)
 		}
 	})

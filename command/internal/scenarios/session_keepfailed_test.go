@@ -43,7 +43,7 @@ func TestFailureShowsHowToEnterUntilDirectoryExpires(t *testing.T) {
 	} {
 		inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
 			program, said := p.failWithLog(line)
-			_, rest, found := strings.Cut(said, "for up to 2m; to enter it: scagent exec ")
+			_, rest, found := strings.Cut(said, "for up to 2m\nscagent: hint: inspect it with: scagent exec ")
 			if !found {
 				t.Fatalf("%s says %q, want the line to type", line, said)
 			}
@@ -75,7 +75,7 @@ func TestRetryKeepsDirectoryUntilCacheIsCleared(t *testing.T) {
 			program.wantLog("why")
 
 			p.run(0, "cache -clear -all")
-			cmdtest.WantMessage(t, p.run(125, "exec %s ls", id), "has removed the directory")
+			cmdtest.WantMessage(t, p.run(125, "exec %s ls", id), "has deleted the directory")
 			program.wantLog("")
 		})
 	}

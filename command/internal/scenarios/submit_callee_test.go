@@ -69,23 +69,23 @@ func TestFunctionTravelsWithItsFile(t *testing.T) {
 	}
 }
 
-func TestBadFunctionIsOneLine(t *testing.T) {
+func TestBadFunctionIsOneError(t *testing.T) {
 	l := newCalleeLab(t)
 
 	for line, want := range map[string]string{
-		"submit -py f.py":                    "want FILE:FUNCTION",
-		"submit -node :g":                    "want FILE or FILE:EXPORT",
-		"submit -py no.py:g":                 `there is no file "no.py"`,
-		"submit -py src:g":                   "not a regular file",
-		"submit -py f.py:g word":             "is not JSON",
-		"submit -py f.py:g -node f.js":       "exclude each other",
-		"submit -py f.py:g -in a:f.py":       "both get the name f.py",
-		"submit -py f.py:g -stdin":           "-stdin and -py exclude",
-		"map -py f.py:g -dir /{} ::: a":      "-dir and -py exclude",
-		"map -node f.js -checkpoint c ::: a": "-checkpoint and -node exclude",
+		"submit -py f.py":                    "expected FILE:FUNCTION",
+		"submit -node :g":                    "expected FILE or FILE:EXPORT",
+		"submit -py no.py:g":                 `file "no.py" doesn't exist`,
+		"submit -py src:g":                   "isn't a regular file",
+		"submit -py f.py:g word":             "isn't valid JSON",
+		"submit -py f.py:g -node f.js":       "can't be used together",
+		"submit -py f.py:g -in a:f.py":       "both be uploaded as f.py",
+		"submit -py f.py:g -stdin":           "-stdin can't be used with -py",
+		"map -py f.py:g -dir /{} ::: a":      "-dir can't be used with -py",
+		"map -node f.js -checkpoint c ::: a": "-checkpoint can't be used with -node",
 	} {
-		if _, said := l.RunLine(line, 125); !strings.Contains(said, want) || strings.Count(said, "\n") != 1 {
-			t.Errorf("%s says %q, want one line with %q", line, said, want)
+		if _, said := l.RunLine(line, 125); !strings.Contains(said, want) || countMessages(said) != 1 {
+			t.Errorf("%s says %q, want one error with %q", line, said, want)
 		}
 	}
 }
@@ -134,10 +134,10 @@ func TestMapWarnsOnceOfAnInputThatIsBrokenJSON(t *testing.T) {
 	l := newCalleeLab(t)
 
 	for args, want := range map[string]string{
-		"-py f.py:g ::: {} {a} [b":           `input 2, "{a}", is not JSON`,
+		"-py f.py:g ::: {} {a} [b":           `input 2 ("{a}") isn't valid JSON`,
 		"-q -node f.js ::: [1,":              "unexpected end of JSON input",
-		"-q -detach -py f.py:g ::: [NaN]":    `input 1, "[NaN]"`,
-		"-py f.py:g ::: a ::: [b":            `input 1, "[b"`,
+		"-q -detach -py f.py:g ::: [NaN]":    `input 1 ("[NaN]")`,
+		"-py f.py:g ::: a ::: [b":            `input 1 ("[b")`,
 		"-py f.py:g -text ::: [NaN]":         "",
 		"-py f.py:g ::: a[ [1] {}":           "",
 		"-py f.py:g -colsep , {1} ::: a,[b]": "",
@@ -145,7 +145,7 @@ func TestMapWarnsOnceOfAnInputThatIsBrokenJSON(t *testing.T) {
 		_, said := l.RunLine("map "+args, 0)
 
 		wantWarnings := min(1, len(want))
-		if !strings.Contains(said, want) || strings.Count(said, "is not JSON") != wantWarnings {
+		if !strings.Contains(said, want) || strings.Count(said, "isn't valid JSON") != wantWarnings {
 			t.Errorf("map %s says %q, want %d warnings with %q", args, said, wantWarnings, want)
 		}
 	}
@@ -155,7 +155,7 @@ func TestSubmitRejectsAnArgumentThatIsBrokenJSON(t *testing.T) {
 	l := newCalleeLab(t)
 
 	for _, function := range []string{"-py f.py:g", "-node f.js", "-func f", "-js x=>x"} {
-		if _, said := l.RunLine("submit -q "+function+" [NaN]", 125); !strings.Contains(said, `"[NaN]", is not JSON`) {
+		if _, said := l.RunLine("submit -q "+function+" [NaN]", 125); !strings.Contains(said, `("[NaN]") isn't valid JSON`) {
 			t.Errorf("submit %s says %q, want that the argument is not JSON", function, said)
 		}
 	}

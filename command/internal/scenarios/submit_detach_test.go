@@ -59,7 +59,7 @@ func TestSignalLeavesDetachedJobRunning(t *testing.T) {
 					p.next("").exit <- 0
 				}
 				p.run(0, "attach last")
-				p.wantSaid(0, "change -detach last", "has ended")
+				p.wantSaid(0, "change -detach last", "already finished")
 			})
 		})
 	}
@@ -126,7 +126,7 @@ func TestChangeThatEndsEarlyLeavesJobFollowed(t *testing.T) {
 
 		more.Close()
 		first.exit <- 0
-		if got := <-status; got != 0 || !strings.Contains(c.Err.String(), "is not detached") {
+		if got := <-status; got != 0 || !strings.Contains(c.Err.String(), "wasn't detached") {
 			t.Errorf("map = %d, %q; want 0 and a notice", got, &c.Err)
 		}
 	})

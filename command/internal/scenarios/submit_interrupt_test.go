@@ -27,10 +27,10 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 		args []string
 		want string
 	}{
-		{"submit is not accepted", "/v1/tasks", []string{"submit"}, "may have the task"},
-		{"submit is not stopped", "/cancel", []string{"submit"}, "cannot stop job"},
-		{"map is not accepted", "/v1/batches", []string{"map"}, "may have the task"},
-		{"map is not stopped", "/cancel", []string{"map", "-lb"}, "cannot stop job"},
+		{"submit is not accepted", "/v1/tasks", []string{"submit"}, "may have accepted the job"},
+		{"submit is not stopped", "/cancel", []string{"submit"}, "can't stop job"},
+		{"map is not accepted", "/v1/batches", []string{"map"}, "may have accepted the job"},
+		{"map is not stopped", "/cancel", []string{"map", "-lb"}, "can't stop job"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			reached := make(chan struct{}, 10)

@@ -42,7 +42,7 @@ func enterProject(t *testing.T) (home string) {
 func reachIn(said, home string) string {
 	var lines []string
 	for line := range strings.SplitSeq(said, "\n") {
-		if rest, found := strings.CutPrefix(line, "scagent: job.json reaches outside this directory: it "); found {
+		if rest, found := strings.CutPrefix(line, "scagent: warning: job.json reaches outside this directory: it "); found {
 			lines = append(lines, strings.ReplaceAll(rest, home, "HOME"))
 		}
 	}
@@ -53,28 +53,28 @@ func TestOptionsFileNamesWhatIsOutside(t *testing.T) {
 	cases := []struct{ file, line, want string }{
 		{`"in": ["own", "lib", "inner"], "env": "A=~/b", "out": "*.png", "out-dir": "../project/new"`, "submit x", ""},
 		{`"joblog": "../log", "env": "TOKEN"`, "map -joblog log -env TOKEN -in ../secret x ::: 1", ""},
-		{`"in": "../secret", "secret-env": "TOKEN", "joblog": "../log"`, "map x ::: 1", "sends ../secret; it sends the variable TOKEN; it writes ../log"},
+		{`"in": "../secret", "secret-env": "TOKEN", "joblog": "../log"`, "map x ::: 1", "uploads ../secret, and sends the variable TOKEN, and writes ../log"},
 
 		// Each flag
 		{`"env": "TOKEN"`, "submit x", "sends the variable TOKEN"},
-		{`"in": "~/secret:s"`, "submit x", "sends HOME/secret"},
-		{`"setup": "y", "setup-in": "~/far/*"`, "submit x", "sends 'HOME/far/*'"},
-		{`"file": "~/f.py"`, "submit", "sends HOME/f.py"},
-		{`"py": "~/f.py:f"`, "submit", "sends HOME/f.py"},
-		{`"node": "~/secret"`, "submit", "sends HOME/secret"},
-		{`"js": "@~/secret"`, "submit", "sends HOME/secret"},
-		{`"git": "~/far"`, "submit x", "sends HOME/far"},
-		{`"task": "task.json"`, "submit", "sends key.txt -> HOME/secret"},
+		{`"in": "~/secret:s"`, "submit x", "uploads HOME/secret"},
+		{`"setup": "y", "setup-in": "~/far/*"`, "submit x", "uploads 'HOME/far/*'"},
+		{`"file": "~/f.py"`, "submit", "uploads HOME/f.py"},
+		{`"py": "~/f.py:f"`, "submit", "uploads HOME/f.py"},
+		{`"node": "~/secret"`, "submit", "uploads HOME/secret"},
+		{`"js": "@~/secret"`, "submit", "uploads HOME/secret"},
+		{`"git": "~/far"`, "submit x", "uploads HOME/far"},
+		{`"task": "task.json"`, "submit", "uploads key.txt -> HOME/secret"},
 		{`"out": "x", "out-dir": "~/new"`, "submit x", "writes HOME/new"},
-		{`"image": "~/secret"`, "map x ::: 1", "sends HOME/secret"},
-		{`"image": "mine", "image-in": "~/secret", "image-exclude": "/usr"`, "map x ::: 1", "sends HOME/secret"},
-		{`"stdin": "~/secret"`, "map x ::: 1", "sends HOME/secret"},
-		{`"a": "~/secret"`, "map x", "sends HOME/secret"},
+		{`"image": "~/secret"`, "map x ::: 1", "uploads HOME/secret"},
+		{`"image": "mine", "image-in": "~/secret", "image-exclude": "/usr"`, "map x ::: 1", "uploads HOME/secret"},
+		{`"stdin": "~/secret"`, "map x ::: 1", "uploads HOME/secret"},
+		{`"a": "~/secret"`, "map x", "uploads HOME/secret"},
 
 		// Links
-		{`"in": "*.txt"`, "submit x", "sends key.txt -> HOME/secret"},
-		{`"in": "lib/deep/../secret"`, "submit x", "sends lib/deep/../secret -> HOME/secret"},
-		{`"links": "copy"`, "submit -in lib x", "sends lib/deep -> HOME/far"},
+		{`"in": "*.txt"`, "submit x", "uploads key.txt -> HOME/secret"},
+		{`"in": "lib/deep/../secret"`, "submit x", "uploads lib/deep/../secret -> HOME/secret"},
+		{`"links": "copy"`, "submit -in lib x", "uploads lib/deep -> HOME/far"},
 		{`"links": "copy", "in": "lib", "exclude": "~/project/lib/deep"`, "submit x", ""},
 		{`"joblog": "dangling"`, "map x ::: 1", "writes dangling -> HOME/new"},
 		{`"joblog": "loop"`, "map x ::: 1", ""},
@@ -83,10 +83,10 @@ func TestOptionsFileNamesWhatIsOutside(t *testing.T) {
 
 		// Replacement strings
 		{`"in": "{}", "out": "{}.gz"`, "map x ::: own", ""},
-		{`"in": "~/far/{}:f"`, "map x ::: a b", "sends 'HOME/far/*'"},
-		{`"in": "{}:f"`, "map x ::: own ../far/a key.txt", "sends ../far/a, key.txt -> HOME/secret"},
-		{`"stdin": "{//}./secret"`, "map x ::: a", "sends ../secret"},
-		{`"a": "list"`, "map -in {}:f x", "sends ../secret"},
+		{`"in": "~/far/{}:f"`, "map x ::: a b", "uploads 'HOME/far/*'"},
+		{`"in": "{}:f"`, "map x ::: own ../far/a key.txt", "uploads ../far/a, key.txt -> HOME/secret"},
+		{`"stdin": "{//}./secret"`, "map x ::: a", "uploads ../secret"},
+		{`"a": "list"`, "map -in {}:f x", "uploads ../secret"},
 		{`"out": "{}:~/new/{}"`, "map x ::: a", "writes 'HOME/new/*'"},
 		{`"out": "{}/deep/*"`, "map x ::: lib", "writes lib/deep -> HOME/far"},
 	}
@@ -133,7 +133,7 @@ func TestManyOutsidePathsAreNamedByTheirDirectory(t *testing.T) {
 	}
 
 	_, said = cmdtest.DryRunOf(t, strings.NewReader(list.String()), "-options", "job.json", "x")
-	if got, want := reachIn(said, home), "sends ../far/0\nsends files below HOME/far"; got != want {
+	if got, want := reachIn(said, home), "uploads ../far/0\nuploads files below HOME/far"; got != want {
 		t.Errorf("for a pipe, map says %q, want %q", got, want)
 	}
 }

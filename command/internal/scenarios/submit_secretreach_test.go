@@ -32,7 +32,7 @@ func TestSecretVariableNamesTokenHost(t *testing.T) {
 			"retry -secret-env KEY " + failedJob("submit -q -detach -trusted x"):      false,
 		} {
 			said := failedJob(line)
-			if got := strings.Contains(said, "may reach n2, which has only a worker token"); got != warns {
+			if got := strings.Contains(said, "may be sent to n2, which has only a worker token"); got != warns {
 				t.Errorf("%s says %q, want a warning = %t", line, said, warns)
 			}
 		}

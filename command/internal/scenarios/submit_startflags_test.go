@@ -42,9 +42,9 @@ func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
 	a.run("wait "+good+" "+bad, 1, "")
 	a.run("submit -on w1 -after "+good[20:]+" -after-any "+bad+" x", 0, "w1\n")
 	a.run("map -on w2 -after "+good+" x ::: 1 2", 0, "w2\nw2\n")
-	why := "not started: it waited for " + bad[18:]
+	why := "not started: it depends on " + bad[18:]
 	a.run("submit -after "+good+","+bad+" x", cmdutil.ExitCancelled, why)
-	a.run("submit -after "+bad+" x", cmdutil.ExitCancelled, "see: scagent status "+bad[18:])
+	a.run("submit -after "+bad+" x", cmdutil.ExitCancelled, "see why with: scagent status "+bad[18:])
 	a.run("map -after "+bad+" x ::: 1 2", cmdutil.ExitCancelled, why)
 	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), cmdutil.ExitCancelled, why)
 }
@@ -61,15 +61,15 @@ func TestWaitingJobNamesTheJobBeforeIt(t *testing.T) {
 		first := a.run(line, 0, "")
 		second := a.run("submit -detach -after "+first+" x", 0, "")
 
-		waitFor(t, func() bool { return strings.Contains(a.run("status "+second, 0, ""), "has not ended") })
-		a.run("status "+second, 0, "job "+first[18:]+" ("+label+") has not ended")
+		waitFor(t, func() bool { return strings.Contains(a.run("status "+second, 0, ""), "hasn't ended yet") })
+		a.run("status "+second, 0, "job "+first[18:]+" ("+label+") hasn't ended yet")
 	}
 }
 
 func TestDetachedJobWithoutWorkerSaysThatItIsAccepted(t *testing.T) {
 	t.Parallel()
 	a := newJobAgent(t)
-	a.run(`submit -detach -one -where name=="w9" x`, 0, "; the job is accepted, and waits for a worker; to drop it: scagent cancel ")
+	a.run(`submit -detach -one -where name=="w9" x`, 0, "\nscagent: hint: the job stays queued until a worker matches, or cancel it with: scagent cancel ")
 }
 
 func TestJobWithTimeIsDetachedListedAndCancelled(t *testing.T) {
@@ -92,13 +92,13 @@ func TestInvalidStartFlagError(t *testing.T) {
 	a := newJobAgent(t)
 	for line, want := range map[string]string{
 		"submit -at 2020-01-01T06:00 x":  "is in the past",
-		"submit -every often x":          "want a duration such as 15m",
-		"submit -after 1 x":              "not an id",
+		"submit -every often x":          "expected a duration such as 15m",
+		"submit -after 1 x":              "use an ID that scagent tasks lists",
 		"submit -at= x":                  "-at is empty",
 		"submit -key= x":                 "-key is empty",
-		"map -key k -joblog l -resume x": "-key and -resume exclude",
-		"map -at +1h -lb x ::: 1":        "-at and -lb exclude each other",
-		"map -on {} -on w1 x ::: w2":     "leave out the other names",
+		"map -key k -joblog l -resume x": "-key can't be used with -resume",
+		"map -at +1h -lb x ::: 1":        "-at can't be used with -lb",
+		"map -on {} -on w1 x ::: w2":     "can't combine a placeholder with other names",
 		"map -detach -on {} x ::: w9":    `no worker is named "w9"`,
 
 		"map -wait-workers 0 -on {} x ::: w9": `no worker is named "w9"`,
@@ -120,7 +120,7 @@ func TestRunGoesHostByHost(t *testing.T) {
 		}
 	}
 	a.run("map -k -on {} x ::: w2 w2 w1", 0, "w2\nw2\nw1\n")
-	a.run("map -on {} x ::: ", 1, "no worker for an empty input")
+	a.run("map -on {} x ::: ", 1, "the input is empty, so -on has no worker")
 }
 
 func TestGraceReachesTask(t *testing.T) {
@@ -134,7 +134,7 @@ func TestKeyReturnsEarlierJob(t *testing.T) {
 	t.Parallel()
 	a := newJobAgent(t)
 	id := a.run("submit -detach -key k -on w2 x", 0, "")
-	said := "scagent: nothing was submitted: " + id[18:] + " has the same -key\n"
+	said := "scagent: note: nothing was submitted, because job " + id[18:] + " has the same -key\n"
 	a.run("submit -key k fail", 0, "w2\n"+said)
 	a.run("submit -detach -key k fail", 0, id+"\n"+said)
 	a.run("map -detach -key k fail ::: 1", 0, id+"\n"+said)

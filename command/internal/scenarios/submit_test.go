@@ -32,23 +32,23 @@ func TestSubmit(t *testing.T) {
 	}{
 		{"one target", []string{"-on", "w1", "echo", "a\nb"}, 0, "a\nb", ""},
 		{"own status", []string{"-on", "w1", "fail", "oops"}, 3, "", "oops"},
-		{"status in eight bits", []string{"-on", "w1", "exit", "1000"}, 255, "", "scagent: w1: exit 1000\n"},
+		{"status in eight bits", []string{"-on", "w1", "exit", "1000"}, 255, "", "scagent: error: w1: exit 1000\n"},
 		{"function", []string{"-func", "f", `{"a":[1, 2]}`}, 0, `{"a":[1,2]}` + "\n", ""},
-		{"function that fails", []string{"-on", "w1", "-func", "f"}, 1, "", "scagent: w1: failed: no arguments\n"},
+		{"function that fails", []string{"-on", "w1", "-func", "f"}, 1, "", "scagent: error: w1: no arguments\n"},
 		{"function that fails, quietly", []string{"-q", "-on", "w1", "-func", "f"}, 1, "", ""},
-		{"no such function", []string{"-func", "g", "-wait-workers", "1ms"}, 125, "", `scagent: no worker matches: 0 of 2 workers match: 2 are without function "g"` + "\n"},
+		{"no such function", []string{"-func", "g", "-wait-workers", "1ms"}, 125, "", `scagent: error: neither of the 2 workers has the function "g"` + "\n"},
 		{"folded", []string{"-all", "-fold", "echo", "x\n"}, 0, "w1,w2:\nx\n", ""},
-		{"a line for a program", []string{"-on", "w1", "echo /a*"}, 127, "", "scagent: w1: exit 127: echo /a*: no such program\n" +
-			"scagent: this was taken as the name of one program; to run a shell line, use: -shell 'echo /a*'\n"},
-		{"several", []string{"-all", "exit", "1"}, 2, "", "scagent: w1: exit 1\nscagent: w2: exit 1\n"},
+		{"a line for a program", []string{"-on", "w1", "echo /a*"}, 127, "", "scagent: error: w1: exit 127: echo /a*: no such program\n" +
+			"scagent: note: the whole command was treated as a program name\nscagent: hint: run it in a shell with: -shell 'echo /a*'\n"},
+		{"several", []string{"-all", "exit", "1"}, 2, "", "scagent: error: w1: exit 1\nscagent: error: w2: exit 1\n"},
 		{"several, quietly", []string{"-all", "-q", "exit", "1"}, 2, "", ""},
 		{"one of several by its flags", []string{"-where", `name == "w2"`, "echo", "x"}, 0, "w2: x\n", ""},
 		{"retry on several", []string{"-where", `name == "w1"`, "-retry", "1", "-q", "flaky", "x"}, 0, "w1: x 2\n", ""},
 		{"standard input", []string{"-stdin", "cat"}, 0, "the input", ""},
-		{"unknown worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, 125, "", `scagent: no worker matches: no worker is named "w9"; there are w1, w2` + "\n"},
-		{"too few workers", []string{"-all", "-expect", "3", "-wait-workers", "1ms", "echo"}, 125, "", "scagent: no worker matches: 2 workers match and 3 are expected\n"},
+		{"unknown worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, 125, "", "scagent: error: no worker is named \"w9\"\nscagent: note: the workers are w1, w2\n"},
+		{"too few workers", []string{"-all", "-expect", "3", "-wait-workers", "1ms", "echo"}, 125, "", "scagent: error: expected 3 matching workers, but found 2\n"},
 		{"dry run", []string{"-where", `name == "w2"`, "-dry-run", "echo"}, 0, "NAME  TAKES  WHY\nw1    no     name == \"w2\" is false (name is \"w1\")\nw2    yes    matches\n", ""},
-		{"flags of another case", []string{"-join", "10.0.0.1", "echo"}, 125, "", "scagent: -join is only where no agent runs, and one does at " + addr + "; leave it out, or stop it\n"},
+		{"flags of another case", []string{"-join", "10.0.0.1", "echo"}, 125, "", "scagent: error: can't use -join, because an agent is already running at " + addr + "\nscagent: hint: remove the flag, or stop the agent\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cmdtest.NewConsole("the input").Want(t, append([]string{"submit", "-addr", addr}, c.args...), c.status, c.stdout, c.stderr)
@@ -151,7 +151,7 @@ func TestInterruptCancelsAndWaits(t *testing.T) {
 			con.SignalQueue <- c.signal
 		}()
 		con.Want(t, []string{"submit", "-addr", addr, "-all", "-no-prefix", "x"}, 130, "up\nup\n",
-			"scagent: stopping the tasks; ^C once more to kill them\nscagent: w1: cancelled\nscagent: w2: cancelled\n")
+			"scagent: stopping the tasks (press Ctrl-C again to kill them)\nscagent: w1: cancelled\nscagent: w2: cancelled\n")
 		for range 2 {
 			if err := <-reasons; err.Error() != (&tasks.StopError{Reason: c.reason}).Error() {
 				t.Errorf("%v stopped a task with %v, want %v", c.signal, err, c.reason)
@@ -209,7 +209,7 @@ func TestSubmitStdoutWriteError(t *testing.T) {
 	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	con := cmdtest.NewConsole("")
 	con.Stdout = cmdtest.WriteLog{Log: new([]string), Name: "", Err: syscall.ENOSPC}
-	con.Want(t, []string{"submit", "-addr", addr, "echo", "x"}, 125, "", "scagent: write standard output: no space left on device\n")
+	con.Want(t, []string{"submit", "-addr", addr, "echo", "x"}, 125, "", "scagent: error: write standard output: no space left on device\n")
 }
 
 // All tasks of a run usually leave the same processes.
@@ -256,8 +256,9 @@ func TestRestartedTaskPrintsNotice(t *testing.T) {
 		}
 	}))
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
-		"scagent: w2: starts again, attempt 2; output that it repeats is printed only once\n"+
-			"scagent: w2: starts again, attempt 2; ignore its earlier output on stdout, which differs; -group prints only the attempt that counts\n")
+		"scagent: note: w2: the task restarted (attempt 2)\nscagent: note: output that it repeats is printed only once\n"+
+			"scagent: warning: w2: the task restarted (attempt 2)\nscagent: note: ignore its earlier output on stdout, because its new output is different\n"+
+			"scagent: hint: to print only the final attempt, add -group\n")
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
 }
 
@@ -269,20 +270,20 @@ func TestBrokenStreamIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: id, Tasks: make([]api.SubmittedTask, 1)}})
+		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: id, Tasks: []api.SubmittedTask{{ID: id}}}})
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamOutput, Stream: "stdout", DataBase64: []byte("begun")})
 	}))
 	con := cmdtest.NewConsole("")
 	con.Env.Patience = time.Millisecond
 	con.Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
-		"scagent: the agent hung up; job "+id.String()+" may go on, see: scagent status "+id.String()+"\n")
+		"scagent: error: the agent closed the connection\nscagent: hint: job "+id.String()+" may still be running, so check it with: scagent status "+id.String()+"\n")
 }
 
 func TestSubmitWithoutAgentAtAddress(t *testing.T) {
 	t.Parallel()
 	con := cmdtest.NewConsole("")
 	status := command.Run(&con.Env, []string{"submit", "-addr", "unix:///nowhere/1.sock", "x"})
-	if want := "scagent: no agent answers at unix:///nowhere/1.sock"; status != 125 || !strings.HasPrefix(con.Err.String(), want) {
+	if want := "scagent: error: no agent is running at unix:///nowhere/1.sock"; status != 125 || !strings.HasPrefix(con.Err.String(), want) {
 		t.Errorf("status = %d, stderr %q; want 125 and %q", status, con.Err.String(), want)
 	}
 }

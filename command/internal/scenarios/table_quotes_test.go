@@ -19,14 +19,14 @@ func TestTablesKeepTheirCells(t *testing.T) {
 		{"empty cell between spaces", " ", "a  \"b c\"\n", `a '' 'b c'|`, ""},
 		{"blanks", ",", "a , \" b \", \n", `a ' b ' ''|`, ""},
 		{"quote inside a cell", ",", "5\" disk,\"a,b\"\n", `'5" disk' a,b|`, ""},
-		{"text after a quote", ",", "\"a\" b,c\nd,e\n", `'"a" b' c|d e|`, "its quotes are plain text"},
+		{"text after a quote", ",", "\"a\" b,c\nd,e\n", `'"a" b' c|d e|`, "its quotes are kept"},
 		{"separator of two characters", "::", "\"a::b\n", `'"a' b|`, ""},
 		{"empty row", ",", "a,b\n,\n", `a b|'' ''|`, "line 2 has only empty cells"},
 		{"line of blanks", ",", "a\n  \n", `a|''|`, "line 2 has only empty cells"},
 		{"quote without an end", ",", "a,b\nc,\"d\ne,f\n", "a b|", "line 2 has a quote that is never closed"},
 		{"second quote without an end", ",", "\"a\nb\",\"c\nd\n", "", "line 2 has a quote that is never closed"},
-		{"quote without an end before another", ",", "a,\"b\nc,d\ne,\"f\"\n", "", "line 1 has a quote that is not closed before the quote in line 3"},
-		{"quote without an end in a long table", ",", "\"" + strings.Repeat(strings.Repeat("a", 999)+"\n", 600), "", "line 1 has a quote that is not closed within"},
+		{"quote without an end before another", ",", "a,\"b\nc,d\ne,\"f\"\n", "", "line 1 has a quote that isn't closed before the quote in line 3"},
+		{"quote without an end in a long table", ",", "\"" + strings.Repeat(strings.Repeat("a", 999)+"\n", 600), "", "line 1 has a quote that isn't closed within"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, said := cmdtest.DryRunOf(t, strings.NewReader(c.table), "-colsep", c.separator, "run")
@@ -43,7 +43,7 @@ func TestTablesKeepTheirCells(t *testing.T) {
 func TestTitleAboveHeaderIsNamed(t *testing.T) {
 	t.Parallel()
 	_, said := cmdtest.DryRunOf(t, strings.NewReader("Report,\nid,name\n1,a\n"), "-header", "-colsep", ",", "x", "{name}")
-	cmdtest.WantMessage(t, said, `{name} is not a column of the first row, but of the row "id,name"`)
+	cmdtest.WantMessage(t, said, `{name} is a column in the row "id,name", but not in the first row`)
 }
 
 func TestEmptyRowsCanBeOmitted(t *testing.T) {
@@ -65,12 +65,12 @@ func TestQuotedInputWithLineBreakIsNotCut(t *testing.T) {
 func TestWordThatResemblesColumnGetsWarning(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ args, said string }{
-		{"-colsep , x {sample}", `{sample} is not a column and stays as plain text; did you mean the column "Sample"?`},
-		{"-colsep , x a/{Smaple/.}.txt", `{Smaple} is not a column`},
+		{"-colsep , x {sample}", `{sample} isn't a column, so it's left unchanged (columns: "Sample", "Out Dir", "id")` + "\nscagent: hint: " + `did you mean the column "Sample"?`},
+		{"-colsep , x a/{Smaple/.}.txt", `{Smaple} isn't a column`},
 		{"-colsep , -shell {out_dir}", `"Out Dir"`},
 		{"-colsep , -env A={ID} x", `"id"`},
-		{"-colsep , -I [] x [sample] {sample}", `[sample] is not a column`},
-		{"x {Smaple}", `which -colsep ',' would split`},
+		{"-colsep , -I [] x [sample] {sample}", `[sample] isn't a column`},
+		{"x {Smaple}", `to split the column "Sample,Out Dir,id", use -colsep ','`},
 		{"-colsep , x {Sample} {print} ${sample} a{7} {a,b} {}", ""},
 	} {
 		t.Run(c.args, func(t *testing.T) {
@@ -88,10 +88,10 @@ func TestWordThatResemblesColumnGetsWarning(t *testing.T) {
 func TestUnknownColumnGetsWarningDespiteQuiet(t *testing.T) {
 	t.Parallel()
 	for word, said := range map[string]string{
-		"{genome}":         `{genome} is not a column and stays as plain text (columns: "sample", "point")`,
-		"{genome/.}.fa":    "{genome} is not a column",
-		"{Größe in mm}":    "{Größe in mm} is not a column",
-		"{smaple}":         `did you mean the column "sample"? (columns: "sample", "point")`,
+		"{genome}":         `{genome} isn't a column, so it's left unchanged (columns: "sample", "point")`,
+		"{genome/.}.fa":    "{genome} isn't a column",
+		"{Größe in mm}":    "{Größe in mm} isn't a column",
+		"{smaple}":         `(columns: "sample", "point")` + "\nscagent: hint: " + `did you mean the column "sample"?`,
 		"{print}":          "",
 		"{print NF}":       "",
 		"{ print $1 }":     "",

@@ -33,6 +33,6 @@ func TestLastArgumentOfEachShellCommandIsOptional(t *testing.T) {
 
 func TestShortFirstRowIsNotOnlyTakenForTitle(t *testing.T) {
 	runTableCases(t, []tableCase{
-		{"no header", "-colsep , x {1} {2}", "c\na,b\n", "", "if the first row is data, add separators"},
+		{"no header", "-colsep , x {1} {2}", "c\na,b\n", "", "if the first row is data, add its missing separators"},
 	})
 }
