@@ -1,0 +1,47 @@
+//go:build integration && unix
+
+package scenarios
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestTasksWithTheSameConflictShareOneError(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		said := p.run(125, "map -project -j 1 edit write,a,{} ::: 1 2 3 4")
+		p.wantFiles("CONFLICT/a=" + strings.Join(versionsBelow(".scagent-conflicts"), " CONFLICT/a=") + " a=1")
+
+		if strings.Count(said, "scagent: error: ") != 1 || !strings.Contains(said, "scagent: error: input 4 and 2 others: ") {
+			t.Errorf("want one error for three tasks:\n%s", said)
+		}
+
+		var found []string
+		for _, place := range conflictPlace.FindAllString(said, -1) {
+			found = append(found, versionsBelow(place)...)
+		}
+		slices.Sort(found)
+		if found = slices.Compact(found); !slices.Equal(found, []string{"2", "3", "4"}) {
+			t.Errorf("the message leads to the versions %q, want 2, 3 and 4:\n%s", found, said)
+		}
+	})
+}
+
+// conflictPlace matches the directory of all conflicts, or a path in it.
+var conflictPlace = regexp.MustCompile(`\.scagent-conflicts(/\w+)*`)
+
+// versionsBelow returns the contents of the files with the name "a" at or below a path.
+func versionsBelow(place string) (versions []string) {
+	filepath.WalkDir(place, func(path string, _ fs.DirEntry, err error) error {
+		if text, err := os.ReadFile(path); err == nil && filepath.Base(path) == "a" {
+			versions = append(versions, string(text))
+		}
+		return err
+	})
+	return versions
+}
