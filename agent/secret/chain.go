@@ -152,7 +152,7 @@ func (c Chain) Text() []byte {
 // #.
 func ParseChain(b []byte) (Chain, error) {
 	if len(b) > maxFileBytes {
-		return nil, fmt.Errorf("not a secret: it's %d bytes long, and the limit is %d", len(b), maxFileBytes)
+		return nil, fmt.Errorf("not a secret: it's longer than the limit of %d bytes", maxFileBytes)
 	}
 
 	var c Chain

@@ -105,7 +105,7 @@ func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
 	noteLeftOut(e, plan.LeftOut, "to keep it in the pool, run this command on a host that knows it")
 
-	if !e.InTerminal || !e.Confirm("Check that you recognize every host that gets the new secret. Remove the others?") {
+	if !e.InTerminal || !e.Confirm("Check that you recognize every host that gets the new secret. Continue?") {
 		return errors.New("nothing was changed; hint: to remove the hosts without being asked, add -yes")
 	}
 	return nil

@@ -430,7 +430,11 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	}
 
 	m.fileWarnings.printRepeats(m.Out.Printer)
-	m.summary.Total = m.ended
+	halt := m.haltMessage()
+	halted := halt != ""
+	if !halted { // otherwise the message of the halt gives the total
+		m.summary.Total = m.ended
+	}
 	m.summary.Print(m.Out.Printer)
 
 	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
@@ -442,8 +446,6 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 
 	m.noteDropped()
 
-	halt := m.haltMessage()
-	halted := halt != ""
 	if halted {
 		m.Out.Status("%s", halt)
 	}
@@ -453,8 +455,9 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.log.forgetDelivered()
 	}
 
+	hasFound := halted && m.o.Halt.What == "success"
 	if broken == nil && !wasStopped {
-		m.sayLastWords()
+		m.sayLastWords(hasFound)
 	}
 
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
@@ -464,19 +467,20 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		return 0, err
 	case len(m.openJobs) > 0 && !halted && m.tally.Cancelled == 0:
 		return 0, errors.New("lost the connection to the agent, so the running tasks are cancelled")
-	case halted && m.o.Halt.What == "success":
+	case hasFound:
 		return cmdutil.ExitOK, nil
 	}
 	return m.tally.MapExitStatus(), nil
 }
 
 // sayLastWords ends a list that has run to its end: with the closing line of a project, and with the commands for its failures.
-func (m *mapper) sayLastWords() {
+// A search that has found its result needs no retry.
+func (m *mapper) sayLastWords(hasFound bool) {
 	if m.o.HasProject() {
 		m.closing.Print(m.Env, m.files.Tally())
 	}
 
-	if agentHasJob := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on; agentHasJob {
+	if agentHasJob := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on; agentHasJob && !hasFound {
 		m.tally.SuggestRetry(m.Env.Messages(), m.batch.Run)
 	}
 }

@@ -93,6 +93,9 @@ func (m *mapper) noteUnwritten(job *openJob, err error) {
 
 	others := fmt.Sprintf(" and %d %s", m.sameConflicts, tasks.Plural(m.sameConflicts, "other", "others"))
 	m.failed = fmt.Errorf("input %d%s: %w", job.Seq, render.If(m.sameConflicts > 0, others), err)
+	if m.sameConflicts > 0 {
+		m.failed = fmt.Errorf("%w; note: the other tasks' versions are in .scagent-conflicts too, in one directory per task", m.failed)
+	}
 	if unnamed := m.conflicts - maxNamedConflicts; unnamed > 0 {
 		m.failed = fmt.Errorf("%w; note: %d more %s conflicts", m.failed, unnamed, tasks.Plural(unnamed, "task has", "tasks have"))
 	}
