@@ -61,6 +61,70 @@ func TestMembersFilters(t *testing.T) {
 	}
 }
 
+func TestMembersTableOmitsFinishedCommands(t *testing.T) {
+	agent, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	agent.Pool = []api.Member{
+		{Name: "finished", Roles: []string{"master"}, Status: "left", Temporary: true},
+		{Name: "crashed", Roles: []string{"master"}, Status: "failed", Temporary: true},
+		{Name: "running", Roles: []string{"master"}, Status: "alive", Temporary: true},
+		{Name: "borrowed", Roles: []string{"worker", "master"}, Status: "left", Temporary: true},
+		{Name: "permanent", Roles: []string{"master"}, Status: "left"},
+	}
+
+	for args, want := range map[string]string{
+		"":             "crashed running borrowed permanent",
+		"-json":        "finished crashed running borrowed permanent",
+		"-status left": "finished borrowed permanent",
+	} {
+		con := cmdtest.NewConsole("")
+		mustListMembers(t, con, "-addr "+addr+" "+args)
+
+		var listed []string
+		for _, m := range agent.Pool {
+			if strings.Contains(con.Out.String(), m.Name) {
+				listed = append(listed, m.Name)
+			}
+		}
+		if got := strings.Join(listed, " "); got != want {
+			t.Errorf("members %s lists %q, want %q", args, got, want)
+		}
+	}
+}
+
+func TestMembersRepeatsMissingSecretOnlyOnTerminal(t *testing.T) {
+	for _, c := range []struct {
+		posture    string
+		isTerminal bool
+		want       int // notes in three runs
+	}{{"open", true, 3}, {"open", false, 1}, {"secured", true, 0}} {
+		agent, addr := cmdtest.NewAgent(t, cmdtest.Script)
+		agent.Self.Posture = c.posture
+
+		con := cmdtest.NewConsole("")
+		con.ErrTerminal = c.isTerminal
+		con.Vars["XDG_CACHE_HOME"] = t.TempDir() // records the notes that were shown
+		for range 3 {
+			mustListMembers(t, con, "-addr "+addr)
+		}
+
+		if got := strings.Count(con.Err.String(), "this pool has no secret"); got != c.want {
+			t.Errorf("%+v: got %d notes:\n%s", c, got, &con.Err)
+		}
+	}
+}
+
+// mustListMembers runs "scagent members" with args.
+func mustListMembers(t *testing.T, con *cmdtest.Console, args string) {
+	t.Helper()
+	o, err := cmdtest.Parsed(membersFlags, strings.Fields(args))
+	if err == nil {
+		err = listMembers(t.Context(), &con.Env, o)
+	}
+	if err != nil {
+		t.Fatalf("members %s: %v", args, err)
+	}
+}
+
 func TestMembersTableShowsReasons(t *testing.T) {
 	got := formatMembers([]api.Member{{Name: "n1", Addr: "10.0.0.1", Port: 1, Roles: []string{"worker"}, Status: "alive", Slots: 1, Reason: "disk-full"}}, 0)
 	if !strings.Contains(got, " no:disk-full ") {
