@@ -29,6 +29,8 @@ var allowed = []string{
 	// These avoid saying something twice.
 	`strings.HasPrefix(t.Error, words)`,
 	`error.startsWith(words)`,
+	`strings.HasPrefix(t.Error, "timed out")`,
+	`strings.TrimPrefix(t.Error, "timed out")`,
 	`strings.Contains(t.Error, n.Text)`,
 	`strings.Contains(t.Notice, n.Text)`,
 	`strings.Contains(report.Problem, lacksSpace)`,
