@@ -43,7 +43,7 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 		{"unknown profile", "Profile", func(c *Config) { c.Profile = "moon" }},
 		{"too many slots", "Slots", func(c *Config) { c.Slots = 1 << 21 }},
 		{"data too large", "document too large", func(c *Config) { c.Data = []byte(`"` + strings.Repeat("d", 300<<10) + `"`) }},
-		{"seed without a host", `seed ":1"`, func(c *Config) { c.Join = []string{":1"} }},
+		{"seed without a host", `invalid address ":1"`, func(c *Config) { c.Join = []string{":1"} }},
 		{"advertised name", "advertise", func(c *Config) { c.Advertise = "example.com" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {

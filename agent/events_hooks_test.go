@@ -117,7 +117,7 @@ func TestHooksEndWithAgent(t *testing.T) {
 
 func TestInvalidHooks(t *testing.T) {
 	for want, change := range map[string]func(*agent.Config){
-		`agent: hook "a*=x": not the name of an event`:                func(c *agent.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} },
+		`agent: hook "a*=x": invalid event name`:                      func(c *agent.Config) { c.Hooks = []hook.Hook{{Pattern: "a*", Command: "x"}} },
 		`agent: invalid HookTimeout 0s: expected a positive duration`: func(c *agent.Config) { c.HookTimeout = 0 },
 	} {
 		cfg := agent.DefaultConfig()

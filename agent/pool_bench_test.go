@@ -139,9 +139,9 @@ func TestInvalidBench(t *testing.T) {
 			{"smaller than nothing", 1, api.BenchRequest{Size: -1}, api.CodeBadRequest, []string{"invalid size -1"}},
 			{"bad expression", 1, api.BenchRequest{Where: "(("}, api.CodeBadRequest, []string{"where: query: column 2"}},
 			{"no master", 2, api.BenchRequest{}, "not_master", []string{"-role worker,master"}},
-			{"nobody matches", 1, api.BenchRequest{Where: `name == "n9"`}, api.CodeNoMatch, []string{"0 of 2 workers match", "n9"}},
-			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"2 are without kind command; hint: measure only latency, throughput and fanout"}},
-			{"only commands", 1, api.BenchRequest{Only: []string{api.BenchPayload}}, api.CodeNoMatch, []string{"2 are without kind command"}},
+			{"nobody matches", 1, api.BenchRequest{Where: `name == "n9"`}, api.CodeNoMatch, []string{"neither of the 2 workers satisfies", "n9"}},
+			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"neither of the 2 workers runs command tasks; hint: measure only latency, throughput and fanout"}},
+			{"only commands", 1, api.BenchRequest{Only: []string{api.BenchPayload}}, api.CodeNoMatch, []string{"neither of the 2 workers runs command tasks"}},
 		} {
 			fs, err := benched(t, c.Agent(one.agent), one.request)
 			var e *api.Error
@@ -157,7 +157,7 @@ func TestBenchWithoutWorkersFailsSoon(t *testing.T) {
 		c := agenttest.New(t, 1, agenttest.Option(func(_ int, cfg *agent.Config) { cfg.Roles = []membership.Role{membership.RoleMaster} }))
 		start := time.Now()
 		err := c.Agent(1).Bench(t.Context(), api.BenchRequest{}, func(api.Figure) error { return nil })
-		if !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), "there are no workers; start `scagent agent`") || time.Since(start) > 5*time.Second {
+		if !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), `there are no workers; hint: run "scagent agent"`) || time.Since(start) > 5*time.Second {
 			t.Errorf("Bench = %v after %v", err, time.Since(start))
 		}
 	})

@@ -87,14 +87,14 @@ func TestOnlyWorkersOfPlatformWithFilesMatchProgram(t *testing.T) {
 		c.WaitMembers(t)
 		task, _ := travel.With(ship).Task("")
 		choices, err := c.Agent(1).DryRun(t.Context(), agentlab.Submission(task, tasks.All()))
-		if got := fmt.Sprintf("%+v", choices); err != nil || strings.Count(got, "not running programs for "+tasks.Platform) != 1 {
+		if got := fmt.Sprintf("%+v", choices); err != nil || strings.Count(got, "unable to run binaries for "+tasks.Platform) != 1 {
 			t.Errorf("DryRun = %s, %v; want one worker that runs no programs", got, err)
 		}
-		if _, err := travel.With(ship).Call(t.Context(), c.Agent(1), tasks.On("n2"), ""); err == nil || !strings.Contains(err.Error(), "programs") {
+		if _, err := travel.With(ship).Call(t.Context(), c.Agent(1), tasks.On("n2"), ""); err == nil || !strings.Contains(err.Error(), "can't run binaries") {
 			t.Errorf("Call on a worker that has the function and allows no files = %v", err)
 		}
 		task.Ship = "plan9/mips"
-		if _, err := c.Agent(1).Call(t.Context(), task, tasks.Any()); err == nil || !strings.Contains(err.Error(), "not running programs for plan9/mips") {
+		if _, err := c.Agent(1).Call(t.Context(), task, tasks.Any()); err == nil || !strings.Contains(err.Error(), "neither of the 2 workers can run binaries for plan9/mips") {
 			t.Errorf("Call for another platform = %v", err)
 		}
 	})

@@ -183,7 +183,7 @@ func TestRemakeIsBounded(t *testing.T) {
 		}
 
 		p.deleteAllBlobs()
-		p.wantFailure(p.submit(&pipeStep{name: "b", from: a}), "5 times already")
+		p.wantFailure(p.submit(&pipeStep{name: "b", from: a}), "already recreated them 5 times")
 		p.wantRuns(6, "a0")
 	})
 }
@@ -201,7 +201,7 @@ func TestRemakeThatFailsEndsConsumerAtOnce(t *testing.T) {
 		p.deleteAllBlobs()
 		p.setFailing("a")
 		c := p.submit(&pipeStep{name: "c", from: b, master: 2})
-		p.wantFailure(c, "did not succeed in making them again")
+		p.wantFailure(c, "failed to recreate them")
 
 		job, _ := p.wait(c)
 		if task, err := p.Agent(2).Task(job.Tasks[0].ID); err != nil || len(task.Past) != 1 {
@@ -239,7 +239,7 @@ func TestRemakeThatFailsKeepsEarlierResult(t *testing.T) {
 			t.Errorf("a follower of the round gets %v, want %d successes", states, width)
 		}
 		wantResult("after the round")
-		p.wantFailure(b, "did not succeed")
+		p.wantFailure(b, "failed to recreate them")
 
 		if _, err := p.jobsOf(a).FetchMatching(t.Context(), a.id, t.TempDir(), "a0"); err == nil {
 			t.Error("FetchMatching of the lost file has succeeded")

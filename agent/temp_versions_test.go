@@ -116,6 +116,6 @@ func TestCheckpointHasUsedItsVersion(t *testing.T) {
 		p.setFailing("")
 		p.deleteAllBlobs()
 		p.must(p.jobsOf(b).Retry(t.Context(), b.id, agent.RetrySpec{}))
-		p.wantFailure(b, "with other bytes")
+		p.wantFailure(b, "with different contents")
 	})
 }

@@ -61,21 +61,21 @@ func TestUsageErrorsEndWithHint(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"members -wehre x", 2, "scagent: error: unknown flag -wehre; did you mean -where?\nscagent: hint: for usage, see: scagent members -h\n"},
-		{"members --stauts=x", 2, "scagent: error: unknown flag --stauts; did you mean -status?\nscagent: hint: for usage, see: scagent members -h\n"},
-		{"members -where", 2, "scagent: error: flag -where needs a value\nscagent: hint: for usage, see: scagent members -h\n"},
-		{"members -role boss", 2, "scagent: error: -role is \"boss\"; want one of worker, master, tracker\nscagent: hint: for usage, see: scagent members -h\n"},
-		{"members x", 2, "scagent: error: unexpected argument \"x\"; want none\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members -wehre x", 2, "scagent: error: unknown flag -wehre\nscagent: hint: did you mean -where?\n"},
+		{"members --stauts=x", 2, "scagent: error: unknown flag --stauts\nscagent: hint: did you mean -status?\n"},
+		{"members -where", 2, "scagent: error: -where needs a value\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members -role boss", 2, "scagent: error: invalid -role \"boss\": expected one of worker, master, tracker\nscagent: hint: for usage, see: scagent members -h\n"},
+		{"members x", 2, "scagent: error: unexpected argument \"x\"\nscagent: hint: for usage, see: scagent members -h\n"},
 		{"available maybe", 2, "scagent: error: expected \"on\" or \"off\"\nscagent: hint: for usage, see: scagent available -h\n"},
 		{"cancel", 2, "scagent: error: missing job or task ID\nscagent: hint: use last for your latest job, or find an ID with: scagent tasks\n"},
 		{"invite -for 0s", 2, "scagent: error: invalid -for 0s: expected at least 1s\nscagent: hint: for usage, see: scagent invite -h\n"},
 		{"join", 2, "scagent: error: missing address or invitation\nscagent: hint: for usage, see: scagent join -h\n"},
 		{"data {", 2, "scagent: error: invalid data \"{\": expected KEY=VALUE, JSON or @FILE\nscagent: hint: for usage, see: scagent data -h\n"},
 		{"help targest", 2, "scagent: error: no command or help topic matches \"targest\"\nscagent: hint: did you mean targets?\n"},
-		{"submit", 125, "scagent: error: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js, -func or -task\nscagent: hint: for usage, see: scagent submit -h\n"},
+		{"submit", 125, "scagent: error: nothing to run: expected a command, -shell, -file, -git, -py, -node, -js, -func or -task\nscagent: hint: for usage, see: scagent submit -h\n"},
 		{"submit -xyzzy df", 125, "scagent: error: unknown flag -xyzzy\nscagent: hint: for usage, see: scagent submit -h\n"},
-		{"agent -on-event a", 2, "scagent: error: invalid -on-event \"a\": there is no =; want NAME=COMMAND, such as workerAvailable=./script\nscagent: hint: for usage, see: scagent agent -h\n"},
-		{"agent -on-event a*=b", 2, "scagent: error: invalid -on-event \"a*=b\": not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.**\nscagent: hint: for usage, see: scagent agent -h\n"},
+		{"agent -on-event a", 2, "scagent: error: invalid -on-event \"a\": expected NAME=COMMAND, such as workerAvailable=./script\nscagent: hint: for usage, see: scagent agent -h\n"},
+		{"agent -on-event a*=b", 2, "scagent: error: invalid -on-event \"a*=b\": invalid event name \"a*\"\nscagent: hint: use * for one whole part, or ** at the end for one or more, as in build.* and build.**\n"},
 		{"agent -hook-timeout 0s", 2, "scagent: error: invalid -hook-timeout 0s: expected more than 0\nscagent: hint: for usage, see: scagent agent -h\n"},
 	} {
 		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", c.want)

@@ -237,7 +237,7 @@ func TestStartErrorIsLogged(t *testing.T) {
 	f.emit(api.Event{Event: "a"})
 	f.emit(api.Event{Event: "a"})
 	f.await("two failures", func() bool { return f.Stats().Failed == 2 })
-	f.wantCount("there is no such directory here", 1)
+	f.wantCount("doesn't exist on this worker", 1)
 }
 
 func TestWarningsAreLimited(t *testing.T) {

@@ -52,7 +52,7 @@ func TestRemediesForEmptyListsAllowNothing(t *testing.T) {
 
 func TestWrongTypeIsNamedAsInTheFile(t *testing.T) {
 	_, err := Parse([]byte("{\n\"limits\": {\"memory_bytes\": \"1G\"}}"))
-	const want = "line 2: limits.memory_bytes is a string; want a whole number"
+	const want = "line 2: limits.memory_bytes is a string, expected a whole number"
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("Parse = %v, want %q", err, want)
 	}

@@ -46,7 +46,7 @@ func TestParse(t *testing.T) {
 		{"large", strings.Repeat(" ", MaxFileBytes+1), "more than"},
 	} {
 		if c.name == "all" && runtime.GOOS != "linux" {
-			c.want = "needs linux"
+			c.want = "works only on Linux"
 		}
 
 		p, err := Parse([]byte(c.text))

@@ -101,9 +101,9 @@ var details = []struct {
 		must(u.jobs.DropFiles(u.ctx, job.Run))
 		time.Sleep(5 * time.Second)
 		_, err := httpUser{c.receiver.APIHandler()}.send("GET /v1/tasks/ID/outputs", job.Tasks[0].ID, "")
-		wantText(err, "fetched before")
+		wantText(err, "may have been fetched")
 		_, err = u.jobs.Fetch(u.ctx, job.Run, c.t.TempDir())
-		wantText(err, "fetched before")
+		wantText(err, "may have been fetched")
 	}},
 	{"an invalid job is not submitted", func(c *column, u goUser) {
 		dir := c.t.TempDir()
@@ -153,7 +153,7 @@ var details = []struct {
 
 		id := c.start(request{command: "echo"})
 		_, err = web.send("GET /v1/tasks/ID/outputs", id, "")
-		wantText(err, "has not ended")
+		wantText(err, "hasn't finished")
 		c.wantEnd(id, "done")
 	}},
 	{"a wait outlasts a restart of n2", func(c *column, u goUser) {
@@ -203,14 +203,14 @@ func TestTemporaryAgentDropsTheFilesOfAJob(t *testing.T) {
 		c.runCell("drop", func(c *column) {
 			dir := c.directory(files{"src/a": strings.Repeat("y", 100<<10)})
 			id := u.submit(request{command: "copy src made", dir: dir, out: "made"})
-			wantText(u.jobs.DropFiles(u.ctx, id), "has not ended")
+			wantText(u.jobs.DropFiles(u.ctx, id), "until it has ended")
 
 			value(u.jobs.Wait(u.ctx, id))
 			must(u.jobs.DropFiles(u.ctx, id))
 			time.Sleep(5 * time.Second)
 
 			_, err := u.jobs.Fetch(u.ctx, id, t.TempDir())
-			wantText(err, "are gone")
+			wantText(err, "are no longer stored")
 		})
 	})
 }

@@ -107,7 +107,7 @@ func TestDropFilesOfJobThatNeverStarted(t *testing.T) {
 		ctx := c.t.Context()
 		task := c.submitter.submit(request{command: "echo", option: option{flags: "-at +1h"}})
 		run := c.get(task)[0].Run
-		wantText(jobs.DropFiles(ctx, run), "has not ended")
+		wantText(jobs.DropFiles(ctx, run), "until it has ended")
 
 		c.cancel(run)
 		c.wait(run)

@@ -180,7 +180,7 @@ func (c *column) repeat(id tasks.ID, r request) {
 
 	err := c.retry(id, r)
 	if c.place == anotherAgent {
-		wantText(err, "node n2")
+		wantText(err, "submitted on n2")
 		err = c.submitter.retry(id, r)
 	}
 	must(err)

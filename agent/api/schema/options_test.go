@@ -39,7 +39,7 @@ func TestOptionsHaveStartPaceKeyAndGrace(t *testing.T) {
 func TestInvalidStartOptionError(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"at":"1999-01-01"}`:        "in the past",
-		`{"at":"+1h","zone":"Mars"}`: "want a name such as",
+		`{"at":"+1h","zone":"Mars"}`: "expected a name such as",
 		`{"halt":"later"}`:           "options.halt",
 		`{"grace_seconds":-1}`:       "grace_seconds",
 	} {

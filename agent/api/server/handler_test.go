@@ -152,11 +152,11 @@ func TestOriginalTaskObjects(t *testing.T) {
 	post := func(body string) answer { return ask(t, h, "POST", "/v1/tasks?dry_run=1", body) }
 	var dry schema.DryRun
 	post(`{"task":{"type":"function","func":"function(a,b){return a+b}","args":[1,{"any":"field"}]},"options":{"wait_workers_seconds":0}}`).into(&dry)
-	if len(dry.Workers) != 2 || dry.Error == nil || dry.Error.Code != "no_match" || !strings.Contains(dry.Workers[0].Why, "kind js") {
+	if len(dry.Workers) != 2 || dry.Error == nil || dry.Error.Code != "no_match" || !strings.Contains(dry.Workers[0].Why, "js tasks") {
 		t.Errorf("a function = %+v, want that it is a task of kind js, which no worker here runs", dry)
 	}
 	post(`{"task":{"type":"file","fileName":"x.js"}}`).refused(400, "bad_task", "expected an absolute path")
-	post(`{"task":{"type":"wasm"}}`).refused(400, "bad_task", "want file, github or function")
+	post(`{"task":{"type":"wasm"}}`).refused(400, "bad_task", "expected file, github or function")
 	post(`{"task":{"type":"function","func":"x"},"targte":{}}`).refused(400, "bad_request", "targte")
 }
 

@@ -101,7 +101,7 @@ func TestBadBodies(t *testing.T) {
 		{"an object whose file is not there", `{"task":{"type":"file","fileName":"/no/such"}}`, "bad_task", []string{"/no/such"}},
 		{"an object whose file is relative", `{"task":{"type":"file","fileName":"x"}}`, "bad_task", []string{"fileName", "absolute"}},
 		{"relative dir", `{"task":{"kind":"command","argv":["x"],"dir":"a"}}`, "bad_task", []string{"dir", "absolute"}},
-		{"input outside", `{"task":{"kind":"command","argv":["x"],"inputs":[{"name":"../x"}]}}`, "bad_task", []string{"inputs[0]", "leaves"}},
+		{"input outside", `{"task":{"kind":"command","argv":["x"],"inputs":[{"name":"../x"}]}}`, "bad_task", []string{"inputs[0]", "outside the work directory"}},
 		{"input twice", `{"task":{"kind":"command","argv":["x"],"inputs":[{"name":"x"},{"name":"./x"}]}}`, "bad_task", []string{"inputs[1]", "twice"}},
 		{"setuid input", `{"task":{"kind":"command","argv":["x"],"inputs":[{"name":"x","mode":2541}]}}`, "bad_task", []string{"inputs[0]", "mode"}},
 		{"bad pattern", `{"task":{"kind":"command","argv":["x"],"outputs":["[a"]}}`, "bad_task", []string{"outputs[0]"}},
@@ -142,7 +142,7 @@ func TestGoodBodies(t *testing.T) {
 		`{"task":{"kind":"file","content_base64":""},"options":{"wait_workers_seconds":0}}`,
 		`{"task":{"kind":"js","source":"function(a){return a}","args":[1,{"B":null}]},"options":{"wait_workers_seconds":0}}`,
 	} {
-		ask(t, h, "POST", "/v1/tasks", body).refused(409, "no_match", "kind")
+		ask(t, h, "POST", "/v1/tasks", body).refused(409, "no_match", "neither of the 2 workers runs")
 	}
 }
 

@@ -72,7 +72,7 @@ func TestShortID(t *testing.T) {
 		}
 	}
 	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask, `no job matches "aaaa"`)
-	ask(t, h, "GET", "/v1/tasks/aaa", "").refused(http.StatusBadRequest, schema.CodeBadID, "the last 4")
+	ask(t, h, "GET", "/v1/tasks/aaa", "").refused(http.StatusBadRequest, schema.CodeBadID, "its last 4")
 	ask(t, h, "GET", "/v1/tasks?after=aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask)
 }
 

@@ -84,7 +84,7 @@ func TestInvalidEvents(t *testing.T) {
 		words  []string
 	}{
 		{``, 400, bad, []string{"empty"}},
-		{`[]`, 400, bad, []string{"the body is a list; want an object"}},
+		{`[]`, 400, bad, []string{"the body is a list, expected an object"}},
 		{`{"event":"a","to":"x"}`, 400, bad, []string{"to"}},
 		{`{"Event":"a"}`, 400, bad, []string{"Event", "lower case"}},
 		{`{"event":"a","event":"b"}`, 400, bad, []string{"event", "twice"}},
@@ -95,16 +95,16 @@ func TestInvalidEvents(t *testing.T) {
 		{`{"event":"build.*"}`, 400, event, []string{`"build.*"`}},
 		{`{"event":"workerAvailable"}`, 400, event, []string{`"workerAvailable"`, "another name"}},
 		{`{"event":"missed"}`, 400, event, []string{`"missed"`, "another name"}},
-		{`{"event":"a","target":{"n":1}}`, 400, target, []string{"n, prefer and force", "on, all, where and except"}},
+		{`{"event":"a","target":{"n":1}}`, 400, target, []string{"n, prefer and force", "on, all, where or except"}},
 		{`{"event":"a","target":{"where":"true","prefer":"1"}}`, 400, target, []string{"n, prefer and force"}},
 		{`{"event":"a","target":{"on":["x"],"force":true}}`, 400, target, []string{"n, prefer and force"}},
-		{`{"event":"a","target":{"on":["x"],"all":true}}`, 400, target, []string{"all excludes on"}},
+		{`{"event":"a","target":{"on":["x"],"all":true}}`, 400, target, []string{"all can't be combined with on"}},
 		{`{"event":"a","target":{"on":[""]}}`, 400, target, []string{"empty name"}},
 		{`{"event":"a","target":{"where":"data.x =="}}`, 400, target, []string{"where:"}},
 		{`{"event":"a","timeout_seconds":5}`, 400, bad, []string{"timeout_seconds", "requires request"}},
 		{`{"event":"a","request":true,"timeout_seconds":-1}`, 400, bad, []string{"invalid timeout_seconds -1: expected at most 3600"}},
 		{`{"event":"a","request":true,"timeout_seconds":3601}`, 400, bad, []string{"invalid timeout_seconds 3601"}},
-		{`{"event":"a","request":1}`, 400, bad, []string{"request is a number; want true or false"}},
+		{`{"event":"a","request":1}`, 400, bad, []string{"request is a number, expected true or false"}},
 		{`{"event":"a","data":"` + strings.Repeat("x", schema.MaxEventDataBytes) + `"}`, 413, "too_large", []string{"1 MiB"}},
 		{`{"event":"a","data":"` + strings.Repeat("x", 2<<20) + `"}`, 413, "too_large", []string{"1 MiB"}},
 	} {
@@ -301,7 +301,7 @@ func TestEventFilter(t *testing.T) {
 func TestInvalidPatterns(t *testing.T) {
 	h := server.NewHandler(apitest.New(t, run), server.Options{})
 	for _, p := range []string{"", "a,", "a*", "**.a", "a%20b", "a,,b"} {
-		ask(t, h, "GET", "/v1/events?event="+p, "").refused(400, "bad_event", "the name of an event")
+		ask(t, h, "GET", "/v1/events?event="+p, "").refused(400, "bad_event", "invalid event name")
 	}
 	ask(t, h, "GET", "/v1/events?event=a"+strings.Repeat(",a", 64), "").refused(400, "bad_request", "65 patterns", "64")
 	ask(t, h, "GET", "/v1/events?event=a&event=b", "").refused(400, "bad_request", "2 times")

@@ -127,7 +127,7 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 			"damaged.tar":    "is damaged",
 			"incomplete.tar": "the image is incomplete",
 			"two.tar":        "several images",
-			"arm.tar":        "it is for linux/arm64, and the workers need linux/amd64",
+			"arm.tar":        "it was built for linux/arm64, but the workers need linux/amd64",
 			"missing.tar":    "no such file",
 			"./missing":      "no such file",
 			"build/missing":  "no such file",

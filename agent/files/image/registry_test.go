@@ -173,7 +173,7 @@ func TestFaultsOfARegistryAreOneLineAndStoreNoBadLayer(t *testing.T) {
 		{"long layer", registrytest.LayerPath(registrytest.BaseLayer), replace(registrytest.BaseLayer + "more"), "is damaged"},
 		{"changed configuration", registrytest.LayerPath(intel.Config), replace("{}"), "is damaged"},
 		{"web page", "/v2/app/manifests/1", replace("<html>\n"), "is invalid"},
-		{"other platforms", "/v2/app/manifests/1", replace(registrytest.Index(registrytest.NewImage(arm64, ""), registrytest.NewImage(riscv64, ""))), "it is for linux/arm64, linux/riscv64, and the workers need linux/amd64"},
+		{"other platforms", "/v2/app/manifests/1", replace(registrytest.Index(registrytest.NewImage(arm64, ""), registrytest.NewImage(riscv64, ""))), "it was built for linux/arm64, linux/riscv64, but the workers need linux/amd64"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			registrytest.Run(t, func(t *testing.T, r *registrytest.Registry) {

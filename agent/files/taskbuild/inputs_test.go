@@ -32,7 +32,7 @@ func TestExpandRejectsDotDotAfterLink(t *testing.T) {
 	}
 
 	for _, in := range []transfer.InputFile{{Pattern: "work/../data/*", Name: "."}, {Path: "work/../data", Name: "data"}} {
-		if err := expand(in); err == nil || !strings.Contains(err.Error(), "write disk/data instead") {
+		if err := expand(in); err == nil || !strings.Contains(err.Error(), "use disk/data instead") {
 			t.Errorf("%+v: got %v, want an error that gives the real path", in, err)
 		}
 	}

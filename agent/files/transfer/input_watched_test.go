@@ -86,7 +86,7 @@ func TestFileThatChangesDuringUploadGetsOneWarning(t *testing.T) {
 				synctest.Wait()
 				end()
 
-				warned := len(notes) == 1 && strings.Contains(notes[0], c.named+" changed while it was read")
+				warned := len(notes) == 1 && strings.Contains(notes[0], c.named+" changed while it was being read")
 				if changes && !warned || !changes && len(notes) > 0 {
 					t.Errorf("%s, changed = %v: the messages are %q", c.name, changes, notes)
 				}

@@ -59,7 +59,7 @@ func TestFullKeepersNameTheLargestDirectoriesOfSnapshot(t *testing.T) {
 	c := &converter{ctx: t.Context(), b: keeper}
 	err := c.settle(&tasks.Task{Image: image})
 
-	const want = "-image-exclude; the largest are /opt/cuda (5.0 GB), /usr/share (2.0 GB)"
+	const want = "-image-exclude; note: the largest are /opt/cuda (5.0 GB), /usr/share (2.0 GB)"
 	if !errors.Is(err, blob.ErrFull) || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("settle = %v; want ErrFull with %q", err, want)
 	}

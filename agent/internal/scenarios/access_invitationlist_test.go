@@ -171,7 +171,7 @@ func TestInvitationsAreListedUntilWithdrawn(t *testing.T) {
 		used := newInvitation(t, p.Agent(1), 1)
 		withdrawn := newInvitation(t, p.Agent(1), 1)
 		wantJoin(t, joinAsGuest(t, p.Cluster, used), "")
-		wantJoin(t, joinAsGuest(t, p.Cluster, used), "another host has used")
+		wantJoin(t, joinAsGuest(t, p.Cluster, used), "another host has already used")
 
 		c := clientUntilEnd(t, p.Agent(1))
 		if _, err := c.WithdrawInvitation(t.Context(), withdrawn.ID()); err != nil {
@@ -208,15 +208,15 @@ func TestSecuredHostJoinsOnlyWithSecretAndRightsOfCode(t *testing.T) {
 
 		wantJoin(t, joinInvited(t, p.Agent(2), full), "")
 		wantJoin(t, joinInvited(t, p.Agent(3), worker), "")
-		wantJoin(t, joinInvited(t, p.Agent(2), worker), "has the whole secret already")
-		wantJoin(t, joinInvited(t, p.Agent(3), full), "has a worker token already")
+		wantJoin(t, joinInvited(t, p.Agent(2), worker), "already has the full secret")
+		wantJoin(t, joinInvited(t, p.Agent(3), full), "already has a worker token")
 
 		p.rotateNow(t, 2)
-		wantJoin(t, joinInvited(t, p.Agent(2), full), "cannot reach the inviting host")
+		wantJoin(t, joinInvited(t, p.Agent(2), full), "can't reach the inviting host")
 
 		p.rotateNow(t, 1)
 		fresh := newInvitation(t, p.Agent(1), 5)
-		wantJoin(t, joinInvited(t, p.Agent(3), fresh), "cannot reach the inviting host")
+		wantJoin(t, joinInvited(t, p.Agent(3), fresh), "can't reach the inviting host")
 	})
 }
 
@@ -229,7 +229,7 @@ func TestSecondCodeDoesNotPassForTheFirst(t *testing.T) {
 
 		wantJoin(t, joinInvited(t, c.Agent(2), first), "")
 		synctest.Wait()
-		wantJoin(t, joinInvited(t, c.Agent(2), second), "by another invitation")
+		wantJoin(t, joinInvited(t, c.Agent(2), second), "already accepted another invitation")
 		wantJoin(t, joinInvited(t, c.Agent(2), first), "")
 	})
 }

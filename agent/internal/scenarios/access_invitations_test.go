@@ -187,7 +187,7 @@ func TestJoinNoticesMachineWithAnotherKey(t *testing.T) {
 	code := newInvitation(t, c.Agent(1), 1)
 	newInvitation(t, c.Agent(3), 1) // so that it answers TLS
 	code.Addrs = []string{c.Agent(3).Self().AddrPort.String()}
-	if err := joinInvited(t, c.Agent(2), code); err == nil || !strings.Contains(err.Error(), "does not have the key") {
+	if err := joinInvited(t, c.Agent(2), code); err == nil || !strings.Contains(err.Error(), "doesn't have the inviting host's key") {
 		t.Errorf("join through another machine: %v", err)
 	}
 	if posture := c.Agent(2).Info().Posture; posture != "open" {

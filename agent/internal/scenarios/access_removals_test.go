@@ -167,12 +167,12 @@ func TestRemoveRefusals(t *testing.T) {
 		}
 	}
 
-	synctest.Test(t, func(t *testing.T) { wantRefusal(t, agenttest.New(t, 2), 1, "n2", "has no secret") })
+	synctest.Test(t, func(t *testing.T) { wantRefusal(t, agenttest.New(t, 2), 1, "n2", "pool without a secret") })
 	agentlab.InRemovalPool(t, 3, []int{3}, func(t *testing.T, p *agentlab.RemovalPool) {
 		(&agentlab.KeptPool{Cluster: p.Cluster, T: t}).Keep("n2")
-		wantRefusal(t, p.Cluster, 1, "n1", "is this host")
+		wantRefusal(t, p.Cluster, 1, "n1", "can't remove itself")
 		wantRefusal(t, p.Cluster, 1, "n2", "is a keeper")
-		wantRefusal(t, p.Cluster, 1, "n9", "knows no member")
+		wantRefusal(t, p.Cluster, 1, "n9", "no host matches")
 		wantRefusal(t, p.Cluster, 1, "pool", "is not a host")
 		wantRefusal(t, p.Cluster, 3, "n1", "worker token")
 

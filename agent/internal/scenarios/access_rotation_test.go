@@ -74,7 +74,7 @@ func TestUnrelatedSecretWaitsForRestart(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			n := 0
 			for len(said) > 0 {
-				if strings.HasPrefix(<-said, "[WARN] agent: the file has another secret, which does not replace the one in force") {
+				if strings.HasPrefix(<-said, "[WARN] agent: the secret file has an unrelated secret, which the agent will use only after a restart") {
 					n++
 				}
 			}

@@ -40,7 +40,7 @@ func TestSecuredPool(t *testing.T) {
 			t.Error("the holder of a worker token is shown as master")
 		}
 		info := c.Agent(1).Info()
-		if info.Posture != "secured" || !strings.HasPrefix(info.Trust, "every host with the secret may run tasks here") {
+		if info.Posture != "secured" || !strings.HasPrefix(info.Trust, "any host with the secret can run tasks here") {
 			t.Errorf("posture %q, trust %q", info.Posture, info.Trust)
 		}
 		if n := info.Counters["port_connections_gossip"]; n == 0 || info.Counters["port_connections_tls"] < n {

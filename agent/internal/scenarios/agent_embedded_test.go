@@ -56,7 +56,7 @@ func TestAgentLogsWhatLANMayRun(t *testing.T) {
 		if err := a.Stop(t.Context()); err != nil {
 			t.Errorf("Stop = %v", err)
 		}
-		if said := strings.Contains(log.String(), "may run tasks here (command"); said != c.want {
+		if said := strings.Contains(log.String(), "(to allow only registered functions, use agent.EmbeddedConfig)"); said != c.want {
 			t.Errorf("%s: the log has the warning: %v, want %v:\n%s", name, said, c.want, &log)
 		}
 	}

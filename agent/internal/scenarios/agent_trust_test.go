@@ -27,11 +27,11 @@ func TestTrustDescribesAccess(t *testing.T) {
 		got := a.Info().Trust
 		a.Close()
 		if want == "" {
-			want = "every user of this host may run tasks here"
+			want = "any user of this host can run tasks here"
 		} else {
-			want = "every host on " + want + " may run tasks here"
+			want = "any host on " + want + " can run tasks here"
 		}
-		if !strings.HasPrefix(got, "no secret: "+want) {
+		if !strings.HasPrefix(got, "there is no secret, so "+want) {
 			t.Errorf("bound to %s: %q, want %q", bind, got, want)
 		}
 	}

@@ -114,7 +114,7 @@ func TestBackupHasJobsAndRepeatsNoSingleAttempt(t *testing.T) {
 			if want := []int{2, 1, runsOfSchedule}; !slices.Equal(got, want) {
 				t.Errorf("the jobs have started %v times, want %v", got, want)
 			}
-			if job, err := jobs.Get(t.Context(), once); err != nil || !strings.Contains(job.Tasks[0].Waits, "since the backup") {
+			if job, err := jobs.Get(t.Context(), once); err != nil || !strings.Contains(job.Tasks[0].Waits, "may have run after the backup") {
 				t.Errorf("the single attempt is %+v, %v; want it held because of the backup", job, err)
 			}
 

@@ -54,7 +54,7 @@ func TestAPIOverTCP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := second.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "-http: "+cfg.HTTP+" is taken") {
+	if err := second.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "-http: "+cfg.HTTP+" is already in use") {
 		t.Errorf("Start of a second agent = %v; want that the port is taken", err)
 	}
 	if err := a.Close(); err != nil {
@@ -81,13 +81,13 @@ func TestInvalidHTTPAddress(t *testing.T) {
 		temporary   bool
 		want        string
 	}{
-		{http: "0.0.0.0:8080", want: `-http is "0.0.0.0:8080": it is not a loopback address, and the API is for this host alone; want 127.0.0.1:PORT, and from elsewhere: ssh -L`},
+		{http: "0.0.0.0:8080", want: `-http "0.0.0.0:8080": not a loopback address; hint: use 127.0.0.1:PORT, and connect from other hosts with: ssh -L`},
 		{http: ":8080", want: "not a loopback address"},
 		{http: "192.168.1.1:8080", want: "not a loopback address"},
 		{http: "myhost:8080", want: "not a loopback address"},
-		{http: "8080", want: `-http is "8080"; want 127.0.0.1:PORT, [::1]:PORT or localhost:PORT`},
-		{http: "127.0.0.1:99999", want: "want 127.0.0.1:PORT"},
-		{group: "users", temporary: true, want: `APIGroup is "users", but an agent with Temporary`},
+		{http: "8080", want: `-http "8080": expected 127.0.0.1:PORT, [::1]:PORT or localhost:PORT`},
+		{http: "127.0.0.1:99999", want: "expected 127.0.0.1:PORT"},
+		{group: "users", temporary: true, want: `APIGroup "users" can't be used with Temporary`},
 	} {
 		cfg := agent.DefaultConfig()
 		cfg.HTTP, cfg.APIGroup, cfg.Temporary = c.http, c.group, c.temporary

@@ -69,7 +69,7 @@ func TestSmallBuildLacksScriptsAndMetrics(t *testing.T) {
 		t.Errorf("the program has these modules, want no engine for JavaScript: %v, %v", info, err)
 	}
 	out, err := exec.Command(program).CombinedOutput()
-	if err != nil || strings.Count(string(out), "build it without -tags scagent_small\n") != 2 ||
+	if err != nil || strings.Count(string(out), "build without -tags scagent_small\n") != 2 ||
 		!strings.HasSuffix(string(out), "\n42 <nil> [command file function git node python] 404\n") {
 		t.Errorf("the program printed %q, %v; want two rejections, a result, no kind js and no metrics", out, err)
 	}

@@ -70,7 +70,7 @@ func TestSetSlotsAndSetJoin(t *testing.T) {
 	if rs, err := run.Wait(t.Context()); err != nil || len(rs) != 1 || rs[0].State != tasks.StateDone {
 		t.Errorf("a task of 3 slots on a worker that has them now = %+v, %v", rs, err)
 	}
-	if err := n2.SetSlots(0); err == nil || !strings.Contains(err.Error(), "want at least 1") {
+	if err := n2.SetSlots(0); err == nil || !strings.Contains(err.Error(), "expected at least 1") {
 		t.Errorf("SetSlots(0) = %v", err)
 	}
 	if err := n2.SetJoin([]string{"a b"}); err == nil {

@@ -111,7 +111,7 @@ func TestEventTargets(t *testing.T) {
 				}
 			}
 		}
-		if err := c.Agent(1).Send(t.Context(), tasks.Where("data.cpu > 3"), "a", nil); err == nil || !strings.Contains(err.Error(), "0 of 4 members match") {
+		if err := c.Agent(1).Send(t.Context(), tasks.Where("data.cpu > 3"), "a", nil); err == nil || !strings.Contains(err.Error(), "none of the 4 members has data.cpu") {
 			t.Errorf("Send without a matching member = %v, want an error about members", err)
 		}
 		for _, bad := range []struct {
@@ -173,7 +173,7 @@ func TestRepliesAndErrors(t *testing.T) {
 			}
 			got[r.Name] = fmt.Sprint(sum)
 		}
-		want := map[string]string{"n1": "5", "n2": "5", "n3": "cannot count", "n4": "panic: nor can I", "n5": "nothing there an"}
+		want := map[string]string{"n1": "5", "n2": "5", "n3": "cannot count", "n4": "panic: nor can I", "n5": "nothing on that "}
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

@@ -44,7 +44,7 @@ func TestJobTakesFilesOfEarlierJob(t *testing.T) {
 			t.Errorf("the task prints %q, want %q", got, want)
 		}
 	}
-	if got := taking(t, other, job, "*.txt", "ls"); !strings.Contains(got, `no file that matches "*.txt"`) {
+	if got := taking(t, other, job, "*.txt", "ls"); !strings.HasPrefix(got, "no file of job ") || !strings.Contains(got, ` matches "*.txt"`) {
 		t.Errorf("with a pattern that matches nothing: %q", got)
 	}
 

@@ -172,7 +172,7 @@ func TestUnknownTaskIDs(t *testing.T) {
 			func(id tasks.ID) error { _, err := cl.Cancel(t.Context(), id, tasks.StopCancel); return err },
 		} {
 			hasCode(t, ask(other), 404, api.CodeUnknownTask, other.String(), id.Owner())
-			hasCode(t, ask(nobody), 404, api.CodeOwnerAway, nobody.String(), nobody.Owner(), "not in the pool now", "when it is back")
+			hasCode(t, ask(nobody), 404, api.CodeOwnerAway, nobody.String(), nobody.Owner(), "not in the pool right now", "when it is back")
 		}
 		w := httptest.NewRecorder()
 		c.Agent(2).APIHandler().ServeHTTP(w, httptest.NewRequest("GET", "/v1/tasks/x", nil))
@@ -181,7 +181,7 @@ func TestUnknownTaskIDs(t *testing.T) {
 		}
 		w = httptest.NewRecorder()
 		c.Agent(2).APIHandler().ServeHTTP(w, httptest.NewRequest("GET", "/v1/tasks/"+id.String()+"/output?stream=stdin", nil))
-		if w.Code != 400 || !strings.Contains(w.Body.String(), "want stdout or stderr") {
+		if w.Code != 400 || !strings.Contains(w.Body.String(), "expected stdout or stderr") {
 			t.Errorf("a request that the owner rejects gets %d %s", w.Code, w.Body)
 		}
 
@@ -192,7 +192,7 @@ func TestUnknownTaskIDs(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // until the node counts as failed
 		_, err := cl.Task(t.Context(), id)
-		hasCode(t, err, 503, api.CodeOwnerAway, "task "+id.String(), "node n1", "not in the pool now; its tasks go on when it is back")
+		hasCode(t, err, 503, api.CodeOwnerAway, "task "+id.String(), "submitted on n1", "not in the pool right now; note: its tasks continue when it is back")
 	})
 }
 
@@ -223,10 +223,10 @@ func TestFollowedNodeDies(t *testing.T) {
 		for err == nil {
 			_, err = stream.Next()
 		}
-		if !strings.Contains(err.Error(), "hung up") {
+		if !strings.Contains(err.Error(), "closed the connection") {
 			t.Errorf("the follower gets %v, want a closed connection", err)
 		}
-		hasCode(t, <-late, 503, api.CodeOwnerAway, "which does not answer: no connection within 5s")
+		hasCode(t, <-late, 503, api.CodeOwnerAway, "which isn't responding: no connection within 5s")
 		time.Sleep(time.Minute)
 		if st, err := c.Agent(1).Task(id); err != nil || st.State != tasks.StateDone {
 			t.Errorf("a minute after the cut: %+v, %v; want done", st.State, err)
@@ -381,7 +381,7 @@ func TestCloseEndsRemoteFollowers(t *testing.T) {
 			if err := c.Agent(closing).Close(); err != nil {
 				t.Errorf("Close of n%d = %v", closing, err)
 			}
-			if err, took := <-told, time.Since(began); !strings.Contains(err.Error(), "hung up") || took > 5*time.Second {
+			if err, took := <-told, time.Since(began); !strings.Contains(err.Error(), "closed the connection") || took > 5*time.Second {
 				t.Errorf("n%d closed: the follower gets %v after %v, want a closed connection", closing, err, took)
 			}
 		})

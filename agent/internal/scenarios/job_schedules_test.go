@@ -94,7 +94,7 @@ func TestTimedJobNamesAbsentHost(t *testing.T) {
 
 		for _, id := range jobs {
 			got, err := agentlab.ClientOf(t, p.Cluster, 3).Run(t.Context(), id)
-			if err != nil || len(got.Missing) != 1 || !strings.HasPrefix(got.Missing[0].Text, "n2: not reached, failed") {
+			if err != nil || len(got.Missing) != 1 || !strings.HasPrefix(got.Missing[0].Text, "n2 was down (failed") {
 				t.Errorf("the job misses %+v, %v; want n2", got.Missing, err)
 			}
 		}

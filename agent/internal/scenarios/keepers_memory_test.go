@@ -212,7 +212,7 @@ func TestDoctorNamesCopyThatWasSetAside(t *testing.T) {
 		p.Heal(2, 3)
 
 		namesCopy := func(line string) bool {
-			return strings.HasPrefix(line, "n1 has set a copy") && strings.Contains(line, "pool-set-aside-")
+			return strings.HasPrefix(line, "n1 set its copy of the jobs aside") && strings.Contains(line, "pool-set-aside-")
 		}
 		time.Sleep(2 * time.Minute) // the hosts find each other again
 		p.Await(func() error {

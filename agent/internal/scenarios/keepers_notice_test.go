@@ -40,7 +40,7 @@ func TestNoticeOfJobAfterKeptJobNamesTheSilentKeepers(t *testing.T) {
 			if e.Type != api.StreamNotice {
 				continue
 			}
-			if !strings.Contains(e.Text, "no keeper answers") {
+			if !strings.Contains(e.Text, "no keeper is responding") {
 				t.Errorf("the notice is %q, want the keepers as the reason", e.Text)
 			}
 			return

@@ -93,7 +93,7 @@ func TestWorkerTokenIsBlamedForNoAnswerOfKeepers(t *testing.T) {
 		p.SwitchOff(3)
 		time.Sleep(time.Minute)
 		_, err = c.Run(t.Context(), run)
-		hasCode(t, err, http.StatusForbidden, "worker_token", "whole secret")
+		hasCode(t, err, http.StatusForbidden, "worker_token", "full secret")
 	}, withToken)
 }
 
@@ -126,7 +126,7 @@ func TestHostCutFromFollowerDoesNotAdviseToReplaceIt(t *testing.T) {
 		}
 		p.Cut(1, follower)
 
-		if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "the leader does not miss it") {
+		if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "the leader hasn't reported it missing") {
 			t.Errorf("the problem is %q; want the view of the leader", k.Problem)
 		}
 	}, func(_ int, cfg *agent.Config) { cfg.NoRelay = true })
@@ -151,13 +151,13 @@ func TestRenamedKeeperIsReportedByItsNewName(t *testing.T) {
 		p.SwitchOff(4)
 		p.AwaitLeader()
 		p.Await(func() error {
-			if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "the keeper fresh is away") {
+			if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "keeper fresh is away") {
 				return fmt.Errorf("the problem is %q; want the new name", k.Problem)
 			}
 			return nil
 		})
 		err := p.Agent(1).Keep(t.Context(), api.KeepRequest{None: true})
-		hasCode(t, err, http.StatusConflict, api.CodeCannotKeep, "the keeper fresh is away")
+		hasCode(t, err, http.StatusConflict, api.CodeCannotKeep, "keeper fresh is away")
 	}, agenttest.KeepState(t), rename)
 }
 

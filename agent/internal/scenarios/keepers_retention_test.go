@@ -19,7 +19,7 @@ import (
 type noEffectCounter struct{ atomic.Int32 }
 
 func (c *noEffectCounter) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("has no effect on the jobs of the keepers")) {
+	if bytes.Contains(line, []byte("doesn't apply to the keepers' jobs")) {
 		c.Add(1)
 	}
 	return len(line), nil

@@ -138,9 +138,9 @@ func TestWithoutMajorityJobsAreRefusedUntilRecover(t *testing.T) {
 		_, err := c.Submit(t.Context(), api.SubmitRequest{Task: agentlab.NapTask(100)})
 		hasCode(t, err, http.StatusServiceUnavailable, api.CodeNoMajority, "not accepted", "n3 or n4", "on n5: scagent keep -recover", "-keep here")
 		_, err = c.Run(t.Context(), run)
-		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "no majority")
+		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "can't reach a majority")
 		_, err = c.FindID(t.Context(), run.Short())
-		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "no majority")
+		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "can't reach a majority")
 		if _, err := c.Submit(t.Context(), api.SubmitRequest{Task: agentlab.NapTask(101), Options: api.OptionsSpec{Keep: api.KeepHere}}); err != nil {
 			t.Error(err)
 		}
@@ -159,7 +159,7 @@ func TestKeepersEndOnlyWithoutJobs(t *testing.T) {
 		p.Keep("n3", "n4", "n5")
 		c := agentlab.ClientOf(t, p.Cluster, 1)
 		run := p.HandOver(c, 10).Run
-		hasCode(t, p.Agent(1).Keep(t.Context(), api.KeepRequest{None: true}), http.StatusConflict, api.CodeCannotKeep, "10 tasks")
+		hasCode(t, p.Agent(1).Keep(t.Context(), api.KeepRequest{None: true}), http.StatusConflict, api.CodeCannotKeep, "10 unfinished tasks")
 		p.AwaitDone(run, 10)
 		if err := p.Agent(1).Keep(t.Context(), api.KeepRequest{None: true}); err != nil {
 			t.Fatal(err)
@@ -184,10 +184,10 @@ func TestKeepRefusesUnfitHosts(t *testing.T) {
 			t.Helper()
 			hasCode(t, p.Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: hosts}), http.StatusConflict, api.CodeCannotKeep, words)
 		}
-		refused("a majority of two is two", "n1", "n3")
-		refused("one or three", "n1", "n2", "n3", "n4")
+		refused("losing either would stop both", "n1", "n3")
+		refused("one host or three", "n1", "n2", "n3", "n4")
 		refused(`no host in the pool is named "n9"`, "n9")
-		refused("named twice", "n1", "n3", "n1")
+		refused("listed twice", "n1", "n3", "n1")
 		refused("worker token", "n1", "n2", "n3")
 		refused("worker token", "n2")
 		p.Add(t)

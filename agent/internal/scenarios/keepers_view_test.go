@@ -40,7 +40,7 @@ func TestMetricsAndDoctorShowLostMajority(t *testing.T) {
 		metricsHave("keepers_lacking 3", "keepers_majority 0")
 		d, err := p.Agent(1).Diagnose(t.Context(), nil)
 		if err != nil || !slices.ContainsFunc(d.Findings, func(f api.Finding) bool {
-			return f.Cause == api.CauseKeepers && strings.Contains(f.Text, "no majority") && strings.Contains(f.Remedy, "keep -recover")
+			return f.Cause == api.CauseKeepers && strings.Contains(f.Text, "can't reach a majority") && strings.Contains(f.Remedy, "keep -recover")
 		}) {
 			t.Errorf("Diagnose = %+v, %v; want the lost majority with its remedy", d.Findings, err)
 		}

@@ -150,7 +150,7 @@ func TestMetricsAddressServesOnlyMetrics(t *testing.T) {
 	c := agenttest.Loopback(t, 1, agenttest.Option(func(_ int, cfg *agent.Config) {
 		cfg.Metrics, cfg.Logger = "127.0.0.1:0", log.New(&said, "", 0)
 	}))
-	url := said.find(t, `metrics are served: url=(http://127\.0\.0\.1:\d+)/metrics\n`)
+	url := said.find(t, `serving metrics: url=(http://127\.0\.0\.1:\d+)/metrics\n`)
 	for _, want := range []struct {
 		path, body string
 		status     int
@@ -187,9 +187,9 @@ func TestInvalidMetricsAddressError(t *testing.T) {
 	}
 	defer taken.Close()
 	for addr, want := range map[string]string{
-		taken.Addr().String(): fmt.Sprintf("-metrics: %s is taken; give another port, or 0 for any free one", taken.Addr()),
-		"9464":                `-metrics is "9464"; want ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses`,
-		"127.0.0.1:http":      `-metrics is "127.0.0.1:http"; want ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses`,
+		taken.Addr().String(): fmt.Sprintf("-metrics: %s is already in use; hint: choose another port, or 0 for any free port", taken.Addr()),
+		"9464":                `-metrics "9464": expected ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses`,
+		"127.0.0.1:http":      `-metrics "127.0.0.1:http": expected ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses`,
 	} {
 		cfg := agent.DefaultConfig()
 		cfg.Cluster, cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Metrics = "test-metrics", true, false, "127.0.0.1:0", addr

@@ -77,7 +77,7 @@ func TestMembersDoNotDialNodeThatHasJoinedAndLeft(t *testing.T) {
 			cfg.Join = nil
 			cfg.Multicast = true
 			cfg.BeaconNetwork = group
-			cfg.Logger = log.New(lineCounter{"was not joined", &strangers}, "", 0)
+			cfg.Logger = log.New(lineCounter{"can't join a host that announced itself", &strangers}, "", 0)
 		})
 		c.WaitMembers(t)
 		time.Sleep(20 * time.Second)

@@ -66,7 +66,7 @@ func TestDistantOwnerIsAskedAboutAwaitedJob(t *testing.T) {
 			return send(&api.BatchTask{TaskSpec: agentlab.NapTask(1)})
 		})
 
-		if want := "does not know"; err == nil || !strings.Contains(err.Error(), want) {
+		if want := "which is unknown or was removed"; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("HandOver = %v, want an error with %q", err, want)
 		}
 	})

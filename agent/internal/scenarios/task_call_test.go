@@ -112,7 +112,7 @@ func TestExpiredCallNeverStarted(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := f.With(tasks.CallOptions{AtMostOnce: true}).Call(ctx, c.Agent(1), tasks.Any(), 0)
-		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, tasks.ErrNeverStarted) || !strings.Contains(err.Error(), "all slots busy") {
+		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, tasks.ErrNeverStarted) || !strings.Contains(err.Error(), "all slots are busy") {
 			t.Errorf("Call = %v; want one that never started, because all slots are busy", err)
 		}
 	})

@@ -158,7 +158,7 @@ func TestRemovalEndsTasksOfHostAndJobsThatWaitForThem(t *testing.T) {
 				}
 
 				_, err = c.Run(t.Context(), first.Run)
-				hasCode(t, err, http.StatusNotFound, api.CodeUnknownTask, "node n3, which was removed from the pool")
+				hasCode(t, err, http.StatusNotFound, api.CodeUnknownTask, "submitted on n3, which was removed from the pool")
 
 				time.Sleep(15 * time.Second)
 				if o, err := c.Run(t.Context(), second.Run); err != nil || o.Cancelled != 1 {

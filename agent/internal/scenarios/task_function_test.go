@@ -171,7 +171,7 @@ func TestArgumentOfAnotherTypeIsNotRetried(t *testing.T) {
 func TestResultOfRunningTaskSaysSo(t *testing.T) {
 	t.Parallel()
 	_, err := agentlab.Add.Result(&tasks.Result{State: tasks.StateRunning})
-	if !errors.Is(err, tasks.ErrOutcomeUnknown) || !strings.HasSuffix(err.Error(), "it has not ended, and is running") {
+	if !errors.Is(err, tasks.ErrOutcomeUnknown) || !strings.HasSuffix(err.Error(), "it is still running") {
 		t.Errorf("Result = %v", err)
 	}
 }
@@ -179,7 +179,7 @@ func TestResultOfRunningTaskSaysSo(t *testing.T) {
 func TestTrustNamesUserOfFunctions(t *testing.T) {
 	suite.Requires(t, suite.OtherUsers)
 	c := agenttest.Loopback(t, 2, agentlab.WithAdd, agentlab.WithPolicy(agent.EmbeddedConfig().Policy))
-	for i, want := range []string{"as user nobody, and the registered functions as user root", "(function) as user root"} {
+	for i, want := range []string{"as user nobody, and registered functions as user root", "can call functions here as user root"} {
 		if got := c.Agent(i + 1).Info().Trust; !strings.HasSuffix(got, want) {
 			t.Errorf("Trust = %q, want %q", got, want)
 		}

@@ -84,7 +84,7 @@ func TestWaitingJobNamesOwnerOnAnotherHost(t *testing.T) {
 
 		p.Await(func() error {
 			o, err := bob.Run(t.Context(), run)
-			if !strings.Contains(o.Waits, "ann@n3 holds") {
+			if !strings.Contains(o.Waits, "ann@n3 uses") {
 				return fmt.Errorf("the run waits with %q, error %v; want the name of the other owner", o.Waits, err)
 			}
 			return nil
@@ -114,7 +114,7 @@ func TestJobThatWaitsAtWorkerNamesOwnerOnAnotherHost(t *testing.T) {
 		run := p.SubmitSingle(bob, 1)
 		p.Await(func() error {
 			o, err := bob.Run(t.Context(), run)
-			if !strings.Contains(o.Waits, "(ann@n3 holds 2)") {
+			if !strings.Contains(o.Waits, "(ann@n3 uses 2)") {
 				return fmt.Errorf("the run waits with %q, error %v; want the name of the other owner", o.Waits, err)
 			}
 			return nil

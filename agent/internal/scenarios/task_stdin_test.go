@@ -49,7 +49,7 @@ func TestTaskStreamsStandardInput(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := &rs[0]; broken != (r.Code == tasks.Failed && strings.Contains(r.Text, "standard input broke off")) || !broken && r.State != tasks.StateDone {
+		if r := &rs[0]; broken != (r.Code == tasks.Failed && strings.Contains(r.Text, "standard input was interrupted")) || !broken && r.State != tasks.StateDone {
 			t.Errorf("broken: %v: the task is %s: %v %q", broken, r.State, r.Code, r.Text)
 		}
 		<-written

@@ -19,7 +19,7 @@ func TestWorkerThatRequiresImagesAndHasNoneSaysSo(t *testing.T) {
 		c := agenttest.New(t, 2, agentlab.WithPolicy(policy.Policy{Images: policy.RequireImages}))
 		c.WaitMembers(t)
 
-		for n, want := range map[int]string{1: "can read every file on this host", 2: "requires images and it cannot run any"} {
+		for n, want := range map[int]string{1: "can read every file on this host", 2: "requires images, which don't work here"} {
 			if got := c.Agent(n).Info().TaskAccess; !strings.Contains(got, want) {
 				t.Errorf("agent %d: TaskAccess = %q, want %q in it", n, got, want)
 			}

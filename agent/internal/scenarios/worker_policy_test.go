@@ -57,8 +57,8 @@ func TestPolicyErrors(t *testing.T) {
 		want string // start of the error, after the name of the node; empty: the task runs
 	}{
 		{"what is allowed", script, ""},
-		{"variable", env, "env_not_allowed: this worker lets no task set the variable \"LD_PRELOAD\""},
-		{"directory", dir, "dir_not_allowed: this worker runs nothing in \"/tmp\""},
+		{"variable", env, "env_not_allowed: this worker doesn't let tasks set the variable \"LD_PRELOAD\""},
+		{"directory", dir, "dir_not_allowed: this worker doesn't allow tasks in \"/tmp\""},
 		{"directory that is allowed", good, ""},
 		{"directory through a link", link, "dir_not_allowed: "},
 		{"scheme", git("http://git.example.org/x"), "git_scheme_not_allowed: "},
@@ -79,7 +79,7 @@ func TestPolicyErrors(t *testing.T) {
 	// The master knows the allowed kinds, and sends nothing else.
 	command := agentlab.Submission(tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, tasks.On("n2"))
 	command.Options.WaitWorkers = time.Millisecond
-	if _, err := c.Agent(1).Submit(t.Context(), command); err == nil || !strings.Contains(err.Error(), "kind command") {
+	if _, err := c.Agent(1).Submit(t.Context(), command); err == nil || !strings.Contains(err.Error(), "doesn't run command tasks") {
 		t.Errorf("a command for n2: %v, want that it runs no tasks of that kind", err)
 	}
 	p := c.Agent(2).Info().Policy

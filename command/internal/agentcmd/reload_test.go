@@ -108,9 +108,9 @@ func TestReloadReportsKeysThatNeedRestart(t *testing.T) {
 
 func TestReloadWithInvalidConfigurationChangesNothing(t *testing.T) {
 	for name, c := range map[string]struct{ content, want string }{
-		"value":        {`{"data": {"a": 2}, "slots": "x"}`, `c.json:1: slots is \"x\"; want a whole number`},
-		"configured":   {"{\"data\": {\"a\": 2},\n\"profile\": \"moon\"}", `c.json:2: profile is \"moon\"; want one of lan, wan, local`},
-		"no such user": {`{"data": {"a": 2}, "run-as": "no-such-user"}`, "there is no user"},
+		"value":        {`{"data": {"a": 2}, "slots": "x"}`, `c.json:1: slots: invalid value \"x\": expected a whole number`},
+		"configured":   {"{\"data\": {\"a\": 2},\n\"profile\": \"moon\"}", `c.json:2: profile: invalid value \"moon\": expected one of lan, wan, local`},
+		"no such user": {`{"data": {"a": 2}, "run-as": "no-such-user"}`, "doesn't exist on this host"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls, said := reloads(t, newFakeAgent(), "-config "+cmdtest.WriteFile(t, "c.json", c.content))

@@ -262,7 +262,7 @@ func TestOldAgentAsksForUpgrade(t *testing.T) {
 }
 
 func TestBadFlagIsFatalLine(t *testing.T) {
-	for args, want := range map[string]string{"-all": "unknown flag", "-j 0": "at least 1", "-node f.js": "either -py or -node", "-local -join a": "exclude"} {
+	for args, want := range map[string]string{"-all": "unknown flag", "-j 0": "at least 1", "-node f.js": "either -py or -node", "-local -join a": "-join can't be used with -local"} {
 		inBubble(t, func(c *caller) {
 			c.launch(strings.Fields(args)...)
 			c.wantError(reasonUsage, want)

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-const adviceOnImage = "; to run with the programs of this host, add -image mine\n"
+const adviceOnImage = "\nscagent: hint: to use this host's programs, add -image mine\n"
 
 // followResults returns what a job with these results writes.
 func followResults(t *testing.T, job *Job, format Format, results ...api.TaskStatus) (stdout, stderr string) {

@@ -247,13 +247,13 @@ func TestInstallUsageErrors(t *testing.T) {
 		"web1 -j 0":                      "invalid -j 0: expected at least 1",
 		"web1 -prefix opt":               `invalid -prefix "opt": expected an absolute path without special characters, such as /opt`,
 		"web1 -prefix /a;b":              `invalid -prefix "/a;b": expected an absolute path without special characters, such as /opt`,
-		"web1 -binray x":                 "unknown flag -binray; did you mean -binary?",
+		"web1 -binray x":                 "unknown flag -binray\nscagent: hint: did you mean -binary?",
 		"web1 -":                         `invalid host "-": expected an ssh destination, such as root@web1`,
 		"web1 -ssh=":                     "-ssh is empty: expected a command",
 		"web1 -no-secret -secret-file x": "-no-secret and -secret-file can't be used together",
-		"web1 -- -jion x":                "in the agent options after --: unknown flag -jion; did you mean -join?",
-		"web1 -- x":                      `in the agent options after --: unexpected argument "x"; want none`,
-		"web1 -- -role boss":             `in the agent options after --: -role is "boss"; want one of worker, master, tracker`,
+		"web1 -- -jion x":                "in the agent options after --: unknown flag -jion\nscagent: hint: did you mean -join?",
+		"web1 -- x":                      `in the agent options after --: unexpected argument "x"`,
+		"web1 -- -role boss":             `in the agent options after --: invalid -role "boss": expected one of worker, master, tracker`,
 		"web1 -- -name a\x01":            `in the agent options after --: "a\x01" contains a control character, which isn't allowed in a service file`,
 	} {
 		c := cmdtest.NewConsole("")

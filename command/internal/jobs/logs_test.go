@@ -18,7 +18,7 @@ func TestLogsFromStoredOutput(t *testing.T) {
 	s := follow.NewStreams(&c.Env)
 	printLogs(s, &api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
 	s.Flush()
-	if c.Out.String() != "kept" || c.Err.String() != "scagent: warning: w1: 7 bytes of stdout were cut out of the middle\n\xff" {
+	if c.Out.String() != "kept" || c.Err.String() != "scagent: warning: w1: 7 bytes are missing from the middle of stdout\n\xff" {
 		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
 	}
 }
@@ -31,7 +31,7 @@ func TestLogsDoesNotPrintRemovedValueAsNull(t *testing.T) {
 	printLogs(s, &api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &status})
 	s.Flush()
 
-	if c.Out.String() != "" || c.Err.String() != "scagent: warning: w1: the result cannot be shown: the agent no longer has it\n" {
+	if c.Out.String() != "" || c.Err.String() != "scagent: warning: w1: can't show the result: the agent no longer has it\n" {
 		t.Errorf("stdout %q, stderr %q", c.Out.String(), c.Err.String())
 	}
 }

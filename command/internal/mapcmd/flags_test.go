@@ -208,12 +208,12 @@ func TestMapUsageErrors(t *testing.T) {
 		{"-dry-run -json x", "-dry-run can't be used with -json"},
 		{"-func f {2} ::: 1", `argument 1 ("{2}") isn't valid JSON or a placeholder; hint: put ::: before the inputs`},
 		{"-resume x", "-resume needs the -joblog of the earlier job"},
-		{"-j 0 x", `invalid -j "0": want a number from 1, or a share such as 50%`},
-		{"-j 0% x", `invalid -j "0%": want a number from 1, or a share such as 50%`},
+		{"-j 0 x", `invalid -j "0": expected a number of at least 1, or a percentage such as 50%`},
+		{"-j 0% x", `invalid -j "0%": expected a number of at least 1, or a percentage such as 50%`},
 		{"-j 1000001 x", "invalid -j 1000001: expected at most 1000000"},
 		{"-k -lb x", "-k can't be used with -lb, which prints output immediately"},
 		{"-lb -json x", "-lb can't be used with -json"},
-		{"-halt soon x", `invalid -halt "soon": want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5`},
+		{"-halt soon x", `invalid -halt "soon": expected never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5`},
 		{"-resume-failed x", "-resume-failed needs the -joblog of the earlier job"},
 		{"-lb -json-stream x", "-lb can't be used with -json-stream"},
 		{"-every 1h -dry-run x", "-every can't be used with -dry-run; hint: drop -every to see what would run"},
@@ -256,7 +256,7 @@ func TestShareOfSlotsLimitsTasks(t *testing.T) {
 	}
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-k", "echo", ":::", "a", "b"}, 0, "ab", "")
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-on", "w9", "-wait-workers", "1ms", "echo", ":::", "a"}, 125, "",
-		"scagent: error: no worker matches: 0 of 2 workers match: 2 are not named\n")
+		"scagent: error: neither of the 2 workers has a name that you asked for\n")
 }
 
 func TestJoblogLines(t *testing.T) {

@@ -49,7 +49,7 @@ func TestInputListNormalization(t *testing.T) {
 		{name: "UTF-16 without a mark", text: utf16[2:], notes: "error: l: line 1 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
 		{name: "UTF-16 whose first line has no NUL", text: "\x1f\x04@\x04\n\x00a\x00", notes: "error: l: line 2 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
 		{name: "a NUL far down", text: strings.Repeat("a", 5000) + "\nb\x00", want: "[" + strings.Repeat("a", 5000) + "]", notes: "error: l: line 2 contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8"},
-		{name: "UTF-8 after all", text: "\ufeffa\n\xff\n", want: "[a]", notes: "error: l: line 2 is not UTF-8 (byte 0xff): it looks like a code page such as Windows-1252; save it as UTF-8"},
+		{name: "UTF-8 after all", text: "\ufeffa\n\xff\n", want: "[a]", notes: "error: l: line 2 isn't UTF-8 (byte 0xff), and looks like a code page such as Windows-1252; hint: save it as UTF-8"},
 		{name: "with -0", text: "\ufeffa\r\x00\x00\xff\n\x00", want: "[\ufeffa\r][][\xff\n]", o: mapOptions{null: true}},
 		{name: "with -0 and -r", text: "a\x00\x00b", want: "[a][b]", o: mapOptions{null: true, noEmpty: true}},
 	} {

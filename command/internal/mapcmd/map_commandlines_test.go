@@ -52,8 +52,8 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 				"scagent: hint: see the failures with: scagent status ID\nscagent: hint: rerun them with: scagent retry -wait ID\n"},
 		{"failures, quietly", []string{"-q", "exit"}, "1\n0\n2", 2, "", ""},
 		{"retried", []string{"-retry", "1", "flaky"}, "x", 0, "x 2\n", ""},
-		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: no worker matches: 0 of 2 workers match: 2 are not named\n"},
-		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: error: input 2 (\"\"): bad task: argv[0] is empty; want the program to run\n"},
+		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: neither of the 2 workers has a name that you asked for\n"},
+		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: error: input 2 (\"\"): invalid task: argv[0] is empty, expected the program to run\n"},
 		{"bar", []string{"-bar", "echo", ":::", "x"}, "", 0, "x", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -11,12 +11,12 @@ import (
 
 func TestScriptsSavedOnWindows(t *testing.T) {
 	dir := t.TempDir()
-	const left = ", which its interpreter does not accept"
+	const left = ", which its interpreter doesn't accept"
 	for _, c := range []struct{ name, text, want, note string }{
-		{"CRLF", "#!/bin/sh\r\nif true; then\r\n  echo yes\r\nfi\r\n", "#!/bin/sh\nif true; then\n  echo yes\nfi\n", "left out CRLF line ends" + left},
-		{"a mark", "\ufeff#!/usr/bin/env -S python3 -u\nx", "#!/usr/bin/env -S python3 -u\nx", "left out the byte-order mark of UTF-8" + left},
-		{"UTF-16", cmdtest.UTF16File("#!/bin/bash\r\nx\r\n"), "#!/bin/bash\nx\n", "left out the byte-order mark of UTF-16, little-endian and CRLF line ends" + left},
-		{"old Macs", "#!/bin/sh\recho a\r", "#!/bin/sh\necho a\n", "left out CR line ends" + left},
+		{"CRLF", "#!/bin/sh\r\nif true; then\r\n  echo yes\r\nfi\r\n", "#!/bin/sh\nif true; then\n  echo yes\nfi\n", "uploaded without CRLF line endings" + left},
+		{"a mark", "\ufeff#!/usr/bin/env -S python3 -u\nx", "#!/usr/bin/env -S python3 -u\nx", "uploaded without the UTF-8 byte-order mark" + left},
+		{"UTF-16", cmdtest.UTF16File("#!/bin/bash\r\nx\r\n"), "#!/bin/bash\nx\n", "uploaded without the UTF-16, little-endian byte-order mark and CRLF line endings" + left},
+		{"old Macs", "#!/bin/sh\recho a\r", "#!/bin/sh\necho a\n", "uploaded without CR line endings" + left},
 		{"of unix", "#!/bin/sh\necho '\r'\n", "#!/bin/sh\necho '\r'\n", ""},
 		{"of another interpreter", "#!/usr/bin/node\r\nx\r\n", "#!/usr/bin/node\r\nx\r\n", ""},
 		{"without #!", "x\r\n", "x\r\n", ""},

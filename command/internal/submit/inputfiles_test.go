@@ -25,10 +25,10 @@ func TestPatternsOfIn(t *testing.T) {
 		{"-in o[12].log x", "o1.log"},
 		{"-in *.csv -in ./a.csv -in [ab].csv x", "a.csv b.csv"},
 		{"-in ** -exclude *.csv -exclude o* -file run.py", "c.txt"},
-		{"-in *.none x", "-in: no file here matches *.none"},
-		{"-in */x.csv:y/ -in d/x.csv:y/e/x.csv x", "-in: e/x.csv and d/x.csv both get the name y/e/x.csv; give one another with FILE:NAME"},
+		{"-in *.none x", "-in: no local file matches *.none"},
+		{"-in */x.csv:y/ -in d/x.csv:y/e/x.csv x", "-in: e/x.csv and d/x.csv would both be uploaded as y/e/x.csv; hint: rename one with FILE:NAME"},
 		{"-in [a x", "-in: [a: syntax error in pattern"},
-		{"-in *.csv:../x x", "leaves the work directory"},
+		{"-in *.csv:../x x", "points outside the work directory"},
 		{"-in a.csv b.csv -- cat a.csv", "the local file b.csv was treated as the command; hint: to upload several files, quote the pattern: -in '*.csv'"},
 		{"-in d/x.csv d/x.csv", "x.csv"}, // the same file
 		{"-in a.csv run.py", "a.csv"},    // perhaps a program of the worker

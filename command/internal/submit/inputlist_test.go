@@ -37,7 +37,7 @@ func TestFilesWithByteOrderMark(t *testing.T) {
 		}
 	}
 	_, _, err := requestOf(t, "", "-task", save("bad", "{\n\"kind\":\"M\xfc\"}"))
-	if want := "bad: line 2 is not UTF-8"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "bad: line 2 isn't UTF-8"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("-task in a code page: %v, want %q", err, want)
 	}
 	_, _, err = requestOf(t, "", "-task", save("bad", "{\n\"kind\":x}"))

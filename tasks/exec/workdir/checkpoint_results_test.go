@@ -179,7 +179,7 @@ func TestOtherWorkKeepsEarlierFilesAndNamesThem(t *testing.T) {
 			p.write("out/2", "new")
 			p.save()
 		})
-		r.finish(map[string]string{"out/1": "old", "out/2": "new"}, `keeps "out/1" from before`, func(*savingProgram) {})
+		r.finish(map[string]string{"out/1": "old", "out/2": "new"}, `kept "out/1" from before`, func(*savingProgram) {})
 	})
 }
 
@@ -197,7 +197,7 @@ func TestOpenOutputIsNamedAndDelaysNoCopy(t *testing.T) {
 
 			p.save()
 		})
-		r.finish(map[string]string{"out/1": "whole"}, `changing "out/2"`, func(*savingProgram) {})
+		r.finish(map[string]string{"out/1": "whole"}, `still writing "out/2"`, func(*savingProgram) {})
 	})
 }
 
@@ -240,7 +240,7 @@ func TestLastAttemptThatHasMadeFileWins(t *testing.T) {
 					maps.Copy(want, own)
 				})
 			}
-			r.finish(want, "add it to -checkpoint", func(*savingProgram) {})
+			r.finish(want, "add a file to -checkpoint", func(*savingProgram) {})
 		})
 	}
 }
@@ -254,7 +254,7 @@ func TestFileThatIsNewerThanStateGetsNotice(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		})
-		r.finish(map[string]string{"out/1": "x", "out/2": "x"}, `changing "out/2",`, func(*savingProgram) {})
+		r.finish(map[string]string{"out/1": "x", "out/2": "x"}, `still writing "out/2",`, func(*savingProgram) {})
 	})
 }
 
@@ -277,7 +277,7 @@ func TestTaskFailsWithItsFilesIfEarlierResultHadNoRoom(t *testing.T) {
 		})
 
 		out := r.attempt(tasks.Outcome{}, func(p *savingProgram) { p.write("out/3", "x") })
-		if out.Code != tasks.Failed || !strings.Contains(out.Text, `lacks "out/1" of`) || len(out.Outputs) != 2 {
+		if out.Code != tasks.Failed || !strings.Contains(out.Text, `lost "out/1" from earlier attempts`) || len(out.Outputs) != 2 {
 			r.t.Errorf("the task ends with %v (%s) and %v, want a failure for out/1, and the two other files", out.Code, out.Text, out.Outputs)
 		}
 	})
@@ -286,7 +286,7 @@ func TestTaskFailsWithItsFilesIfEarlierResultHadNoRoom(t *testing.T) {
 func TestTaskSucceedsIfItMakesLostResultAgain(t *testing.T) {
 	inRelay(t, func(r *relay) {
 		r.loseFirstFile()
-		r.finish(map[string]string{"out/1": "x"}, `several attempts have made "out/1"`, func(p *savingProgram) { p.write("out/1", "x") })
+		r.finish(map[string]string{"out/1": "x"}, `several attempts wrote "out/1"`, func(p *savingProgram) { p.write("out/1", "x") })
 	})
 }
 

@@ -193,7 +193,7 @@ func TestBadDirectoriesAndLinksAreRefused(t *testing.T) {
 		{"directory and file", []tasks.Input{inline("d", "", dirMode), inline("d", "", 0)}, "another input"},
 		{"file and directory", []tasks.Input{inline("d", "", 0), inline("d", "", dirMode)}, `"d"`},
 		{"directory with content", []tasks.Input{inline("d", "x", dirMode)}, "is a directory, so it can't have content"},
-		{"directory outside", []tasks.Input{inline("../d", "", dirMode)}, "leaves the work directory"},
+		{"directory outside", []tasks.Input{inline("../d", "", dirMode)}, "points outside the work directory"},
 		{"TMPDIR", []tasks.Input{inline(".tmp", "", dirMode)}, "TMPDIR"},
 		{"device", []tasks.Input{inline("d", "", uint32(fs.ModeDevice))}, "expected a file"},
 		{"both", []tasks.Input{inline("d", "", dirMode|linkMode)}, "expected a file"},

@@ -138,9 +138,9 @@ func TestBadInputsAreRefused(t *testing.T) {
 		want   tasks.Code
 		text   string
 	}{
-		{"parent", []tasks.Input{inline("../x", "", 0)}, tasks.BadInput, "leaves the work directory"},
-		{"absolute", []tasks.Input{inline("/etc/x", "", 0)}, tasks.BadInput, "leaves"},
-		{"parent inside", []tasks.Input{inline("a/../../x", "", 0)}, tasks.BadInput, "leaves"},
+		{"parent", []tasks.Input{inline("../x", "", 0)}, tasks.BadInput, "points outside the work directory"},
+		{"absolute", []tasks.Input{inline("/etc/x", "", 0)}, tasks.BadInput, "points outside"},
+		{"parent inside", []tasks.Input{inline("a/../../x", "", 0)}, tasks.BadInput, "points outside"},
 		{"NUL", []tasks.Input{inline("a\x00b", "", 0)}, tasks.BadInput, "control"},
 		{"dot", []tasks.Input{inline(".", "", 0)}, tasks.BadInput, "empty"},
 		{"empty", []tasks.Input{inline("", "", 0)}, tasks.BadInput, "empty"},

@@ -110,7 +110,7 @@ func TestOutcomes(t *testing.T) {
 			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.NotExecutable, Exit: 126, Text: "./x isn't executable; hint: make it executable with: chmod +x ./x"}, ""},
 		{"directory", tasks.Task{Argv: []string{"/"}}, tasks.Outcome{Fault: tasks.FaultStart, Code: tasks.NotExecutable, Exit: 126, Text: "/ is a directory, not a program"}, ""},
 		{"input outside", tasks.Task{Shell: "echo ran", Inputs: []tasks.Input{{Name: "../x"}}},
-			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: `input: the file name "../x" leaves the work directory; want a relative path inside it`}, ""},
+			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: `input: the file name "../x" points outside the work directory; hint: use a relative path inside it`}, ""},
 		{"own variable", tasks.Task{Shell: "echo ran", Env: map[string]string{"SCAGENT_NODE": "x"}},
 			tasks.Outcome{Fault: tasks.FaultTask, Code: tasks.BadInput, Text: "can't set SCAGENT_NODE: variables that start with SCAGENT_ are reserved; hint: choose another name"}, ""},
 		{"no directory", tasks.Task{Shell: "echo ran", Dir: "/no/such/dir"},

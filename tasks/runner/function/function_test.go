@@ -70,7 +70,7 @@ func TestRunOutcome(t *testing.T) {
 		{"JSON", tasks.Task{Name: "sum", Args: args(`{"A":1,"B":2}`)}, tasks.OK, "", "3"},
 		{"no arguments", tasks.Task{Name: "sum"}, tasks.OK, "", "0"},
 		{"msgpack", tasks.Task{Name: "sum", Packed: pack(t, pair{3, 4})}, tasks.OK, "", "7"},
-		{"too many arguments", tasks.Task{Name: "sum", Args: args("1", "2")}, tasks.BadInput, "arguments of sum: want one argument, got 2", "null"},
+		{"too many arguments", tasks.Task{Name: "sum", Args: args("1", "2")}, tasks.BadInput, "arguments of sum: expected one argument, got 2", "null"},
 		{"wrong type", tasks.Task{Name: "sum", Args: args(`"x"`)}, tasks.BadInput, "arguments of sum: json:", "null"},
 		{"broken JSON", tasks.Task{Name: "sum", Args: args(`{`)}, tasks.BadInput, "arguments of sum:", "null"},
 		{"broken msgpack", tasks.Task{Name: "sum", Packed: []byte{0xc1, 0xff}}, tasks.BadInput, "arguments of sum:", "null"},

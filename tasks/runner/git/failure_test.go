@@ -85,7 +85,7 @@ func TestCloneErrorsNameTheCause(t *testing.T) {
 		{"an option as URL", "--upload-pack=touch /tmp/scagent-git-test", "", tasks.BadInput, "can't start with -"},
 		{"a helper as URL", "ext::sh -c touch% /tmp/scagent-git-test", "", tasks.BadInput, "expected USER/REPO"},
 		{"no URL", "", "", tasks.BadInput, "is missing"},
-		{"a password", "https://u:secret@h/r", "", tasks.BadInput, "has credentials"},
+		{"a password", "https://u:secret@h/r", "", tasks.BadInput, "contains credentials"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -135,10 +135,10 @@ func TestInvalidTasksAreErrors(t *testing.T) {
 	r := newRepo(t)
 	w := newWorker(t, nil)
 	for text, task := range map[string]tasks.Task{
-		"pre or post command is empty":   {Argv: []string{"a"}, Pre: [][]string{{}}},
-		"a pre or post command is empty": {Argv: []string{"a"}, Post: [][]string{{""}}},
-		"start with SCAGENT_":            {Argv: []string{"a"}, Env: map[string]string{"SCAGENT_X": "1"}},
-		"leaves the work directory":      {Argv: []string{"a"}, Inputs: []tasks.Input{{Name: "../x"}}},
+		"pre or post command is empty":      {Argv: []string{"a"}, Pre: [][]string{{}}},
+		"a pre or post command is empty":    {Argv: []string{"a"}, Post: [][]string{{""}}},
+		"start with SCAGENT_":               {Argv: []string{"a"}, Env: map[string]string{"SCAGENT_X": "1"}},
+		"points outside the work directory": {Argv: []string{"a"}, Inputs: []tasks.Input{{Name: "../x"}}},
 	} {
 		task.URL = r.url()
 		if got := w.run(t.Context(), task); got.Code != tasks.BadInput || !strings.Contains(got.Text, text) {

@@ -24,7 +24,7 @@ var excuses = []struct {
 		return w.hasAny("-attempts") && !mustOutlast && a.blames("lost", "stopped")
 	}},
 	{"a young task for one worker may have stopped that agent itself, and is not repeated", func(w *world, a answer) bool {
-		return w.isBoundToWorker() && w.suffered(stoppedWorker) && a.blames("it may be the cause")
+		return w.isBoundToWorker() && w.suffered(stoppedWorker) && a.blames("the task may have caused this")
 	}},
 	{"a followed job waits only 10 s for its only worker", func(w *world, a answer) bool {
 		isShort := w.Watcher == followed && !w.hasAny("-wait-workers")

@@ -70,7 +70,7 @@ func (a answer) read(prefixed bool) reading {
 }
 
 // noticeInLine matches a notice that has come between two writes of one line.
-var noticeInLine = regexp.MustCompile(`scagent: n\d: starts again.*\n([.>])`)
+var noticeInLine = regexp.MustCompile(`scagent: (?:note|warning): n\d: the task restarted.*\n([.>])`)
 
 var foldHeading = regexp.MustCompile(`^n[23]:\n$`)
 

@@ -23,7 +23,7 @@ func TestFailedRemakeFailsOnlyTheTasksThatNeedItsFile(t *testing.T) {
 			w.ledger.unconvertible.Store("b")
 
 			a := w.scagent("", strings.Fields("map -after first -in first:{}.tmp -out {}.out convert {}.tmp {}.out ::: a b c")...)
-			if a.status != 1 || !strings.Contains(a.stderr, "did not succeed in making them again") {
+			if a.status != 1 || !strings.Contains(a.stderr, "failed to recreate them") {
 				t.Fatalf("want one failure, but map %s: %s", a.ending(), a.stderr)
 			}
 

@@ -268,7 +268,7 @@ func TestEqualResultOfFirstStepRunsNoLaterStep(t *testing.T) {
 func TestLaterJobThatMayBeReusedDoesNotClaimToWaitForWorker(t *testing.T) {
 	withUser(t, 0, func(t *testing.T, w *world) {
 		a := w.scagent("", strings.Fields(`submit -reuse -at +1h -one -where name=="n9" convert a x`)...)
-		if !strings.Contains(a.stderr, "needs a worker unless it is reused") || strings.Contains(a.stderr, "waiting") {
+		if !strings.Contains(a.stderr, "unless its results can be reused, the job will wait for a worker") || strings.Contains(a.stderr, "waiting") {
 			t.Errorf("submit %s: %s", a.ending(), a.stderr)
 		}
 	})

@@ -37,7 +37,7 @@ func TestSummarySaysWhyTasksRan(t *testing.T) {
 			w.wantSummary("a b c", "3 are renewed", verb+" -renew"+line)
 
 			w.typeLine("cache -clear -all")
-			w.wantSummary("a b c", "3 had no kept result", verb+line)
+			w.wantSummary("a b c", "3 had no stored result", verb+line)
 			w.wantSummary("a b c", "3 have a changed -need", verb+" -need licence=1"+line)
 		})
 	}
@@ -76,7 +76,7 @@ func TestResultThatLiesHereNeedsNoRoomAtAgent(t *testing.T) {
 				}
 
 				must(file(strings.Repeat("y", size)).write("made/b"))
-				w.wantSummary("a", "1 result had no room", first)
+				w.wantSummary("a", "1 result didn't fit within -retain-bytes", first)
 
 				w.typeLine("cache -clear")
 				w.wantRuns("a", "%s", first)
@@ -102,7 +102,7 @@ func TestRunThatReusesNamesFileThatDoesNotTravel(t *testing.T) {
 			"submit -reuse -out z convert b z /dev/null":     "",
 		} {
 			w.typeLine("%s", line)
-			if a := w.wantRuns("", "%s", line); a.says("cannot see") != (remedy != "") || !strings.Contains(a.stderr, remedy) {
+			if a := w.wantRuns("", "%s", line); a.says("results are reused even if it changes") != (remedy != "") || !strings.Contains(a.stderr, remedy) {
 				t.Errorf("%s says %q, want %q", line, a.stderr, remedy)
 			}
 		}
