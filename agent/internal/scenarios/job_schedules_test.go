@@ -77,6 +77,39 @@ func TestScheduleWithoutWorkerNamesReasonAndHost(t *testing.T) {
 	})
 }
 
+func TestFailedScheduleIsNamedByItsOnlyTask(t *testing.T) {
+	t.Parallel()
+	withAndWithoutKeepers(t, func(t *testing.T, p *agentlab.KeptPool) {
+		c := agentlab.ClientOf(t, p.Cluster, 1)
+		events, err := c.Events(t.Context(), 0, agent.EventScheduleFailed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer events.Close()
+		if err := p.Agent(2).SetAvailable(false); err != nil {
+			t.Fatal(err)
+		}
+
+		wait, giveUp := tasks.DetachedWait.Seconds(), 5.0
+		options := api.OptionsSpec{Every: "30s", WaitWorkersSeconds: &wait, GiveUpSeconds: &giveUp}
+		schedule, err := c.Submit(t.Context(), api.SubmitRequest{Task: agentlab.NapTask(0), Target: tasks.On("n2"), Options: options})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		defer time.AfterFunc(time.Minute, func() { events.Close() }).Stop()
+		e, err := events.Next()
+		var got map[string]any // hooks depend on the names of the fields
+		if err == nil {
+			err = e.Data.Decode(&got)
+		}
+		job, run := schedule.Tasks[0].ID.Short(), schedule.Run.Short()
+		if err != nil || got["job"] != job || got["schedule"] != run || job == run {
+			t.Errorf("the event has %v, %v; want the job %s, and a different ID for the schedule %s", got, err, job, run)
+		}
+	})
+}
+
 func TestTimedJobNamesAbsentHost(t *testing.T) {
 	t.Parallel()
 	withAndWithoutKeepers(t, func(t *testing.T, p *agentlab.KeptPool) {
