@@ -303,7 +303,7 @@ func NewServer(metrics http.Handler) *http.Server {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+Path, metrics)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		http.Error(w, fmt.Sprintf("there is no %s %.200q here; want GET %s", r.Method, r.URL.Path, Path), http.StatusNotFound)
+		http.Error(w, fmt.Sprintf("there is no %s %.200q here: expected GET %s", r.Method, r.URL.Path, Path), http.StatusNotFound)
 	})
 
 	s := api.NewServer(mux)
