@@ -273,7 +273,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
 		cause := strings.TrimSuffix(strings.TrimPrefix(err.Error(), "drain: "), ": "+context.DeadlineExceeded.Error())
 		p.log().Warn("agent: -drain-timeout has passed, interrupting the remaining tasks so that they restart elsewhere",
-			"timeout", p.options.drainTimeout, "cause", cause)
+			"timeout", p.options.drainTimeout, logs.Quoted("cause", cause))
 
 		patience := interruptTimeout
 		if p.manager != nil {
