@@ -139,9 +139,9 @@ func TestInvalidBench(t *testing.T) {
 			{"smaller than nothing", 1, api.BenchRequest{Size: -1}, api.CodeBadRequest, []string{"invalid size -1"}},
 			{"bad expression", 1, api.BenchRequest{Where: "(("}, api.CodeBadRequest, []string{"where: query: column 2"}},
 			{"no master", 2, api.BenchRequest{}, "not_master", []string{"-role worker,master"}},
-			{"nobody matches", 1, api.BenchRequest{Where: `name == "n9"`}, api.CodeNoMatch, []string{"neither of the 2 workers satisfies", "n9"}},
-			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"neither of the 2 workers runs command tasks; hint: measure only latency, throughput and fanout"}},
-			{"only commands", 1, api.BenchRequest{Only: []string{api.BenchPayload}}, api.CodeNoMatch, []string{"neither of the 2 workers runs command tasks"}},
+			{"nobody matches", 1, api.BenchRequest{Where: `name == "n9"`}, api.CodeNoMatch, []string{"neither worker satisfies", "n9"}},
+			{"commands are not run", 1, api.BenchRequest{}, api.CodeNoMatch, []string{"neither worker runs command tasks; hint: measure only latency, throughput and fanout"}},
+			{"only commands", 1, api.BenchRequest{Only: []string{api.BenchPayload}}, api.CodeNoMatch, []string{"neither worker runs command tasks"}},
 		} {
 			fs, err := benched(t, c.Agent(one.agent), one.request)
 			var e *api.Error

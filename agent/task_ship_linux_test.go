@@ -94,7 +94,7 @@ func TestOnlyWorkersOfPlatformWithFilesMatchProgram(t *testing.T) {
 			t.Errorf("Call on a worker that has the function and allows no files = %v", err)
 		}
 		task.Ship = "plan9/mips"
-		if _, err := c.Agent(1).Call(t.Context(), task, tasks.Any()); err == nil || !strings.Contains(err.Error(), "neither of the 2 workers can run binaries for plan9/mips") {
+		if _, err := c.Agent(1).Call(t.Context(), task, tasks.Any()); err == nil || !strings.Contains(err.Error(), "neither worker can run binaries for plan9/mips") {
 			t.Errorf("Call for another platform = %v", err)
 		}
 	})

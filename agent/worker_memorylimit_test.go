@@ -17,7 +17,7 @@ func TestDoctorSaysThatNeededMemoryIsNoLimit(t *testing.T) {
 
 	var d api.Diagnosis
 	a.diagnoseMemoryLimit(&d)
-	if len(d.Remarks) != 1 || !strings.HasPrefix(d.Remarks[0], "this host reserves memory for -need memory, but can't enforce the limit: ") {
+	if len(d.Remarks) != 1 || !strings.HasPrefix(d.Remarks[0], "tasks on this host can exceed their -need memory: ") {
 		t.Errorf("the remarks are %q, want one about -need memory", d.Remarks)
 	}
 }

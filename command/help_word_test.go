@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestHelpOnWordLeadsSomewhere(t *testing.T) {
@@ -30,4 +32,8 @@ func TestPagesOfWordsExist(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestHelpAcceptsOptionWithDash(t *testing.T) {
+	cmdtest.NewConsole("").Want(t, []string{"help", "-need"}, 0, helpOnWord("need"), "")
 }

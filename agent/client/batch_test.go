@@ -289,7 +289,7 @@ func TestNoticesComeOnRequest(t *testing.T) {
 		if err := b.Add(&api.BatchTask{TaskSpec: api.TaskSpec{Kind: tasks.Function, Name: "g"}}); err != nil {
 			t.Fatal(err)
 		}
-		if e, err := b.Next(); err != nil || e.Type != api.StreamNotice || e.Text != `waiting: neither of the 2 workers has the function "g"` {
+		if e, err := b.Next(); err != nil || e.Type != api.StreamNotice || e.Text != `waiting: neither worker has the function "g"` {
 			t.Errorf("%+v, %v; want a notice that no worker matches", e, err)
 		}
 	})

@@ -134,7 +134,7 @@ func TestLoadChecksFile(t *testing.T) {
 		{"writable by others", good, 0o602, "chmod 600"},
 		{"empty", "", 0o600, "empty"},
 		{"binary", "\x00\x01\x02", 0o600, "not a secret"},
-		{"16 MB", strings.Repeat("a", 16<<20), 0o600, "the limit is"},
+		{"16 MB", strings.Repeat("a", 16<<20), 0o600, "longer than the limit"},
 		{"a second secret", good + "\n" + New().Text(), 0o600, "line 2"},
 		{"first with an end", good + " until 2026-11-25T09:00:00Z", 0o600, "line 1"},
 		{"an end that is no time", good + "\n" + New().Text() + " until tomorrow", 0o600, "RFC 3339"},

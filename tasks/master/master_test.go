@@ -244,9 +244,9 @@ func TestSubmitExplainsMissingMatch(t *testing.T) {
 		is     error
 		want   string
 	}{
-		{"query", tasks.Where(`data.gpu == "a100"`), tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}, tasks.ErrNoMatch, "neither of the 2 workers has data.gpu"},
+		{"query", tasks.Where(`data.gpu == "a100"`), tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}, tasks.ErrNoMatch, "neither worker has data.gpu"},
 		{"name", tasks.On("ghost"), tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}, tasks.ErrNoMatch, `no worker is named "ghost"; note: the workers are w1, w2`},
-		{"function", tasks.Any(), tasks.Task{Kind: tasks.Function, Name: "g"}, tasks.ErrNoMatch, `neither of the 2 workers has the function "g"`},
+		{"function", tasks.Any(), tasks.Task{Kind: tasks.Function, Name: "g"}, tasks.ErrNoMatch, `neither worker has the function "g"`},
 		{"malformed query", tasks.Where(`data.gpu ==`), tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}, tasks.ErrBadTarget, "where:"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

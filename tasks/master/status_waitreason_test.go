@@ -22,7 +22,7 @@ func TestWaitReason(t *testing.T) {
 		}{
 			{"any", "all slots are busy on both matching workers", cmd("x", tasks.Any())},
 			{"one", "all slots are busy on the only matching worker", cmd("x", tasks.Target{Except: []string{"w1"}})},
-			{"several slots", "neither of the 2 matching workers has 2 free slots", cmd("x", tasks.Any(), func(o *tasks.Options) { o.Slots = 2 })},
+			{"several slots", "neither matching worker has 2 free slots", cmd("x", tasks.Any(), func(o *tasks.Options) { o.Slots = 2 })},
 			{"named", `all slots are busy on worker "w2"`, cmd("x", tasks.On("w2"))},
 		} {
 			run, f, err := b.m.SubmitFollowed(t.Context(), c.sub)

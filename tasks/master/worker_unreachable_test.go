@@ -203,7 +203,7 @@ func TestMissingWorkersAreReported(t *testing.T) {
 			s.Options.WaitWorkers = time.Second
 			want := "w2 is down (failed 4"
 			if s.Options.ExpectAll {
-				want = "nothing was started, because w2, w3 are down; note: w2 failed 4"
+				want = "all workers are expected, but w2, w3 are down; note: w2 failed 4"
 			}
 			if _, err := b.m.Submit(t.Context(), s); !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), want) {
 				t.Errorf("Submit for %+v = %v, want that w2 is missing", s.Target, err)

@@ -31,7 +31,7 @@ func TestDataSetAtRunTimeIsUsedByQueriesElsewhere(t *testing.T) {
 		if fmt.Sprint(want) != fmt.Sprint(got) {
 			t.Errorf("a sees %.100q as b's data, want the document", a.member("b").Data)
 		}
-		a.call("submit", "-where", "data.rack == 7", "-wait-workers", "100ms", "true").complains(t, 125, "neither of the 2 workers has data.rack")
+		a.call("submit", "-where", "data.rack == 7", "-wait-workers", "100ms", "true").complains(t, 125, "neither worker has data.rack")
 	})
 	l.run(t, "1 MiB is refused", func(t *testing.T) {
 		before := b.call("data").ok(t)

@@ -116,7 +116,7 @@ check_memory_limit() {
 
 check_missing_memory_limit() {
   local id
-  prints "-need memory, but can't enforce the limit" sc_doctor
+  prints "can exceed their -need memory" sc_doctor
 
   id=$(sc submit -q -detach -need memory=50MB -- "${gated[@]}" /tmp/measured)
   eventually status_has 'only a reservation' "$id"

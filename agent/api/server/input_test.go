@@ -142,7 +142,7 @@ func TestGoodBodies(t *testing.T) {
 		`{"task":{"kind":"file","content_base64":""},"options":{"wait_workers_seconds":0}}`,
 		`{"task":{"kind":"js","source":"function(a){return a}","args":[1,{"B":null}]},"options":{"wait_workers_seconds":0}}`,
 	} {
-		ask(t, h, "POST", "/v1/tasks", body).refused(409, "no_match", "neither of the 2 workers runs")
+		ask(t, h, "POST", "/v1/tasks", body).refused(409, "no_match", "neither worker runs")
 	}
 }
 

@@ -98,7 +98,7 @@ func TestInvalidEvents(t *testing.T) {
 		{`{"event":"a","target":{"n":1}}`, 400, target, []string{"n, prefer and force", "on, all, where or except"}},
 		{`{"event":"a","target":{"where":"true","prefer":"1"}}`, 400, target, []string{"n, prefer and force"}},
 		{`{"event":"a","target":{"on":["x"],"force":true}}`, 400, target, []string{"n, prefer and force"}},
-		{`{"event":"a","target":{"on":["x"],"all":true}}`, 400, target, []string{"all can't be combined with on"}},
+		{`{"event":"a","target":{"on":["x"],"all":true}}`, 400, target, []string{"-all can't be combined with -on"}},
 		{`{"event":"a","target":{"on":[""]}}`, 400, target, []string{"empty name"}},
 		{`{"event":"a","target":{"where":"data.x =="}}`, 400, target, []string{"where:"}},
 		{`{"event":"a","timeout_seconds":5}`, 400, bad, []string{"timeout_seconds", "requires request"}},

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/query"
 )
 
 var someMembers = []api.Member{
@@ -157,6 +158,29 @@ func TestMemberThatIsGoneIsNotAvailable(t *testing.T) {
 		table := formatMembers([]api.Member{{Roles: []string{"worker"}, Status: status, Available: true, Slots: 2, Busy: 1}}, 0)
 		if !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
 			t.Errorf("the table lacks %q:\n%s", want, table)
+		}
+	}
+}
+
+func TestMembersExplainsEmptyList(t *testing.T) {
+	for _, c := range []struct {
+		where string
+		roles []string
+		want  string
+	}{
+		{`name == "x"`, nil, `no member matches: none of the 3 members satisfies name == "x"`},
+		{`facts.cpus > 8`, []string{"worker"}, "no member matches: neither remaining member satisfies facts.cpus > 8"},
+		{`data.gpu == "h100"`, []string{"master", "tracker"}, "neither remaining member matches: 1 has a different data.gpu, 1 hasn't reported its details yet"},
+		{`name == "x"`, []string{"other"}, "no member has the given -role"},
+	} {
+		where, err := query.Compile(c.where)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		o := membersOptions{where: where, roles: c.roles}
+		if got := o.explainNoMatch(someMembers); got != c.want {
+			t.Errorf("%s with the roles %q: got %q, want %q", c.where, c.roles, got, c.want)
 		}
 	}
 }

@@ -76,6 +76,13 @@ func (a *fakeAgent) Interrupt(ctx context.Context) error {
 	return nil
 }
 
+func (a *fakeAgent) TasksHere(context.Context) ([]api.HostTask, error) {
+	if a.busy == 0 {
+		return nil, nil
+	}
+	return make([]api.HostTask, 1), nil
+}
+
 func (a *fakeAgent) Leave(context.Context) error {
 	a.call("leave")
 	return nil
@@ -165,6 +172,40 @@ func TestAgentLeavesOnSignal(t *testing.T) {
 					t.Errorf("calls %s, want %s\nsaid %s", calls, c.want, said)
 				}
 			})
+		})
+	}
+}
+
+func TestCtrlCSaysWhatAgentWaitsFor(t *testing.T) {
+	for _, c := range []struct {
+		terminal bool
+		busy     time.Duration
+		want     string
+	}{
+		{true, time.Hour, "scagent: stopping: waiting up to 7s for 1 running task (press Ctrl-C again to stop immediately)\n"},
+		{true, 0, "scagent: stopping\n"},
+		{false, time.Hour, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newFakeAgent()
+			a.busy = c.busy
+			o, err := ParseAgent(nil, cmdtest.Getenv())
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			console := cmdtest.NewConsole("")
+			console.ErrTerminal = c.terminal
+			logger, filter := NewLogger(&console.Err, "INFO")
+			p := &agentProcess{env: &console.Env, agent: a, logger: logger, filter: filter, options: o}
+
+			go p.serve(console.SignalQueue)
+			console.SignalQueue <- os.Interrupt
+			synctest.Wait()
+			if got := strings.TrimPrefix(console.Err.String(), upLine); got != c.want {
+				t.Errorf("with %+v, the agent says %q", c, got)
+			}
+			time.Sleep(time.Minute)
 		})
 	}
 }

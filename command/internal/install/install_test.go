@@ -332,7 +332,7 @@ func TestInstallReportsEachHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"secret", "new", "-secret-file", secretFile}, 0, "",
-		"scagent: saved a new secret in "+secretFile+"\nscagent: hint: copy that file to the other hosts (mode 0600), and restart any running agents\n")
+		"scagent: saved a new secret in "+secretFile+"\nscagent: hint: copy that file to the other hosts (mode 0600), and restart any running agents with -secret-file "+tasks.QuoteWord(secretFile)+"\n")
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Self = api.Info{Cluster: "render", Posture: "secured", Addr: "10.0.0.1:44201"}
 	install := func(args ...string) (*cmdtest.Console, int) {

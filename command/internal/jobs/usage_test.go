@@ -50,3 +50,18 @@ func TestStatusSaysThatNeededMemoryIsNoLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestTerminalShowsOnePeak(t *testing.T) {
+	task := api.TaskStatus{State: tasks.StateDone, MaxRSSBytes: 2e6}
+	report := schema.Report{Largest: &schema.TaskReport{PeakMemoryBytes: 2e6}}
+
+	for _, c := range []struct {
+		report       *schema.Report
+		width, peaks int
+	}{{&report, 100, 1}, {&schema.Report{}, 100, 1}, {&report, 0, 2}} {
+		text := formatTask(&task, &api.RunOverview{}, c.report, nil, time.Now(), c.width)
+		if got := strings.Count(strings.ToLower(text), "peak"); got != c.peaks {
+			t.Errorf("with the width %d there are %d peaks, want %d:\n%s", c.width, got, c.peaks, text)
+		}
+	}
+}

@@ -256,7 +256,7 @@ func TestShareOfSlotsLimitsTasks(t *testing.T) {
 	}
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-k", "echo", ":::", "a", "b"}, 0, "ab", "")
 	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-j", "50%", "-on", "w9", "-wait-workers", "1ms", "echo", ":::", "a"}, 125, "",
-		"scagent: error: neither of the 2 workers has a name that you asked for\n")
+		"scagent: error: neither worker is named w9\n")
 }
 
 func TestJoblogLines(t *testing.T) {

@@ -52,7 +52,7 @@ func TestCommandLinesGiveTheirOutputAndStatus(t *testing.T) {
 				"scagent: hint: see the failures with: scagent status ID\nscagent: hint: rerun them with: scagent retry -wait ID\n"},
 		{"failures, quietly", []string{"-q", "exit"}, "1\n0\n2", 2, "", ""},
 		{"retried", []string{"-retry", "1", "flaky"}, "x", 0, "x 2\n", ""},
-		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: neither of the 2 workers has a name that you asked for\n"},
+		{"no such worker", []string{"-on", "w9", "-wait-workers", "1ms", "echo"}, "x", 125, "", "scagent: error: neither worker is named w9\n"},
 		{"a bad input", []string{"-q", "-k", "{}"}, "echo\n\ny", 125, "", "scagent: error: input 2 (\"\"): invalid task: argv[0] is empty, expected the program to run\n"},
 		{"bar", []string{"-bar", "echo", ":::", "x"}, "", 0, "x", ""},
 	} {

@@ -173,7 +173,7 @@ func TestJobThatWaitedNamesOldWorkers(t *testing.T) {
 	cmdtest.WantMessage(t, said, "skipping some workers: "+want)
 
 	_, said = l.RunLine("wait "+id, cmdutil.ExitOK)
-	cmdtest.WantMessage(t, said, "left out: "+want)
+	cmdtest.WantMessage(t, said, "skipped some workers: "+want)
 
 	if status, _ := l.RunLine("status "+id, cmdutil.ExitOK); !strings.Contains(status, want) {
 		t.Errorf("status prints %q, want %q in it", status, want)

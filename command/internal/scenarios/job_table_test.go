@@ -49,7 +49,7 @@ func TestTasksTableColumns(t *testing.T) {
 		t.Errorf("status of a task of map:\n%s", one)
 	}
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-name", "a\nb", "echo"}, 125, "",
-		"scagent: error: invalid options: name is \"a\\nb\", expected one line of at most 200 bytes, without leading, trailing or double spaces\n"+
+		"scagent: error: invalid -name \"a\\nb\": expected one line of at most 200 bytes, without leading, trailing or double spaces\n"+
 			"scagent: hint: for usage, see: scagent submit -h\n")
 }
 

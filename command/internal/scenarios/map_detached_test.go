@@ -83,7 +83,7 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	if stdout, _ := run(0, "wait", strings.TrimSpace(single)); strings.Contains(stdout, "failed") {
 		t.Errorf("the repeated task ends with %q", stdout)
 	}
-	if _, stderr := run(0, "cancel", "-all"); !strings.Contains(stderr, "cancelled 0 tasks") {
+	if _, stderr := run(0, "cancel", "-all"); !strings.Contains(stderr, "nothing to cancel: there are no unfinished jobs") {
 		t.Errorf("cancel -all says %q", stderr)
 	}
 	if _, stderr := run(0, "tasks", "-limit", "1"); !strings.Contains(stderr, "showing only 1 job\n") {

@@ -131,7 +131,7 @@ func TestMapRejectsFilesOutsideWorkDirectory(t *testing.T) {
 			125, []string{"-out", "{}.gz", "gzip", ":::", "/tmp/a"}},
 		{"one result twice", "scagent: error: 1 of 2 tasks failed (input \"b\"): its result x would overwrite the result of input 1\n" + hintsForOneFailure,
 			1, []string{"-in", "{}", "-out", "{}.gz:x", "gzip", "{}", ":::", "a", "b"}},
-		{"no such file", "scagent: error: 1 of 2 tasks failed (input \"c\"): -in: stat c: no such file or directory\n" + hintsForOneFailure,
+		{"no such file", "scagent: error: 1 of 2 tasks failed (input \"c\"): -in: can't read c: no such file or directory\n" + hintsForOneFailure,
 			1, []string{"-in", "{}", "-out", "{}.gz", "gzip", "{}", ":::", "c", "b"}},
 		{"a pattern with a name", "scagent: error: invalid -out \"{}*:{}\": a pattern can match several files, so it can't have a single destination\nscagent: hint: remove the part after the colon\n",
 			125, []string{"-out", "{}*:{}", "gzip", ":::", "a"}},

@@ -140,7 +140,7 @@ func TestStatusAndCancel(t *testing.T) {
 		t.Fatal(err)
 	}
 	status(task, "State:       cancelled", "Ended with:  cancelled")
-	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, run}, 0, "", "scagent: cancelled 0 tasks\n")
+	cmdtest.NewConsole("").Want(t, []string{"cancel", "-addr", addr, run}, 0, "", "scagent: nothing to cancel: all tasks have already finished or been cancelled\n")
 
 	const nobody = "aaaaaaaaaaaaaaaaaaaaaaaaae"
 	for _, command := range []string{"status", "cancel"} {

@@ -36,7 +36,7 @@ func TestSubmit(t *testing.T) {
 		{"function", []string{"-func", "f", `{"a":[1, 2]}`}, 0, `{"a":[1,2]}` + "\n", ""},
 		{"function that fails", []string{"-on", "w1", "-func", "f"}, 1, "", "scagent: error: w1: no arguments\n"},
 		{"function that fails, quietly", []string{"-q", "-on", "w1", "-func", "f"}, 1, "", ""},
-		{"no such function", []string{"-func", "g", "-wait-workers", "1ms"}, 125, "", `scagent: error: neither of the 2 workers has the function "g"` + "\n"},
+		{"no such function", []string{"-func", "g", "-wait-workers", "1ms"}, 125, "", `scagent: error: neither worker has the function "g"` + "\n"},
 		{"folded", []string{"-all", "-fold", "echo", "x\n"}, 0, "w1,w2:\nx\n", ""},
 		{"a line for a program", []string{"-on", "w1", "echo /a*"}, 127, "", "scagent: error: w1: exit 127: echo /a*: no such program\n" +
 			"scagent: note: the whole command was treated as a program name\nscagent: hint: run it in a shell with: -shell 'echo /a*'\n"},

@@ -18,12 +18,12 @@ func TestSharedMismatch(t *testing.T) {
 		want     string
 	}{
 		{noGPU, 1, "the only worker has no GPU"},
-		{noGPU, 2, "neither of the 2 workers has a GPU"},
+		{noGPU, 2, "neither worker has a GPU"},
 		{noGPU, 3, "none of the 3 workers has a GPU"},
 		{draining, 2, "both workers are draining"},
 		{draining, 3, "all 3 workers are draining"},
 		{tasks.Mismatch{Code: tasks.MismatchAmount, Needs: "memory=8GB"}, 3, "none of the 3 workers has 8GB of memory"},
-		{tasks.Mismatch{Code: tasks.MismatchInterpreter, Needs: "node"}, 2, "neither of the 2 workers has node (n1, n2)"},
+		{tasks.Mismatch{Code: tasks.MismatchInterpreter, Needs: "node"}, 2, "neither worker has node (n1, n2)"},
 	} {
 		if got := Shared(c.mismatch, workers[:c.workers]); got != c.want {
 			t.Errorf("Shared(%+v) for %d workers = %q, want %q", c.mismatch, c.workers, got, c.want)

@@ -20,7 +20,7 @@ func TestWordingOfWaits(t *testing.T) {
 		{&tasks.Wait{Code: tasks.WaitTime, At: at}, "it starts at 2026-01-02 03:00:00 CET"},
 		{&tasks.Wait{Code: tasks.WaitSchedule, At: at, Schedule: schedule}, "every 1h: next at 2026-01-02 03:00:00 CET; 1 left out; 2 missed"},
 		{&tasks.Wait{Code: tasks.WaitSlots, Matching: 2, AllSlots: true, Holders: holders, Avoided: 1},
-			"neither of the 2 matching workers is idle (ann uses 3), and the task or its program failed on 1 more"},
+			"neither matching worker is idle (ann uses 3), and the task or its program failed on 1 more"},
 		{&tasks.Wait{Code: tasks.WaitBacklog, Matching: 2, Worker: "n1", Backlog: 4},
 			"waits until n1 has sent the files of 4 earlier tasks, and 1 other worker is busy"},
 		{&tasks.Wait{Code: tasks.WaitSlots, Worker: "n1", Bound: true, Slots: 2}, `all slots are busy on worker "n1"`},

@@ -135,3 +135,18 @@ func TestLocalZoneHasName(t *testing.T) {
 		t.Errorf("LocalZone() = %q, want Asia/Tokyo", got)
 	}
 }
+
+func TestInvalidFieldIsNamed(t *testing.T) {
+	for every, want := range map[string]string{
+		"61 * * * *":  `the minute is "61", expected 0 to 59`,
+		"0 25 * * *":  `the hour is "25", expected 0 to 23`,
+		"0 0 0 * *":   `the day of the month is "0", expected 1 to 31`,
+		"0 0 1 foo *": `the month is "foo", expected 1 to 12`,
+		"0 0 * * 1-8": `the day of the week is "1-8", expected 0 to 7`,
+		"0 2 * *":     "five-field",
+	} {
+		if _, err := Parse(every, "UTC", time.Now()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Parse(%q) fails with %v, want %s", every, err, want)
+		}
+	}
+}

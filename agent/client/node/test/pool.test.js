@@ -89,7 +89,7 @@ test('a pool', async (t) => {
     t.after(() => hasty.close());
     await until(async () => (await hasty.workers()).length === 2);
 
-    const noMatch = /no worker|neither of the 2 workers/i;
+    const noMatch = /no worker|neither worker/i;
     for (const target of ['w3', 'data.n > 2', []]) await assert.rejects(hasty.sendTaskTo(target, () => 1), noMatch);
     await assert.rejects(hasty.sendTaskTo('w1', () => new Promise((done) => setTimeout(done, 1e6))), { code: 'timeout' });
   });
