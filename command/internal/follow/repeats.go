@@ -64,7 +64,7 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 	case e.Type == api.StreamAgain:
 		p.settle(label, e)
 		p.forget(e.Index)
-		p.s.noteTurn(label, p.newest.turnText(e))
+		p.s.noteTurn(p.newest.turnText(label, e))
 		p.inner.Event(label, e)
 	case e.Type == api.StreamResult:
 		if wasCutShort := e.Result.State == tasks.StateCancelled || e.Result.State == tasks.StateLost; !wasCutShort {
@@ -91,7 +91,7 @@ func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
 	if p.continues(e) {
 		p.noteCheckpoint(label, e)
 	} else {
-		p.s.Note("%s: %s; note: output that it repeats is printed only once", label, p.newest.turnText(e))
+		p.s.Note("%s", p.newest.turnText(label, e))
 	}
 
 	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
@@ -103,7 +103,7 @@ func (p *repeatFilter) continues(e *api.StreamEvent) bool {
 }
 
 func (p *repeatFilter) noteCheckpoint(label string, e *api.StreamEvent) {
-	p.s.Note("%s: %s, from its last checkpoint if one was saved", label, p.newest.turnText(e))
+	p.s.Note("%s, from its last checkpoint if one was saved", p.newest.turnText(label, e))
 }
 
 // turnTo prepares t for the output of an attempt from its beginning.
@@ -196,7 +196,7 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 			continue
 		}
 
-		e := api.StreamEvent{Type: api.StreamOutput, Index: end.Index, Attempt: t.attempt, Stream: name}
+		e := api.StreamEvent{Type: api.StreamOutput, Index: end.Index, Worker: end.Worker, Attempt: t.attempt, Stream: name}
 		p.printAgain(label, stream, &e, "its new output is different")
 	}
 }
@@ -208,7 +208,11 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 		why += "; hint: " + p.format.Advice
 	}
 	if !p.continues(like) {
-		p.s.Advise(message.Warning, "%s: %s; note: ignore its earlier output on %s, because %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
+		prefix := turnPrefix(label, like)
+		if p.format.Several { // only the label says which task is meant
+			prefix = label + ": "
+		}
+		p.s.Advise(message.Warning, "%signore the task's earlier output on %s, because %s", prefix, streamNames[StreamIndex(like.Stream)], why)
 	}
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 
@@ -260,9 +264,9 @@ func (p againNotes) Event(label string, e *api.StreamEvent) {
 	switch {
 	case e.Type != api.StreamAgain:
 	case p.buffers:
-		p.s.Note("%s: %s", label, p.newest.turnText(e))
+		p.s.Note("%s", p.newest.turnText(label, e))
 	default:
-		p.s.noteTurn(label, p.newest.turnText(e))
+		p.s.noteTurn(p.newest.turnText(label, e))
 	}
 
 	p.newest.record(e)

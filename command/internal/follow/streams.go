@@ -116,8 +116,8 @@ func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 }
 
 // noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.
-func (s *Streams) noteTurn(label, turn string) {
-	s.Advise(message.Warning, "%s: %s, so ignore its earlier output", label, turn)
+func (s *Streams) noteTurn(turn string) {
+	s.Advise(message.Warning, "%s, so ignore its earlier output", turn)
 }
 
 // noteEarlierRound says once that output is not from the retry whose result follows.
