@@ -182,7 +182,7 @@ func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, r
 	for _, run := range runs {
 		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
 		if i >= 0 && run.FinishedAt == nil {
-			e.Warn("the keepers still have an unfinished job from %s: %s; hint: stop it with: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.ShownID())
+			e.Warn("the keepers still have an unfinished job from %s: %s; hint: stop it with: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.ShownID().Short())
 		}
 	}
 

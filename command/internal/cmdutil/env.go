@@ -52,6 +52,8 @@ type Env struct {
 	Listen func(network, addr string) (net.Listener, error) // overrides net.Listen in forward unless nil
 
 	SystemDirs []string // overrides those of -image mine unless nil
+
+	waitedFor string // see RecordWait
 }
 
 // NewEnv returns the Env of this process.

@@ -43,6 +43,7 @@ const (
 // aborts it if the agent does not answer within termAnswer.
 type Interrupter struct {
 	shownID atomic.Pointer[tasks.ID] // see ShowAs
+	isEmpty atomic.Bool              // see SetEmpty
 
 	env   *Env
 	abort context.CancelCauseFunc // ends the context that submit works with
@@ -118,7 +119,10 @@ func (i *Interrupter) Submitted(run tasks.ID) {
 func (i *Interrupter) ShowAs(id tasks.ID) { i.shownID.Store(&id) }
 
 // shown returns the ID that messages use for a run.
-func (i *Interrupter) shown(run tasks.ID) tasks.ID { return *cmp.Or(i.shownID.Load(), &run) }
+func (i *Interrupter) shown(run tasks.ID) string { return cmp.Or(i.shownID.Load(), &run).Short() }
+
+// SetEmpty records whether the run has no tasks yet. A signal stops an empty run without a message.
+func (i *Interrupter) SetEmpty(isEmpty bool) { i.isEmpty.Store(isEmpty) }
 
 // Detach records that the run no longer belongs to this command. A signal then ends only the command.
 func (i *Interrupter) Detach() {
@@ -238,7 +242,9 @@ func (i *Interrupter) requestStop() {
 		i.sayNotStopped(err)
 	})
 
-	i.env.Status("stopping the tasks (press Ctrl-C again to kill them)")
+	if !i.isEmpty.Load() {
+		i.env.Status("stopping the tasks (press Ctrl-C again to kill them)")
+	}
 	close(said)
 }
 

@@ -38,11 +38,21 @@ func (e *Env) WarnOf(text string) { e.Warn("%s", printable.Text(text)) }
 // NoteOf is Note for a text that may come from another host.
 func (e *Env) NoteOf(text string) { e.Note("%s", printable.Text(text)) }
 
+// RecordWait records a message that Status has printed about a wait. If the wait ends in an error,
+// Fail doesn't repeat the hints and notes of that message.
+func (e *Env) RecordWait(text string) {
+	if !e.Quiet {
+		e.waitedFor = text
+	}
+}
+
 // Fail prints an error and returns the exit status. It prints nothing if standard output is closed.
 func (e *Env) Fail(err error) int {
 	if errors.Is(err, ErrClosed) {
 		return ExitPipe
 	}
-	e.Error("%s", printable.Text(explainOldAgent(err, e.Command).Error()))
+
+	text := printable.Text(explainOldAgent(err, e.Command).Error())
+	e.Error("%s", message.WithoutRepeats(text, e.waitedFor))
 	return ExitFailed
 }

@@ -15,12 +15,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// CutShort is the error of a stream that broke before the tasks of a run had ended.
-func CutShort(broken error, run tasks.ID) error {
+// CutShort is the error of a stream that broke before the tasks of a job had ended. job is its ID,
+// which must be the full one if the job may have been submitted on another host.
+func CutShort(broken error, job string) error {
 	if broken == nil || errors.Is(broken, io.EOF) {
 		broken = errors.New("lost the connection to the agent")
 	}
-	return fmt.Errorf("%w; hint: job %s may still be running, so check it with: scagent status %s", broken, run, run)
+	return fmt.Errorf("%w; hint: the job may still be running, so check it with: scagent status %s", broken, job)
 }
 
 const (
@@ -31,21 +32,25 @@ const (
 	SayAfter = jobstream.SayAfter
 )
 
-// NoteWaiting says that the command waits for an answer about a run. failure is that of the last request.
-func NoteWaiting(e *cmdutil.Env, run tasks.ID, failure error) {
-	if api.IsAboutKeepers(failure) {
-		e.Warn("can't reach job %s, so waiting for the keepers' leader; hint: check the keepers with: scagent keep", run)
-		return
+// NoteWaiting says that the command waits for an answer about a job, which it names by its ShownID.
+// failure is that of the last request.
+func NoteWaiting(e *cmdutil.Env, job tasks.ID, failure error) {
+	switch {
+	case api.IsAboutKeepers(failure):
+		e.Warn("can't reach job %s, so waiting for the keepers' leader; hint: check the keepers with: scagent keep", job.Short())
+	case errors.As(failure, new(*api.Error)):
+		e.Warn("the agent that has job %s is unavailable, so waiting for it to return", job.Short())
+	default:
+		e.Warn("lost the connection to the local agent, so waiting for it to return (job %s)", job.Short())
 	}
-	e.Warn("can't reach job %s, so waiting for its agent to return", run)
 }
 
 // SubmitterPatience is how long the command that has submitted a job waits for its agent.
 const SubmitterPatience = 30 * time.Second
 
-// NewResumer returns a Resumer that says when it waits for the agent of a run.
-func NewResumer(e *cmdutil.Env, run tasks.ID, patience time.Duration) *jobstream.Resumer {
-	return &jobstream.Resumer{Patience: cmp.Or(e.Patience, patience), Waiting: func(err error) { NoteWaiting(e, run, err) }}
+// NewResumer returns a Resumer that says when it waits for the agent of a job. job is its ShownID.
+func NewResumer(e *cmdutil.Env, job tasks.ID, patience time.Duration) *jobstream.Resumer {
+	return &jobstream.Resumer{Patience: cmp.Or(e.Patience, patience), Waiting: func(err error) { NoteWaiting(e, job, err) }}
 }
 
 // Opener opens the events of a run or a task, as client.Client.FollowRun does.
@@ -53,8 +58,9 @@ type Opener func(context.Context, tasks.ID) (*client.Stream, error)
 
 // Resumed continues a stream of id after each break, with open.
 func Resumed(e *cmdutil.Env, stream *client.Stream, id tasks.ID, open Opener) *jobstream.Events {
+	submitted := stream.Submitted()
 	return &jobstream.Events{
-		Resumer:    NewResumer(e, stream.Submitted().Run, RestartPatience),
+		Resumer:    NewResumer(e, submitted.ShownID(), RestartPatience),
 		Stream:     stream,
 		Interrupts: true,
 		Open:       func(ctx context.Context) (jobstream.Stream, error) { return open(ctx, id) },
@@ -66,5 +72,5 @@ func Explain(broken error, run tasks.ID) error {
 	if broken == nil || !jobstream.Restarting(broken) || cmdutil.HasCode(broken, api.CodeOwnerAway) {
 		return broken
 	}
-	return CutShort(broken, run)
+	return CutShort(broken, run.String())
 }

@@ -219,7 +219,7 @@ func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) e
 	if _, err := c.Run(ctx, run); cmdutil.HasCode(err, api.CodeOwnerAway) {
 		return err
 	}
-	return follow.CutShort(broken, run)
+	return follow.CutShort(broken, run.String())
 }
 
 // lacksValue reports whether a function has succeeded, and its agent could not read the value.

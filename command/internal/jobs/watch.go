@@ -39,7 +39,7 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	s := stream.Submitted()
 	w := &Watch{Submitted: s, IsList: s.Several && len(s.Tasks) == 0, Several: s.Several && id == s.Run || s.JobSeveral}
-	w.Resumer = follow.NewResumer(e, s.Run, follow.RestartPatience)
+	w.Resumer = follow.NewResumer(e, s.ShownID(), follow.RestartPatience)
 
 	files.Purpose = decide.Attaching
 	files.Resumer = w.Resumer

@@ -173,7 +173,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 
 	endBar := cmdutil.Background(ctx, func(ctx context.Context) {
 		for m.bar != nil && wake.Wait(ctx, time.After(barEvery)) {
-			m.locked(m.draw)
+			m.locked(func() { m.draw() })
 		}
 	})
 
@@ -219,10 +219,15 @@ func (m *mapper) isFull() bool {
 	return m.isWindowFull() || m.waitingBytes >= maxWaitingFiles
 }
 
-func (m *mapper) draw() {
+// draw draws the bar, unless there is no task to count.
+func (m *mapper) draw() (isDrawn bool) {
 	total, known := m.o.table.total-m.skipped, true
 	if m.o.table.total < 0 {
 		total, known = m.sent, m.allRead
+	}
+	if total == 0 && m.ended == 0 {
+		m.bar.Clear()
+		return false
 	}
 
 	if m.Out.Open { // the bar would replace this line
@@ -238,6 +243,7 @@ func (m *mapper) draw() {
 		Known:     known,
 	}
 	m.bar.Draw(counts, m.preparation, m.Env.Width)
+	return true
 }
 
 // holdPollEvery is how often the bar asks whether its held job was released.
@@ -283,7 +289,12 @@ func (m *mapper) notice(e *api.StreamEvent) {
 		}
 		m.handsOver = false
 	}
-	m.Out.Advise(follow.LevelOfNotice(e.Text), "%s", printable.Text(e.Text))
+
+	text, level := printable.Text(e.Text), follow.LevelOfNotice(e.Text)
+	m.Out.Advise(level, "%s", text)
+	if level == message.Status {
+		m.Env.RecordWait(text)
+	}
 	m.noticed.Send()
 }
 
@@ -424,8 +435,9 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 
 	if m.bar != nil {
 		m.preparation = ""
-		m.draw()
-		io.WriteString(m.Env.Stderr, "\n")
+		if m.draw() {
+			io.WriteString(m.Env.Stderr, "\n")
+		}
 		m.Out.Bar = nil // its last drawing stays
 	}
 
@@ -453,11 +465,12 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		m.log.forgetDelivered()
 	}
 
+	err := cmp.Or(broken, m.refused, m.inputErr, m.failed)
 	if broken == nil && !wasStopped {
-		m.sayLastWords()
+		m.sayLastWords(err)
 	}
 
-	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
+	switch {
 	case m.Stop.Signalled() || m.runCancelled():
 		return cmdutil.ExitCancelled, nil
 	case err != nil:
@@ -471,8 +484,9 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 }
 
 // sayLastWords ends a list that has run to its end: with the closing line of a project, and with the commands for its failures.
-func (m *mapper) sayLastWords() {
-	if m.o.HasProject() {
+// err is the command's own error, which takes the place of the closing line.
+func (m *mapper) sayLastWords(err error) {
+	if m.o.HasProject() && err == nil {
 		m.closing.Print(m.Env, m.files.Tally())
 	}
 

@@ -117,6 +117,7 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 		m.openJobs[int(job.Index)] = job
 		m.waitingBytes += job.files
 		m.sent++
+		m.Stop.SetEmpty(false)
 	})
 	if !more {
 		return false, nil

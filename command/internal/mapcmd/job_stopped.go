@@ -33,6 +33,10 @@ func (m *mapper) cancelledElsewhere() bool {
 // stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
 // agent has sent all results, and so has not accepted the tasks that are still open.
 func (m *mapper) stopped(complete bool) string {
+	if m.Stop.Signalled() && m.sent+m.unsent+m.skipped+m.listed == 0 {
+		return "no tasks were submitted"
+	}
+
 	cancelled := m.tally.Cancelled - m.neverStarted
 	unsubmitted := 0
 	if complete {
@@ -82,7 +86,7 @@ func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (te
 		} else if unsubmitted > 0 {
 			text += fmt.Sprintf(" (except %d that %s never submitted)", unsubmitted, tasks.Plural(unsubmitted, "was", "were"))
 		}
-		text += " with: scagent retry " + m.batch.Run.String()
+		text += " with: scagent retry " + m.batch.Run.Short()
 	}
 
 	retrySuffices := canRetry && unsubmitted == 0 && !hasRest

@@ -129,6 +129,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	m.setPrinter()
 	m.insertSavedOutput()
 
+	m.Stop.SetEmpty(true)
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}

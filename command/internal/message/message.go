@@ -19,6 +19,7 @@ package message
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -62,6 +63,19 @@ func Split(level Level, text string) (lines []Line) {
 
 // Summary returns a message without its hints and notes, for places that have room for only one line.
 func Summary(text string) string { return Split(Status, text)[0].Text }
+
+// WithoutRepeats returns a message without the hints and notes that an earlier message had too.
+func WithoutRepeats(text, earlier string) string {
+	lines, said := Split(Status, text), Split(Status, earlier)
+
+	text = lines[0].Text
+	for _, line := range lines[1:] {
+		if !slices.Contains(said, line) {
+			text += "; " + string(line.Level) + ": " + line.Text
+		}
+	}
+	return text
+}
 
 // HasHint reports whether a message says what to do.
 func HasHint(text string) bool { return strings.Contains(text, "; hint: ") }

@@ -35,7 +35,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	submitted := stream.Submitted()
 	files, err := jobs.NewReceiver(ctx, f.client, f.fetchOptions(), j.id, &submitted, delivery.Config{
 		Purpose:  decide.CatchingUp,
-		Resumer:  follow.NewResumer(f.env, submitted.Run, follow.RestartPatience),
+		Resumer:  follow.NewResumer(f.env, submitted.ShownID(), follow.RestartPatience),
 		Claims:   f.claims,
 		Claimant: j.id,
 	})
@@ -84,7 +84,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	if gone > 0 {
 		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))
 	}
-	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.Run))
+	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.ShownID()))
 }
 
 // lacks reports whether the files of a result are missing. With -out-dir, only those that are nowhere get a notice.

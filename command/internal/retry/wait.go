@@ -39,6 +39,7 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 			continue
 		}
 
+		stop.ShowAs(round.ShownID())
 		stop.Submitted(round.Run)
 		if err := f.follow(ctx, &rounds[i]); err != nil {
 			return 0, err

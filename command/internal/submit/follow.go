@@ -61,7 +61,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	// One task stands for all while a job for several workers waits for other jobs.
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
 
-	f.files = f.newReceiver(s.Run)
+	f.files = f.newReceiver()
 	defer f.files.Sync() // FinishFiles reports its error
 
 	job := &follow.Job{
@@ -99,22 +99,24 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		f.Out.Flush() // standard error, whose errors cannot be reported
 	}
 	syncErr := follow.FinishFiles(ctx, f.Env, f.files, nil)
-	if complete && f.o.HasProject() && !f.Stop.Signalled() {
-		f.printClosingLine()
-	}
 
 	switch {
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
 	case !complete:
-		return 0, follow.CutShort(job.Broken, f.id)
+		return 0, follow.CutShort(job.Broken, f.id.Short())
 	case !f.endings.Several && job.Unwritten != nil:
 		return 0, job.Unwritten
 	case syncErr != nil:
 		return 0, syncErr
 	case f.hasRejoined && job.Gaps > 0:
 		return 0, job.GapError()
-	case f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "":
+	}
+
+	if f.o.HasProject() {
+		f.printClosingLine()
+	}
+	if f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "" {
 		return cmdutil.ExitOK, nil
 	}
 	return f.endings.ExitStatus(), nil
@@ -138,24 +140,24 @@ func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	events.Output = true
 	events.Live = true
 
-	events.Resumer = f.newResumer(run)
+	events.Resumer = f.newResumer()
 	return events
 }
 
 // newResumer returns nil unless the job outlasts the agent.
-func (f *follower) newResumer(run tasks.ID) *jobstream.Resumer {
+func (f *follower) newResumer() *jobstream.Resumer {
 	switch {
 	case !f.rejoins:
 		return nil
 	case f.kept: // the keepers may be out of reach for longer than a restart takes
-		return f.NewResumer(run, follow.RestartPatience)
+		return f.NewResumer(f.id, follow.RestartPatience)
 	}
-	return f.NewResumer(run, follow.SubmitterPatience)
+	return f.NewResumer(f.id, follow.SubmitterPatience)
 }
 
-func (f *follower) newReceiver(run tasks.ID) *delivery.Receiver {
+func (f *follower) newReceiver() *delivery.Receiver {
 	return f.NewReceiver(&f.o.Job, f.o.Flags, delivery.Config{
-		Resumer:  f.newResumer(run),
+		Resumer:  f.newResumer(),
 		Followed: delivery.Followed{ID: f.id, IsElsewhere: f.earlier || f.kept, SumOf: f.o.reuser.SumOf()},
 	})
 }
@@ -264,9 +266,9 @@ func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 		return err
 	}
 	if f.o.HasProject() {
-		return fmt.Errorf("%w; hint: free some space, then download the files with: scagent fetch %s", err, t.ID)
+		return fmt.Errorf("%w; hint: free some space, then download the files with: scagent fetch %s", err, t.ID.Short())
 	}
-	return fmt.Errorf("%w; hint: download the files to another directory with: scagent fetch -out-dir DIR %s", err, t.ID)
+	return fmt.Errorf("%w; hint: download the files to another directory with: scagent fetch -out-dir DIR %s", err, t.ID.Short())
 }
 
 // printFormat returns the format of the output. several reports whether the target can be several workers.

@@ -231,7 +231,9 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 
 		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
 			said = true
-			s.Env.Status("waiting: %s", printable.Text(err.Error()))
+			why := printable.Text(err.Error())
+			s.Env.Status("waiting: %s", why)
+			s.Env.RecordWait(why)
 		}
 	}
 }
