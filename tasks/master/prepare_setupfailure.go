@@ -114,9 +114,9 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 		m.sched.GiveUpIfBarred(&r.Group)
 	}
 
-	// The results name a worker that was the only one.
+	// The results name the last worker, but have only one of several different errors.
 	noneLeft := m.sched.OnlyBarredLeft(&t.Task)
-	if !noneLeft || len(r.extra.environment.failures) > 1 {
+	if !noneLeft || r.extra.environment.differsFromOthers(failure) {
 		a.noticeSetupFailure(failure)
 	}
 

@@ -32,6 +32,16 @@ func (env *runEnvironment) setShown(failure *setupFailure) {
 	env.shownOutputs[failure.lastLine()] = true
 }
 
+// differsFromOthers reports whether another worker has failed with a different error.
+func (env *runEnvironment) differsFromOthers(failure *setupFailure) bool {
+	for _, other := range env.failures {
+		if other.text != failure.text {
+			return true
+		}
+	}
+	return false
+}
+
 // preparesOn reports whether w prepares a task of the run.
 func (env *runEnvironment) preparesOn(w *worker) bool {
 	for a := range env.preparing {
@@ -48,7 +58,11 @@ func (a *attempt) noticeSetupFailure(failure *setupFailure) {
 	r := a.t.run
 	w := a.worker()
 	send := func() {
-		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s won't get any more tasks of this job: %s", w.Info.Name, failure.text))
+		why := failure.text
+		if r.extra.environment.hasShown(failure) {
+			why = strings.TrimSuffix(why, ": "+failure.lastLine())
+		}
+		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s won't get any more tasks of this job: %s", w.Info.Name, why))
 	}
 
 	if len(failure.output) == 0 && r.extra.environment.preparesOn(w) {

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Endings collects the ends of the tasks of a target, for the last messages and the exit status.
@@ -45,7 +46,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(n.Causes.failureOf(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
-		n.addLine(index, levelOf(t), label+": "+withAdvice(TargetText(t), t))
+		n.addLine(index, levelOf(t), endingText(label, TargetText(t), t))
 		if line := keptLine("the task", t); line != "" {
 			n.addLine(index, message.Note, line)
 		}
@@ -73,7 +74,7 @@ func (n *Endings) Report(p message.Printer) {
 			return
 		}
 		if needsMessage(n.Last, p.Quiet) {
-			p.Print(levelOf(n.Last), "%s: %s", n.label, withAdvice(FailureText(n.Last), n.Last))
+			p.Print(levelOf(n.Last), "%s", endingText(n.label, FailureText(n.Last), n.Last))
 		}
 		if line := keptLine("the task", n.Last); line != "" {
 			p.Note("%s", line)
@@ -127,6 +128,18 @@ func printEach(p message.Printer, messages []message.Line) {
 
 // HasReported reports whether Report prints err, an error that was passed to Add.
 func (n *Endings) HasReported(err error) bool { return err != nil && errors.Is(err, n.reported) }
+
+// longPath matches a PATH in the error about a missing program that would bury the rest of the message.
+var longPath = text.MustCompile(`(in the PATH of the task), "(?:[^"\\]|\\.){40,}"`)
+
+// endingText returns the message about a failed task. It leaves a long PATH to scagent status.
+func endingText(label, failure string, t *api.TaskStatus) string {
+	failure = withAdvice(longPath.ReplaceAllString(failure, "$1"), t)
+	if namesWorkers(t) {
+		return failure
+	}
+	return label + ": " + failure
+}
 
 // withAdvice adds advice to the text of a failure, which has only the status of a program that has exited.
 func withAdvice(text string, t *api.TaskStatus) string {

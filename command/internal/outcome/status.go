@@ -164,17 +164,26 @@ func TargetText(t *api.TaskStatus) string {
 }
 
 // errorText returns the error of a task, safe to print. If no worker is left, the error ends with the
-// workers that have failed, because older commands look for them there. They belong before any hint.
+// workers that have failed, because older commands look for them there. They move to where they read well.
 func errorText(t *api.TaskStatus) string {
-	text := printable.Text(t.Error)
-	summary := message.Summary(text)
-
-	workers := strings.LastIndex(text, " (on ")
-	if !t.Cause.Is(tasks.CauseNoWorkerLeft) || workers < len(summary) {
-		return text
+	text, found := strings.CutSuffix(printable.Text(t.Error), tasks.NoWorkerLeftText)
+	at := strings.LastIndex(text, " (on ")
+	if !found || at < 0 {
+		return printable.Text(t.Error)
 	}
-	return summary + text[workers:] + text[len(summary):workers]
+
+	workers, others, _ := strings.Cut(text[at+len(" (on "):], "; with another error on ")
+	summary := message.Summary(text[:at])
+	rest := render.Prefixed("; note: it failed with another error on ", others) + text[len(summary):at]
+
+	if how, isOfSetup := strings.CutPrefix(summary, "setup failed"); isOfSetup {
+		return "setup failed on " + workers + how + rest
+	}
+	return summary + " (on " + workers + ")" + rest
 }
+
+// namesWorkers reports whether the error of a task names the workers on which it has failed.
+func namesWorkers(t *api.TaskStatus) bool { return strings.HasSuffix(t.Error, tasks.NoWorkerLeftText) }
 
 // errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.
 func errorWithoutWarning(t *api.TaskStatus) string {
