@@ -78,7 +78,11 @@ func (r *Receiver) deliverOutputs(ctx context.Context, t *api.TaskStatus, p Plan
 
 	notes := slices.Concat(r.names.takeNotes(), d.paths.notes, d.notes, d.decided.Notes(d.binDir), d.bin().TakeNotes(), failed)
 	if d.partial != "" {
-		notes = append(notes, note.New(note.Renamed, "the task's result may be incomplete, and was saved in %s", d.partial))
+		ending := "didn't finish"
+		if t.State == tasks.StateFailed {
+			ending = "failed"
+		}
+		notes = append(notes, note.New(note.Renamed, "the task %s, so its result may be incomplete, and was saved in %s", ending, d.partial))
 	}
 	return notes, err
 }

@@ -189,6 +189,6 @@ func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "the job didn't see these files change while it ran: %s; "+
-		"hint: before the next build, touch them if they're sources, or delete them if they're build products", changed)}
+	return []note.Note{note.New(note.ChangedMeanwhile, "the job's results don't reflect later local changes to %s; "+
+		"hint: if you use a tool like make, touch the changed sources and delete the changed build products", changed)}
 }

@@ -91,7 +91,11 @@ func (v *delivery) clearStage() error {
 	}
 
 	aside := fmt.Sprintf("%sunplaced-%s-%s", tree.TemporaryPrefix, v.Task.Short(), shortSum(fmt.Sprint(os.Getpid())))
-	v.addNote(note.Unwritten, "the task's versions were saved in %s without their original names: %v", v.shown(aside), tree.WithoutTemporary(failure))
+	why := tree.WithoutTemporary(failure).Error()
+	if blocked := new(blockedError); errors.As(failure, &blocked) {
+		why = blocked.reason()
+	}
+	v.addNote(note.Unwritten, "the task's versions were saved in %s without their original names: %s", v.shown(aside), why)
 	return v.disk.root.Rename(v.stage, aside)
 }
 

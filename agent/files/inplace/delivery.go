@@ -200,7 +200,7 @@ func (v *delivery) outcome() error {
 		}
 	}
 	if i := slices.IndexFunc(v.Entries, v.isStaged); i >= 0 {
-		text += "; note: the task's version is in " + v.shown(v.keptName(&v.Entries[i]))
+		text += "; note: " + v.whereVersionsAre(&v.Entries[i])
 	}
 	if len(v.removals()) > 0 && v.report.Removed == 0 {
 		text += "; note: nothing was removed"
@@ -216,6 +216,18 @@ func (v *delivery) outcome() error {
 		return &ConflictError{printable.Text(text)}
 	}
 	return errors.New(printable.Text(text))
+}
+
+// whereVersionsAre says what has become of both versions of a file that was not placed.
+func (v *delivery) whereVersionsAre(e *Entry) string {
+	kept := v.shown(v.keptName(e))
+	switch {
+	case slices.Contains(v.rivalled, e.Name):
+		return "the first version was kept, and this task's version is in " + kept
+	case v.hasConflict && v.disk.has(e.Name):
+		return "the local version was kept, and the task's version is in " + kept
+	}
+	return "the task's version is in " + kept
 }
 
 // record adds the delivery to the ledger. After errors of the disk alone, a later command may try again.

@@ -47,9 +47,10 @@ func newDisk(root *os.Root) *disk {
 // blockedError says that another entry has the name of an entry, or of a directory above it.
 type blockedError struct{ name, why string }
 
-func (e *blockedError) Error() string {
-	return fmt.Sprintf("wasn't updated, because %.200q %s", e.name, e.why)
-}
+// Error returns the words that follow the name of the entry in a message.
+func (e *blockedError) Error() string { return "wasn't updated, because " + e.reason() }
+
+func (e *blockedError) reason() string { return fmt.Sprintf("%.200q %s", e.name, e.why) }
 
 const otherSpelling = "has the same name as another file on this disk"
 
