@@ -16,7 +16,8 @@ func (r *reading) readProjectPath() {
 	facts := oldtext.OtherProjectPath(r.cause.NoProjectPath)
 
 	if !r.IsCall { // the Python package has asked the workers before its first call
-		text := fmt.Sprintf("%s runs the project at a different path; note: %s; hint: use relative paths in your commands", t.Worker, facts.Reason)
+		text := fmt.Sprintf("%s runs the project at a different path; note: your path can't be used there, because %s; "+
+			"hint: use relative paths in your commands", t.Worker, facts.Reason)
 		condition := fmt.Sprintf("%s %q %q", OtherPath, r.projectPath(), t.Worker)
 		r.notices = append(r.notices, Notice{Code: OtherPath, Text: text, topic: facts.Reason, condition: condition})
 	}

@@ -31,12 +31,16 @@ func (r *reading) addOwn(code Code, name, text string) {
 	r.notices = append(r.notices, Notice{Code: code, Text: name + ": " + text, isOfItself: true})
 }
 
+// joinedOutputText is shown in place of oldtext.JoinedOutput.
+const joinedOutputText = "it resumed from a checkpoint, so lines that it printed again appear twice; " +
+	"note: any output that it hadn't flushed at the checkpoint is missing"
+
 // readRemarks passes on the sentences of agents.
 func (r *reading) readRemarks() {
 	t, cause := r.task, &r.cause
 
 	if cause.Omission != "" {
-		r.addOwn(Omission, "task "+t.ID.Short(), cause.Omission)
+		r.addOwn(Omission, "task "+t.ID.Short(), strings.Replace(cause.Omission, oldtext.JoinedOutput, joinedOutputText, 1))
 	}
 	if cause.Is(tasks.CauseResultsLost) && r.OmitsFailures {
 		r.addOwn(ResultsLost, "task "+t.ID.Short(), t.Error)

@@ -6,13 +6,11 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-const joinedOutputText = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice; " +
-	"what it had not flushed at the checkpoint is missing, even within a line"
-
 // IsWhole reports whether a success with a cause has all files and all output of its attempts, each once.
-func IsWhole(c tasks.Cause) bool { return c.Omission == "" || c.Omission == joinedOutputText }
+func IsWhole(c tasks.Cause) bool { return c.Omission == "" || c.Omission == oldtext.JoinedOutput }
 
 // AddOmission says in a successful outcome how it differs from that of an undisturbed task. r describes all its
 // attempts, and is nil if the results of the earlier ones are unknown.
@@ -53,7 +51,7 @@ func omission(r *tasks.CheckpointResults) string {
 	case r.Output.MayRepeat:
 		parts = append(parts, "its output may repeat lines from after a checkpoint (see each attempt with scagent logs -attempt)")
 	case r.Output.Bytes != nil:
-		parts = append(parts, joinedOutputText)
+		parts = append(parts, oldtext.JoinedOutput)
 	}
 	return strings.Join(parts, "; ")
 }

@@ -163,6 +163,11 @@ func LacksEarlierResults(notice string) bool {
 	return strings.HasPrefix(notice, "it has continued from a checkpoint that lacks files")
 }
 
+// JoinedOutput is the Cause.Omission of a task whose output continues that of earlier attempts. Current workers write the
+// same sentence, because masters compare it to decide whether a result can be reused.
+const JoinedOutput = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice; " +
+	"what it had not flushed at the checkpoint is missing, even within a line"
+
 // MissingOutput returns the pattern in the note of a worker up to release 7 which says that no file has matched it.
 func MissingOutput(note string) (pattern string, found bool) {
 	quoted, hasEnd := strings.CutSuffix(strings.TrimPrefix(note, "output "), " was not made")
