@@ -19,7 +19,7 @@ func WarnOfInputAsCode(parser *replacement.Parser, o *jobflags.Program, note fun
 		warnOfInputInScript(parser, o.Operands, note)
 	case shell.QuotesPlaceholder(markInputs(parser, o.Shell)):
 		note("-shell has a placeholder inside quotes, where an input such as $(…) can run as code; " +
-			`hint: map quotes each input for you, so close the quotes first, as in: "text "{}`)
+			"hint: map quotes each input for you, so remove the quotes, or move the placeholder out of them")
 	case shell.ComputesPlaceholder(markInputs(parser, o.Shell)):
 		note("-shell has a placeholder in arithmetic, where an input such as $(…) can run as code; " +
 			"hint: unless all inputs are numbers, use expr, as in: $(expr {} + 1)")

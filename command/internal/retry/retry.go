@@ -100,7 +100,7 @@ func (o *retryOptions) cleared() (names []string) {
 
 func (o *retryOptions) checkRetry(ids []string) error {
 	if o.Flags.IsSet("out-dir") && !o.wait {
-		return errors.New("-out-dir needs -wait; hint: or download the files later with: scagent fetch -out-dir DIR " + tasks.QuoteWord(ids[0]))
+		return errors.New("-out-dir needs -wait; hint: add -wait, or download the files later with: scagent fetch -out-dir DIR " + tasks.QuoteWord(ids[0]))
 	}
 	if err := o.checkVariables(); err != nil {
 		return err

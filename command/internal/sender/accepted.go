@@ -88,17 +88,21 @@ func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run 
 
 // noteHostMustStayOn explains, once for each agent, that a detached job makes no progress while its host is off.
 func noteHostMustStayOn(ctx context.Context, e *cmdutil.Env, cl *client.Client, run *api.Submitted, savesCheckpoints bool) {
-	until := "all its tasks have started"
-	if savesCheckpoints {
-		until = "it ends, to receive its checkpoints"
-	} else if !mustWait(ctx, cl, run) {
+	what, until, howToStop := "job", "until all its tasks have started", ""
+	switch {
+	case run.Schedule:
+		what, until = "schedule", "for it to run"
+		howToStop = "; hint: to stop the schedule, run: scagent cancel " + run.ShownID().Short()
+	case savesCheckpoints:
+		until = "until it ends, to receive its checkpoints"
+	case !mustWait(ctx, cl, run):
 		return
 	}
 
 	info, _ := cl.Info(ctx) // the job is accepted all the same
 	if once.IsNew(e, "host must stay on", info.ID, until) {
-		e.Note("%s stores this job, and must stay on until %s; hint: to store jobs on other hosts, see: scagent help keep",
-			cmp.Or(printable.Text(info.Name), "this host"), until)
+		e.Note("%s stores this %s, and must stay on %s%s; hint: to store jobs on other hosts, see: scagent help keep",
+			cmp.Or(printable.Text(info.Name), "this host"), what, until, howToStop)
 	}
 }
 

@@ -40,7 +40,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 		Type *string         `json:"type"`
 	}
 	if err := json.Unmarshal(b, &form); err != nil {
-		return fmt.Errorf("-task: %s: expected a JSON object: %w", path, atLine(b, err))
+		return fmt.Errorf("-task: %s: %w", path, atLine(b, err))
 	}
 
 	switch {
@@ -79,7 +79,7 @@ func (o *Options) originalTask(b []byte, dir string) (tasks.Task, error) {
 // atLine describes an error of encoding/json, with the line of b if it is one of syntax.
 func atLine(b []byte, err error) error {
 	if line, syntax := text.JSONSyntax(b); syntax != nil {
-		return fmt.Errorf("line %d: %w", line, syntax)
+		return fmt.Errorf("invalid JSON at line %d: %w", line, syntax)
 	}
 	return text.JSONError(b, err, "the file")
 }
