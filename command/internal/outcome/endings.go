@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -135,7 +136,7 @@ var longPath = text.MustCompile(`(in the PATH of the task), "(?:[^"\\]|\\.){40,}
 // endingText returns the message about a failed task. It leaves a long PATH to scagent status.
 func endingText(label, failure string, t *api.TaskStatus) string {
 	failure = withAdvice(longPath.ReplaceAllString(failure, "$1"), t)
-	if namesWorkers(t) {
+	if _, namesWorkers := oldtext.NoWorkerLeft(t.Error); namesWorkers {
 		return failure
 	}
 	return label + ": " + failure

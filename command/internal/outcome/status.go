@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -166,24 +167,20 @@ func TargetText(t *api.TaskStatus) string {
 // errorText returns the error of a task, safe to print. If no worker is left, the error ends with the
 // workers that have failed, because older commands look for them there. They move to where they read well.
 func errorText(t *api.TaskStatus) string {
-	text, found := strings.CutSuffix(printable.Text(t.Error), tasks.NoWorkerLeftText)
-	at := strings.LastIndex(text, " (on ")
-	if !found || at < 0 {
-		return printable.Text(t.Error)
+	text := printable.Text(t.Error)
+	barred, found := oldtext.NoWorkerLeft(text)
+	if !found {
+		return text
 	}
 
-	workers, others, _ := strings.Cut(text[at+len(" (on "):], "; with another error on ")
-	summary := message.Summary(text[:at])
-	rest := render.Prefixed("; note: it failed with another error on ", others) + text[len(summary):at]
+	summary := message.Summary(barred.Failure)
+	rest := render.Prefixed("; note: it failed with another error on ", barred.Others) + barred.Failure[len(summary):]
 
 	if how, isOfSetup := strings.CutPrefix(summary, "setup failed"); isOfSetup {
-		return "setup failed on " + workers + how + rest
+		return "setup failed on " + barred.Workers + how + rest
 	}
-	return summary + " (on " + workers + ")" + rest
+	return summary + " (on " + barred.Workers + ")" + rest
 }
-
-// namesWorkers reports whether the error of a task names the workers on which it has failed.
-func namesWorkers(t *api.TaskStatus) bool { return strings.HasSuffix(t.Error, tasks.NoWorkerLeftText) }
 
 // errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.
 func errorWithoutWarning(t *api.TaskStatus) string {

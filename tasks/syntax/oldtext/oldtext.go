@@ -94,6 +94,28 @@ func causeCode(code tasks.Code, text string) tasks.CauseCode {
 	return ""
 }
 
+// Barred holds the facts in the text of a task for which no worker is left. Current masters write the same sentence.
+type Barred struct {
+	Failure string // the error, with its hints
+	Workers string // those that had this error
+	Others  string // those that had another one
+}
+
+// NoWorkerLeft splits the text of an outcome, if that ends with tasks.NoWorkerLeftText.
+func NoWorkerLeft(text string) (facts Barred, found bool) {
+	const start = " (on "
+
+	text, found = strings.CutSuffix(text, "; no other worker is left)")
+	at := strings.LastIndex(text, start)
+	if !found || at < 0 {
+		return Barred{}, false
+	}
+
+	facts.Failure = text[:at]
+	facts.Workers, facts.Others, _ = strings.Cut(text[at+len(start):], "; with another error on ")
+	return facts, true
+}
+
 func replacedWarning(text string) string {
 	const start = "-in replaces "
 	if strings.HasPrefix(text, start) {
