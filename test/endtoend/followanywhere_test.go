@@ -81,7 +81,7 @@ func TestTaskCanBeFollowedFromAnyHost(t *testing.T) {
 			follow = b.begin("logs", "-f", long)
 			follow.out.await(t, "up")
 			a.signal(syscall.SIGSTOP)
-			follow.err.await(t, "waiting for its agent to return")
+			follow.err.await(t, "is unavailable, so waiting for it to return")
 			b.call("status", long).complains(t, 1, long, "not in the pool right now", "note: its tasks continue when it is back")
 			a.signal(syscall.SIGCONT)
 			eventually(t, patience, "it is known again", func() (bool, any) {

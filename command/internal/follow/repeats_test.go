@@ -78,7 +78,7 @@ func TestRepeatedOutputIsPrintedOnce(t *testing.T) {
 				own, _, _ := strings.Cut(line, "scagent: ")
 				stderr += own
 			}
-			if n := strings.Count(said, "ignore its earlier output"); stdout != c.stdout || stderr != c.stderr || n != c.warnings {
+			if n := strings.Count(said, " earlier output"); stdout != c.stdout || stderr != c.stderr || n != c.warnings {
 				t.Errorf("%q prints %q and %q; want %q, and %q with %d warnings", c.steps, stdout, said, c.stdout, c.stderr, c.warnings)
 			}
 		})

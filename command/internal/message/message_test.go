@@ -39,3 +39,10 @@ func TestQuietPrinterKeepsErrorsAndWarnings(t *testing.T) {
 		t.Errorf("the printer wrote %q, want %q", b.String(), want)
 	}
 }
+
+func TestWithoutRepeatsKeepsWhatIsNew(t *testing.T) {
+	got := WithoutRepeats("n2 is down; note: a; hint: b; hint: c", "waiting: n2 is down; note: a; hint: c")
+	if want := "n2 is down; hint: b"; got != want {
+		t.Errorf("WithoutRepeats = %q, want %q", got, want)
+	}
+}

@@ -26,7 +26,7 @@ func TestWorkersOfFailedSetupComeBeforeItsHint(t *testing.T) {
 		Cause:  &tasks.Cause{Code: tasks.CauseNoWorkerLeft},
 	}
 
-	want := "setup failed: timed out (on n1" + tasks.NoWorkerLeftText + "; hint: allow more time"
+	want := "setup failed on n1: timed out; hint: allow more time"
 	if got := FailureText(task); got != want {
 		t.Errorf("FailureText = %q, want %q", got, want)
 	}

@@ -106,6 +106,6 @@ func TestOutputOfSeveralAttemptsGetsNoticeEvenIfQuiet(t *testing.T) {
 		r = p.next("1")
 		fmt.Fprintln(r.stdout, "row")
 		r.exit <- 0
-		p.wantSaid(0, "attach -q "+id, "appear twice")
+		p.wantSaid(0, "attach -q "+id, "appear twice\nscagent: note: any output")
 	})
 }

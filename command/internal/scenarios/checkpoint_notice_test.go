@@ -21,5 +21,6 @@ func TestDetachedJobWithCheckpointNeedsItsHostUntilItEnds(t *testing.T) {
 			p.wantSaid(0, c.line, c.want)
 			p.next("").exit <- 0
 		}
+		p.wantSaid(0, "submit -every 1h train", "stores this schedule, and must stay on for it to run\nscagent: hint: to stop the schedule, run: scagent cancel ")
 	})
 }

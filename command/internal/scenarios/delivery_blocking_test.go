@@ -21,7 +21,7 @@ func TestDeliveryOfAnotherUserDoesNotBlock(t *testing.T) {
 		}
 
 		p.run(0, "submit -project edit write,a,1")
-		p.says(125, "map -project edit write,b,{} ::: 1 2", "the task's version is in .scagent-conflicts-0/")
+		p.says(125, "map -project edit write,b,{} ::: 1 2", "the first version was kept, and this task's version is in .scagent-conflicts-0/")
 
 		for _, dir := range others {
 			if got := filesBelow(dir); got != "record=theirs" {
@@ -35,7 +35,7 @@ func TestDeliveryThatCannotKeepItsVersionsDoesNotBlock(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,a,0")
 		p.meanwhile = func() { p.edit("write,a,mine write,.scagent-conflicts") }
-		p.says(125, "submit -project edit write,a,its pause", "the task's versions were saved in .scagent-unplaced-")
+		p.says(125, "submit -project edit write,a,its pause", `without their original names: ".scagent-conflicts" is a file locally`)
 
 		p.run(0, "submit -project edit write,b,1")
 		kept, _ := filepath.Glob(".scagent-unplaced-*")

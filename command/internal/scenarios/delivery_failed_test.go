@@ -43,7 +43,7 @@ func halfDone(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 
 func TestFailedTaskReplacesNoGoodFile(t *testing.T) {
 	_, addr := cmdtest.NewAgent(t, halfDone)
-	const is = "the task's result may be incomplete, and was saved in "
+	const is = "the task failed, so its result may be incomplete, and was saved in "
 	for _, c := range []struct {
 		command string
 		status  int

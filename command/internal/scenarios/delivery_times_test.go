@@ -17,7 +17,7 @@ func TestFilesThatChangedDuringTheJobAreNamed(t *testing.T) {
 			log.WriteString("more")
 		}
 
-		p.says(0, "submit -q -project edit write,data,new pause", `while it ran: "d/report"`+"\nscagent: hint: before the next build, touch")
+		p.says(0, "submit -q -project edit write,data,new pause", `later local changes to "d/report"`+"\nscagent: hint: if you use a tool like make, touch")
 		p.saysNothing("submit -q -project edit pause") // it has no results
 		p.saysNothing("submit -q -project edit write,data,newer")
 	})
@@ -28,7 +28,7 @@ func TestResultsOfOtherJobsAreNamedAsChanged(t *testing.T) {
 		first := p.runDetached("-project", "write,a,1")
 		p.edit("")
 		p.saysNothing("submit -q -project edit write,b,2")
-		p.says(0, "attach -q "+first, `while it ran: "b"`+"\n")
+		p.says(0, "attach -q "+first, `later local changes to "b"`+"\n")
 	})
 }
 

@@ -181,7 +181,7 @@ func TestSetupHasItsLimitAndRetries(t *testing.T) {
 		{"submit -timeout 2s -setup-timeout 9s -setup 5s work", 0, ""},
 		{"submit -timeout 9s -setup-timeout 3s -setup 5s work", 125, "timed out after 3s"},
 		{"submit -retry 2 -setup 2 work", 0, "retry 2 of 2"},
-		{"submit -retry 2 -setup 3 work", 125, "no other worker is left"},
+		{"submit -retry 2 -setup 3 work", 125, "error: setup failed on "},
 		{"submit -retry 1 -retry-wait 2m -setup 1 work", 0, "retry 1 of 1"},
 		{"submit -all -retry 2 -setup 2 work", 0, ""},
 		{"submit -all -retry 1 -setup 2 work", 2, "setup failed"},

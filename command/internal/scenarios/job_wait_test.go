@@ -146,7 +146,7 @@ func TestBrokenStreamErrors(t *testing.T) {
 		task := hungUpRun.Follow().String() // users know a job with one task by the task's ID
 		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "",
 			"scagent: error: the agent at "+addr+" closed the connection: unexpected EOF\n"+
-				"scagent: hint: job "+task+" may still be running, so check it with: scagent status "+task+"\n")
+				"scagent: hint: the job may still be running, so check it with: scagent status "+task+"\n")
 	}
 }
 

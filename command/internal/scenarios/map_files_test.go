@@ -112,7 +112,7 @@ func TestFailedTaskKeepsEarlierResult(t *testing.T) {
 	_, addr := cmdtest.NewAgent(t, pack)
 	cmdtest.EnterDir(t, "a", "a.gz")
 	wantMapSays(t, addr, []string{"-on", "w1", "-in", "{}", "-out", "{}.gz", "gzip", "{}", "fail", ":::", "a"}, 1,
-		"scagent: warning: input 1: the task's result may be incomplete, and was saved in a.gz.failed\n"+
+		"scagent: warning: input 1: the task failed, so its result may be incomplete, and was saved in a.gz.failed\n"+
 			"scagent: error: 1 task failed on w1 with exit status 1 (input \"a\")\n"+hintsForOneFailure)
 	cmdtest.WantFiles(t, map[string]string{"a.gz": "a.gz", "a.gz.failed": "packed a"})
 }

@@ -71,6 +71,17 @@ func TestInputsThatAgentHasNotAcceptedCountAsNeverStarted(t *testing.T) {
 	}
 }
 
+func TestMapThatIsInterruptedBeforeItsFirstInputStopsNoTasks(t *testing.T) {
+	l := durableLab(t)
+	c, _, status := l.startMap("-bar", "good")
+	waitFor(t, func() bool { return len(l.Runs(1)) == 1 })
+
+	c.SignalQueue <- os.Interrupt
+	if got, want := <-status, "scagent: no tasks were submitted\n"; got != cmdutil.ExitCancelled || c.Err.String() != want {
+		t.Errorf("map = %d, %q; want %d, %q", got, &c.Err, cmdutil.ExitCancelled, want)
+	}
+}
+
 func TestFetchUsesDirectoryOfSubmit(t *testing.T) {
 	l := durableLab(t)
 	for flag, file := range map[string]string{"-n=1": "a.out", "-all": "w2/a.out"} {

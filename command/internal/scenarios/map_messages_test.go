@@ -42,14 +42,14 @@ func TestLongSetupIsReportedOnceWithoutTerminal(t *testing.T) {
 	}
 }
 
-// stopMap starts a map of six tasks that hang, and calls stop when the agent has them all. It returns the id of the run, and
+// stopMap starts a map of six tasks that hang, and calls stop when the agent has them all. It returns the short ID of the run, and
 // the messages.
 func stopMap(t *testing.T, stop func(l *fetchLab, c *cmdtest.Console, id string)) (id, said string) {
 	l := durableLab(t)
 	c, _, status := l.startMap(strings.Fields("good ::: hang hang hang hang hang hang")...)
 	waitFor(t, func() bool { return len(l.Tasks(tasks.ID{}, nil, 10)) == 6 })
 
-	id = l.Runs(1)[0].Run.String()
+	id = l.Runs(1)[0].Run.Short()
 	stop(l, c, id)
 	if got := <-status; got != cmdutil.ExitCancelled {
 		t.Errorf("map = %d, want %d", got, cmdutil.ExitCancelled)

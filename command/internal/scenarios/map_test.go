@@ -195,7 +195,7 @@ func TestMapInterrupt(t *testing.T) {
 	status := command.Run(&con.Env, []string{"map", "-addr", addr, "-joblog", os.DevNull, "x"})
 	want := "scagent: stopping the tasks (press Ctrl-C again to kill them)\n" +
 		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, and the remaining inputs weren't read\n" +
-		"scagent: hint: run the unfinished tasks (except inputs that were never submitted) with: scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.String() +
+		"scagent: hint: run the unfinished tasks (except inputs that were never submitted) with: scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.Short() +
 		"\nscagent: hint: to continue, run the same command with -resume\n"
 	if status != 130 || con.Out.String() != "up\nup\nup\nup\n" || con.Err.String() != want {
 		t.Errorf("map = %d, %q, stderr %q; want 130, four lines, stderr %q", status, con.Out.String(), con.Err.String(), want)

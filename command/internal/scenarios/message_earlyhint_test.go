@@ -48,7 +48,7 @@ func TestTimedJobGetsHintAtOnce(t *testing.T) {
 
 		hints := ""
 		for l := range strings.Lines(c.Err.String()) {
-			if !strings.Contains(l, "stores this job") && !strings.Contains(l, "to store jobs on other hosts") {
+			if !strings.Contains(l, " stores this ") && !strings.Contains(l, "to stop the schedule") && !strings.Contains(l, "to store jobs on other hosts") {
 				hints += l
 			}
 		}

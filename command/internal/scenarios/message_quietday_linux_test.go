@@ -133,3 +133,25 @@ func TestTerminalsGetPlainWordsAndScriptsTheReleasedOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestConflictTakesThePlaceOfTheClosingLine(t *testing.T) {
+	for _, line := range []string{"submit -project edit write,a,its pause", "map -project edit write,a,{} pause ::: its"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,a,0")
+			p.meanwhile = func() { p.edit("write,a,mine") }
+
+			if said := p.onTerminal(line); !strings.Contains(said, "the local version was kept") || strings.Contains(said, "finished on") {
+				t.Errorf("%s says %q, want the conflict and no closing line", line, said)
+			}
+		})
+	}
+}
+
+func TestHintOfWaitIsNotRepeatedByItsError(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		said := p.onTerminal("submit -on n9 -wait-workers 20s edit")
+		if !strings.Contains(said, "waiting: ") || !strings.Contains(said, "error:") || strings.Count(said, "the workers are") != 1 {
+			t.Errorf("submit says %q, want the wait, the error, and the workers once", said)
+		}
+	})
+}

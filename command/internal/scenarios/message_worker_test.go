@@ -52,7 +52,7 @@ func TestSummaryNamesTheWorkersOfAFailedSetupOnce(t *testing.T) {
 		return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: "setup failed: damaged"}
 	})
 
-	const want = `20 of 20 tasks failed (inputs "a", "a", "a", "a", "a" and 15 more): setup failed: damaged (on w1, w2; no other worker is left)` + "\n"
+	const want = `20 of 20 tasks failed (inputs "a", "a", "a", "a", "a" and 15 more): setup failed on w1, w2: damaged` + "\n"
 	if said := messagesOf(b, "map -setup make run :::"+strings.Repeat(" a", 20)); !strings.Contains(said, want) {
 		t.Errorf("map says %q, want %q in it", said, want)
 	}

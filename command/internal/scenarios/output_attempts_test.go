@@ -46,12 +46,12 @@ func TestOutputThroughAttempts(t *testing.T) {
 	for _, c := range []struct{ line, stdout, warning string }{
 		{"submit same", "one\ntwo", ""},
 		{"submit -retry 1 same", "one\ntwo", ""},
-		{"submit differs", "1\none\n2\none\ntwo", "ignore its earlier output on stdout, because its new output is different\nscagent: hint: to print only the final attempt, add -group"},
+		{"submit differs", "1\none\n2\none\ntwo", "warning: ignore the task's earlier output on stdout, because its new output is different\nscagent: hint: to print only the final attempt, add -group"},
 		{"submit -retry 1 fails", "one\none\ntwo", "ignore its earlier output\n"},
 		{"submit -group differs", "2\none\ntwo", ""},
 		{"submit -group -retry 1 fails", "one\ntwo", ""},
 		{"map -lb same ::: a", "one\ntwo", ""},
-		{"map -lb differs ::: a", "1\none\n2\none\ntwo", "input 1: the task restarted (attempt 2)\nscagent: note: ignore its earlier output on stdout, because its new output is different\nscagent: hint: to print only the final attempt, drop -lb"},
+		{"map -lb differs ::: a", "1\none\n2\none\ntwo", "(attempt 2)\nscagent: warning: input 1: ignore the task's earlier output on stdout, because its new output is different\nscagent: hint: to print only the final attempt, drop -lb"},
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			withAttemptScript(t, func(u *retryUser) {

@@ -79,8 +79,8 @@ func TestWaitAndLogsSurviveAgentRestart(t *testing.T) {
 	after = append(after, api.StreamEvent{Type: api.StreamResult, Attempt: 2})
 	addr, id = restarted(t, before[:1], after)
 	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw1: again\n",
-		"scagent: note: w1: the task restarted (attempt 2)\nscagent: note: output that it repeats is printed only once\n"+
-			"scagent: warning: w1: the task restarted (attempt 2)\nscagent: note: ignore its earlier output on stdout, because its new output is different\n")
+		"scagent: note: the task restarted on w1 (attempt 2)\n"+
+			"scagent: warning: w1: ignore the task's earlier output on stdout, because its new output is different\n")
 
 	// A new attempt that repeats the printed bytes continues the unfinished line.
 	after[0] = output(0, 2, follow.Stdout, "one\ntwo\n")

@@ -197,8 +197,8 @@ func TestOlderAttemptIsNotSaidToStartAgain(t *testing.T) {
 	for _, line := range []string{"submit write", "submit -group write", "logs -f"} {
 		got := followWriters(t, line, olderWins("one\n", "other\n", "two\n")).stderr
 
-		namesBoth := strings.Contains(got, "restarted (attempt 2)") && strings.Contains(got, "switched back to attempt 1")
-		if !namesBoth || strings.Contains(got, "restarted (attempt 1)") {
+		namesBoth := strings.Contains(got, " (attempt 2)") && strings.Contains(got, "switched back to attempt 1")
+		if !namesBoth || strings.Contains(got, " (attempt 1)") {
 			t.Errorf("%s says %q; want the start of attempt 2, and the return to attempt 1", line, got)
 		}
 	}

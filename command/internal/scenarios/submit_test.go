@@ -256,8 +256,8 @@ func TestRestartedTaskPrintsNotice(t *testing.T) {
 		}
 	}))
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
-		"scagent: note: w2: the task restarted (attempt 2)\nscagent: note: output that it repeats is printed only once\n"+
-			"scagent: warning: w2: the task restarted (attempt 2)\nscagent: note: ignore its earlier output on stdout, because its new output is different\n"+
+		"scagent: note: the task restarted on w2 (attempt 2)\n"+
+			"scagent: warning: ignore the task's earlier output on stdout, because its new output is different\n"+
 			"scagent: hint: to print only the final attempt, add -group\n")
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
 }
@@ -276,7 +276,7 @@ func TestBrokenStreamIsReported(t *testing.T) {
 	con := cmdtest.NewConsole("")
 	con.Env.Patience = time.Millisecond
 	con.Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
-		"scagent: error: the agent closed the connection\nscagent: hint: job "+id.String()+" may still be running, so check it with: scagent status "+id.String()+"\n")
+		"scagent: error: the agent closed the connection\nscagent: hint: the job may still be running, so check it with: scagent status "+id.Short()+"\n")
 }
 
 func TestSubmitWithoutAgentAtAddress(t *testing.T) {

@@ -120,8 +120,8 @@ func TestSubmitTaskFiles(t *testing.T) {
 		})
 	}
 	for in, want := range map[string]string{
-		``:   "expected a JSON object",
-		`[]`: "expected a JSON object",
+		``:   "invalid JSON",
+		`[]`: "-: the file is a list, expected an object",
 		`{}`: `expected an object with "task" or "kind"`,
 		`{"task":{"kind":"command","argvv":["x"]}}`: `unknown field "argvv"`,
 		`{"type":"perl"}`:             `type is "perl"`,

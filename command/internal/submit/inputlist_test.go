@@ -41,7 +41,7 @@ func TestFilesWithByteOrderMark(t *testing.T) {
 		t.Errorf("-task in a code page: %v, want %q", err, want)
 	}
 	_, _, err = requestOf(t, "", "-task", save("bad", "{\n\"kind\":x}"))
-	if want := "bad: expected a JSON object: line 2: "; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "bad: invalid JSON at line 2: "; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("-task that is no JSON: %v, want %q", err, want)
 	}
 }

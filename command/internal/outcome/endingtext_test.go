@@ -1,0 +1,30 @@
+package outcome
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestEndingNamesWorkersOnceAndOmitsLongPath(t *testing.T) {
+	const missing = "x: no such program in the PATH of the task"
+
+	for _, c := range []struct {
+		reason     tasks.Code
+		text, want string
+	}{
+		{tasks.SetupFailed, "setup failed with exit 1: oops (on n1, n2" + tasks.NoWorkerLeftText, "setup failed on n1, n2 with exit 1: oops"},
+		{tasks.SetupFailed, "setup failed; hint: h (on n1; with another error on n2" + tasks.NoWorkerLeftText,
+			"setup failed on n1; note: it failed with another error on n2; hint: h"},
+		{tasks.BadInput, "can't clone (on n1, n2" + tasks.NoWorkerLeftText, "can't clone (on n1, n2)"},
+		{tasks.NotFound, missing + `, "/bin"`, "n1: exit 127: " + missing + `, "/bin"`},
+		{tasks.NotFound, missing + `, "` + strings.Repeat("/bin:", 20) + `"`, "n1: exit 127: " + missing},
+	} {
+		task := &api.TaskStatus{State: tasks.StateFailed, Reason: c.reason, Error: c.text}
+		if got := endingText("n1", FailureText(task), task); got != c.want {
+			t.Errorf("the message for %q is %q, want %q", c.text, got, c.want)
+		}
+	}
+}
