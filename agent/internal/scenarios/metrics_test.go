@@ -156,8 +156,8 @@ func TestMetricsAddressServesOnlyMetrics(t *testing.T) {
 		status     int
 	}{
 		{"/metrics", "scagent_slots 2\n", http.StatusOK},
-		{"/", `there is no GET "/" here; want GET /metrics` + "\n", http.StatusNotFound},
-		{"/v1/info", `there is no GET "/v1/info" here; want GET /metrics` + "\n", http.StatusNotFound},
+		{"/", `there is no GET "/" here: expected GET /metrics` + "\n", http.StatusNotFound},
+		{"/v1/info", `there is no GET "/v1/info" here: expected GET /metrics` + "\n", http.StatusNotFound},
 	} {
 		r, err := http.Get(url + want.path)
 		if err != nil {

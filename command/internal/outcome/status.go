@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -164,16 +165,21 @@ func TargetText(t *api.TaskStatus) string {
 }
 
 // errorText returns the error of a task, safe to print. If no worker is left, the error ends with the
-// workers that have failed, because older commands look for them there. They belong before any hint.
+// workers that have failed, because older commands look for them there. They move to where they read well.
 func errorText(t *api.TaskStatus) string {
 	text := printable.Text(t.Error)
-	summary := message.Summary(text)
-
-	workers := strings.LastIndex(text, " (on ")
-	if !t.Cause.Is(tasks.CauseNoWorkerLeft) || workers < len(summary) {
+	barred, found := oldtext.NoWorkerLeft(text)
+	if !found {
 		return text
 	}
-	return summary + text[workers:] + text[len(summary):workers]
+
+	summary := message.Summary(barred.Failure)
+	rest := render.Prefixed("; note: it failed with another error on ", barred.Others) + barred.Failure[len(summary):]
+
+	if how, isOfSetup := strings.CutPrefix(summary, "setup failed"); isOfSetup {
+		return "setup failed on " + barred.Workers + how + rest
+	}
+	return summary + " (on " + barred.Workers + ")" + rest
 }
 
 // errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.

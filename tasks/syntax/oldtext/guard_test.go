@@ -43,6 +43,7 @@ var allowed = []string{
 	`strings.Contains(t.Error, path.Base(w))`,
 
 	// These lay out a line.
+	`strings.Cut(out.Text, "; hint: ")`,
 	`strings.Contains(o.Text, "(default")`,
 	`strings.Cut(keepers.Problem, "; ")`,
 	`strings.HasSuffix(e.Message, "?")`,
