@@ -70,6 +70,9 @@ type Job struct {
 	Results   int   // that it has handled
 	Gaps      int   // tasks whose output lacks bytes
 
+	// Closing sums up the results that say they come from a project.
+	Closing ClosingLine
+
 	hasGap   map[tasks.ID]bool
 	reuse    reuseCount
 	programs programWatch
@@ -227,6 +230,9 @@ func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
 	}
 
 	j.Results++
+	if origin := e.Result.Origin; origin != nil && origin.Project != nil {
+		j.Closing.Add(e.Result)
+	}
 	j.reuse.add(e.Result)
 	if j.Endings != nil {
 		j.Endings.Add(e.Index, end.Label, e.Result, end.Err)

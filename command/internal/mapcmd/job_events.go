@@ -493,7 +493,14 @@ func (m *mapper) sayLastWords(err error, hasFound bool) {
 		m.closing.Print(m.Env, m.files.Tally())
 	}
 
-	if agentHasJob := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on; agentHasJob && !hasFound {
-		m.tally.SuggestRetry(m.Env.Messages(), m.batch.Run)
+	agentHasJob := m.Client.Addr() != client.ThisProcess && !m.o.pipe.on
+	switch out := m.Env.Messages(); {
+	case !agentHasJob || hasFound:
+	case m.o.joblog != "": // retry wouldn't update the log
+		m.tally.SuggestNextSteps(out, m.batch.Run, "by repeating this command with -resume-failed")
+	case !m.allRead: // retry would lack the remaining inputs
+		m.tally.SuggestNextSteps(out, m.batch.Run, "")
+	default:
+		m.tally.SuggestRetry(out, m.batch.Run)
 	}
 }

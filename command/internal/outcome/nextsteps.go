@@ -5,14 +5,21 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SuggestRetry prints the commands that show and rerun the failed tasks of a list. It prints nothing
-// if no task has failed, and cancelled tasks don't count. The agent must still have the job.
+// SuggestRetry prints the commands that show and rerun the failed tasks of a list. The agent must still have the job.
 func (n *Tally) SuggestRetry(p message.Printer, job tasks.ID) {
+	n.SuggestNextSteps(p, job, "with: scagent retry -wait "+job.Short())
+}
+
+// SuggestNextSteps is SuggestRetry with another way to rerun the tasks, or with none if howToRerun is empty.
+// It prints nothing if no task has failed, and cancelled tasks don't count.
+func (n *Tally) SuggestNextSteps(p message.Printer, job tasks.ID, howToRerun string) {
 	failed := n.Bad - n.Cancelled
 	if failed == 0 {
 		return
 	}
 
 	p.Hint("see the %s with: scagent status %s", tasks.Plural(failed, "failure", "failures"), job.Short())
-	p.Hint("rerun %s with: scagent retry -wait %s", tasks.Plural(failed, "it", "them"), job.Short())
+	if howToRerun != "" {
+		p.Hint("rerun %s %s", tasks.Plural(failed, "it", "them"), howToRerun)
+	}
 }

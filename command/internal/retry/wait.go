@@ -64,6 +64,10 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	case len(rounds) == 1 && hasFound(ctx, cl, &rounds[0].round):
 		return cmdutil.ExitOK, nil
 	}
+
+	if isOneList := len(named) == 1 && f.endings.Causes != nil; isOneList {
+		f.tally.SuggestRetry(e.Messages(), named[0].id)
+	}
 	return f.endings.ExitStatus(), nil
 }
 
@@ -163,5 +167,12 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 
 	f.unwritten = cmp.Or(w.Unwritten, f.unwritten)
 	f.incomplete = cmp.Or(f.incomplete, w.GapError())
-	return follow.FinishFiles(ctx, f.env, w.Receiver, nil)
+	if err := follow.FinishFiles(ctx, f.env, w.Receiver, nil); err != nil {
+		return err
+	}
+
+	if w.Unwritten == nil {
+		w.Closing.Print(f.env, w.Receiver.Tally())
+	}
+	return nil
 }

@@ -42,6 +42,7 @@ var everyday = []string{
 	"submit -timeout soon true",
 	"submit -timout 1s true",
 	"submit -every 1h -dry-run true",
+	"submit -every '0 25 * * *' -dry-run true",
 	"submit",
 	"sumbit true",
 	"run hostname",
@@ -49,23 +50,28 @@ var everyday = []string{
 	"map -on n2 -k echo ::: a b c",
 	"map -on n2 -k check ::: 1 7 3 9",
 	"retry -wait last",
-	"map -on n2 -j 1 -halt now,fail=1 check ::: 7 1 2",
+	"map -on n2 -j 1 -halt now,fail=1 check ::: 7",
+	"map -on n2 -joblog ../joblog check ::: 7 1",
 
 	"submit -on n2 -project touch report.txt notes.txt",
 	"submit -on n2 -project true",
 	"submit -on n2 -project break report.txt",
+	"retry -wait last -- touch report.txt",
 	"map -on n2 -project touch ::: a.out b.out",
+	"submit -on n2 -detach -project touch c.out",
+	"attach last",
 
-	"submit -on n3 -detach -name train sleep 1h",
+	"submit -on n3 -detach -name train sleep 90s",
 	"status train",
-	"change -hold train",
-	"cancel train",
-	"wait train",
+	"submit -at +1h -name later true",
+	"change -hold later",
+	"cancel later",
+	"wait later",
 	"submit -on n2 -detach -name report -out r.txt touch r.txt",
 	"wait report",
 	"fetch report",
 	"retry report",
-	"tasks -limit 4",
+	"tasks -limit 3",
 	"status abcd",
 	"forget report",
 
@@ -206,7 +212,10 @@ func newNormalizer() *normalizer {
 	}
 }
 
-var ownerName = regexp.MustCompile(`\b[\w.-]+@n1\b`)
+var (
+	ownerName = regexp.MustCompile(`\b[\w.-]+@n1\b`)
+	rate      = regexp.MustCompile(`[\d.]+/s\b`)
+)
 
 // learnIDs numbers the jobs and tasks that an agent has got since the last call.
 func (n *normalizer) learnIDs(p *savingPool) {
@@ -228,5 +237,6 @@ func (n *normalizer) apply(output string) string {
 		output = strings.ReplaceAll(output, id.String(), strings.Repeat("x", 18)+number)
 		output = strings.ReplaceAll(output, id.Short(), number)
 	}
+	output = rate.ReplaceAllString(output, "N/s")
 	return ownerName.ReplaceAllString(n.fixed.Replace(output), "ann@n1")
 }

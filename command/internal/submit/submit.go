@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/agent/files/taskbuild"
+	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
@@ -18,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -240,6 +242,12 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 
 // dryRun prints which workers would get the task.
 func dryRun(ctx context.Context, e *cmdutil.Env, o *Options, c *client.Client, req *api.SubmitRequest) error {
+	if every := req.Options.Every; every != "" { // the agent only reads it when it stores the job
+		if _, err := calendar.Parse(every, req.Options.Zone, time.Now()); err != nil {
+			return cmdflag.InvalidValue("-every", every, err)
+		}
+	}
+
 	d, err := c.DryRun(ctx, *req)
 	if err != nil {
 		return err

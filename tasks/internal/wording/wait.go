@@ -69,11 +69,11 @@ func reason(w *tasks.Wait) string {
 	case tasks.WaitTurn:
 		return "other tasks of the job are ahead of it"
 	case tasks.WaitRetryDelay:
-		text := "its last attempt failed, and it will be retried "
+		text := "its last attempt failed, and it will be retried after a delay"
 		if time.Until(w.At) >= time.Minute {
-			return text + "at " + calendar.Format(w.At)
+			return text + ", at " + calendar.Format(w.At)
 		}
-		return text + "after a delay"
+		return text
 	case tasks.WaitLimit:
 		return limitInUse(w.Limit)
 	case tasks.WaitDisk:
