@@ -83,7 +83,7 @@ func (a *Agent) Info() api.Info {
 		i.Trust += " can join, but this host runs no tasks for others"
 	}
 	if !a.access.Secured() && a.invitations.Keys() != nil {
-		i.Trust += " (secure the pool with: scagent invite)"
+		i.Trust += " (to secure the pool, see: scagent help secret)"
 	}
 
 	if err := a.JoinError(); err != nil {

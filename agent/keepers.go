@@ -160,7 +160,7 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 	s := keeper.Settings{Retain: own.Age, RetainTasks: own.Tasks, RetainBytes: own.Bytes}
 	switch {
 	case !a.access.Secured():
-		return errors.New("keepers need a pool with a secret; note: without one, any host could change their jobs; hint: secure the pool with: scagent invite")
+		return errors.New("keepers need a pool with a secret; note: without one, any host could change their jobs; hint: to secure the pool, see: scagent help secret")
 	case a.cfg.PKI != nil:
 		return errors.New("keepers can't be used in a pool with its own certificate authority; note: they run an extra member, which would have no certificate; hint: use only a secret")
 	case r.Recover:

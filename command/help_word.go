@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,13 +23,19 @@ var pagesOfWords = []struct{ words, pages string }{
 	{"tracker trackers multicast network firewall", "agent doctor"},
 }
 
+// optionsOfWords has the option that a word most likely refers to.
+var optionsOfWords = map[string]string{
+	"schedules": "every", "schedule": "every", "cron": "every", "background": "detach",
+	"gpu": "need", "gpus": "need", "queries": "where", "expression": "where", "expressions": "where",
+}
+
 // helpOnWord returns the options that have a word as their name, and the pages that say more about it.
 // It returns "" if there are neither.
 func helpOnWord(word string) string {
 	name := strings.ToLower(strings.TrimLeft(word, "-"))
 	text, pages := optionsNamed(name)
 	if text == "" {
-		text, pages = optionsNamed(strings.TrimSuffix(name, "s"))
+		text, pages = optionsNamed(cmp.Or(optionsOfWords[name], strings.TrimSuffix(name, "s")))
 	}
 
 	for _, p := range pagesOfWords {
@@ -40,7 +47,11 @@ func helpOnWord(word string) string {
 		return ""
 	}
 
-	text += "For more, see:\n"
+	if text == "" {
+		text = fmt.Sprintf("For help on %s, see:\n", name)
+	} else {
+		text += "For more, see:\n"
+	}
 	for _, page := range pages {
 		text += fmt.Sprintf("  %-26s%s\n", "scagent help "+page, titleOf(page))
 	}

@@ -9,10 +9,11 @@ import (
 
 func TestHelpOnWordLeadsSomewhere(t *testing.T) {
 	for word, want := range map[string]string{
-		"project":  "-project-max",
-		"-timeout": "-timeout DURATION",
-		"where":    "scagent help query",
-		"keepers":  "scagent help keep ",
+		"project":   "-project-max",
+		"-timeout":  "-timeout DURATION",
+		"where":     "scagent help query",
+		"schedules": "-every",
+		"keepers":   "scagent help keep ",
 	} {
 		if got := helpOnWord(word); !strings.Contains(got, want) {
 			t.Errorf("helpOnWord(%q) = %q, want it to contain %q", word, got, want)

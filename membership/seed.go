@@ -104,7 +104,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 		}
 		listed, err := p.config.Hosts(ctx, sd.text)
 		if err != nil {
-			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
+			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
 
 		shuffle(listed)
@@ -120,7 +120,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	case seedSRV:
 		_, records, err := p.config.Resolver.LookupSRV(ctx, "", "", sd.host)
 		if err != nil {
-			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
+			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
 		for _, r := range records[:min(len(records), maxSeedAddrs)] {
 			hosts = append(hosts, seed{text: sd.text, host: strings.TrimSuffix(r.Target, "."), port: r.Port})
@@ -133,7 +133,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 
 		ips, err := p.config.Resolver.LookupNetIP(ctx, "ip", sd.host)
 		if err != nil {
-			return nil, fmt.Errorf("look up %q: %w", sd.text, err)
+			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
 		for _, ip := range ips {
 			addrs = append(addrs, netip.AddrPortFrom(ip.Unmap().WithZone(""), sd.port))

@@ -180,7 +180,7 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	remedy := ""
 	if why.Code == tasks.MismatchUnavailable {
-		remedy = "; hint: add -force to run there anyway (unless it is draining)"
+		remedy = "; hint: to make it accept tasks again, run there: scagent available on; hint: or, unless it is draining, add -force"
 	}
 	return wording.NoMatch("worker %q %s%s", w.Info.Name, wording.Predicate(why, 1), remedy)
 }

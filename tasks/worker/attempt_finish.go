@@ -170,7 +170,7 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	case suspected == maybeTheCause:
 		code = tasks.Lost
 		fault = tasks.FaultFinal
-		text = fmt.Sprintf("its worker's agent was stopped within %v of its start; note: the task may have caused this, so it won't be rerun", suspectAge)
+		text = fmt.Sprintf("its worker's agent was stopped less than %v into the task; note: the task may have caused this, so it won't be rerun automatically", suspectAge)
 	case a.atMostOnce:
 		code = tasks.Stopped
 	}

@@ -59,7 +59,7 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 			h.scagent("submit", "-git", "file://"+l.dir+"/repository", "--", "sh", "whoami.sh").want(t, 0, want)
 
 			trust := "as user " + c.user
-			if line := a.err.await(t, "scagent: ", " can run tasks here "); !strings.HasSuffix(strings.TrimSuffix(line, " (secure the pool with: scagent invite)"), trust) {
+			if line := a.err.await(t, "scagent: ", " can run tasks here "); !strings.HasSuffix(strings.TrimSuffix(line, " (to secure the pool, see: scagent help secret)"), trust) {
 				t.Errorf("at its start the agent says %q, want %q in it", line, trust)
 			}
 			if out := h.scagent("info").ok(t); !strings.Contains(out, trust) {

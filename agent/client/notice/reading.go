@@ -88,7 +88,7 @@ func (r *reading) readFiles() {
 }
 
 func (r *reading) readDiscardedFile(name string) {
-	advice := "to download files, use -project or list them with -out"
+	advice := "to get such files, submit the job with -project, or name them with -out"
 	if r.HowToKeep != nil {
 		advice = r.HowToKeep(name)
 	}

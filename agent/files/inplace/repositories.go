@@ -20,7 +20,7 @@ func checkNameInGit(e *Entry) error {
 	case repository == "":
 		return nil
 	case !gitdir.IsNested(repository):
-		return conflict("was skipped, because tasks can't change the project's .git; hint: run git locally, or list the results with -out")
+		return conflict("was skipped, because tasks can't change the project's .git; hint: run git locally, or name the results with -out")
 	case below == "":
 		return conflict("was skipped; note: new repositories are downloaded only if the agent, keepers and worker run release 9 or later; hint: if it's a submodule, initialize it locally")
 	case e.Mode.Type()&^fs.ModeDir != 0, gitdir.KindOf(below, e.Mode.IsDir()) == gitdir.Other:

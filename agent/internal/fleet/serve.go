@@ -25,7 +25,7 @@ const Path = "/scagent/v1/host"
 
 const maxRequestBytes = 1 << 20
 
-var errOpenPool = errors.New("can't change another host in a pool without a secret; hint: secure the pool with: scagent invite")
+var errOpenPool = errors.New("can't change another host in a pool without a secret; hint: to secure the pool, see: scagent help secret")
 
 // Service changes this host for other members, and asks them in turn. Its fields are constant.
 type Service struct {

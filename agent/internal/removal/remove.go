@@ -36,7 +36,7 @@ func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Remova
 func (r *Remover) checkRemoves() error {
 	switch {
 	case !r.conns.Secured():
-		return errors.New("can't remove a host from a pool without a secret; hint: secure the pool, and invite only hosts that you trust, with: scagent invite")
+		return errors.New("can't remove a host from a pool without a secret; hint: give a secret to only the hosts that you trust, see: scagent help secret")
 	case r.rotation.PKI != nil:
 		return errors.New("can't revoke certificates from the pool's own authority; hint: give the other hosts certificates from a new authority, then run: scagent secret rotate -now")
 	case !r.conns.Submits():

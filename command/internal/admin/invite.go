@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,8 +82,19 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 
 	if info, err := c.Info(ctx); err == nil { // the invitation is valid without it
 		informOfAccess(e, &info)
+		noteUninvited(ctx, e, c, &info)
 	}
 	return cmdutil.ExitOK, nil
+}
+
+// noteUninvited tells the user of an open pool that its other members will need invitations too.
+func noteUninvited(ctx context.Context, e *cmdutil.Env, c *client.Client, info *api.Info) {
+	members, _ := c.Members(ctx) // without them there is nothing to say
+	isOtherHost := func(m api.Member) bool { return !m.Self && m.Status == "alive" && !m.Temporary }
+
+	if info.Posture != "secured" && slices.ContainsFunc(members, isOtherHost) {
+		e.Note("once the first host joins, the pool gets a secret, and its current members need invitations too")
+	}
 }
 
 // validityText spells out whole minutes up to an hour, as in "10 minutes".

@@ -137,7 +137,7 @@ func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *clie
 	// A temporary agent without a secret can't tell whether the pool that it looks for has one.
 	isOpen := info.Posture != "" && info.Posture != "secured" && cl.Addr() != client.ThisProcess
 	if isOpen && !o.JSON && !noMatch && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
-		e.Note("this pool has no secret, so anyone who can join it can run tasks%s; hint: to secure it, run: scagent invite",
+		e.Note("this pool has no secret, so anyone who can join it can run tasks%s; hint: to secure it, see: scagent help secret",
 			render.Prefixed(" here as user ", printable.Text(strings.TrimPrefix(info.Policy.RunAs, "uid "))))
 	}
 	e.NoteJoinError(&info)

@@ -14,9 +14,9 @@ func HowToKeep(e *cmdutil.Env, o *jobflags.Job) func(name string) string {
 	return func(name string) string {
 		switch {
 		case o.WorksAsProject():
-			return "list the results with -out, or download all changes with: " + e.LineWith("-project")
+			return "name the results with -out, or download all changes with: " + e.LineWith("-project")
 		case o.IsList: // the other tasks may make other names
-			return "to download files, list them with -out, as in: " + e.LineWith("-out", "*")
+			return "to download files, name them with -out, as in: " + e.LineWith("-out", "*")
 		}
 		return "download it with: " + e.LineWith("-out", jobflags.PatternQuoter.Replace(name))
 	}

@@ -53,6 +53,6 @@ func (o *Job) WarnOfOpenPool(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	}
 
 	if info, err := c.Info(ctx); err == nil && once.OpenPoolIsNew(e, &info) {
-		o.warnOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; hint: secure it with: scagent invite")
+		o.warnOf(e, "this pool has no secret, so any host that joins it can "+strings.Join(risks, ", and ")+"; hint: to secure it, see: scagent help secret")
 	}
 }
