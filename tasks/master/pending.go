@@ -36,7 +36,7 @@ type start struct {
 	record.Start
 	sub  tasks.Submission // of a batch: its target and options
 	spec []byte           // of sub
-	why  []*tasks.Wait    // what it waits for; only nil: for workers
+	why  []*tasks.Wait    // the jobs that it waits for; if all are nil, it waits for its time or for workers
 	end  context.CancelFunc
 
 	recoveries *recoveries // nil: no task has missed a temporary file
@@ -191,11 +191,6 @@ func (st *start) awaitConditions(ctx context.Context) error {
 	}
 
 	for now := m.cfg.Now; now().Before(when.At); {
-		at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
-		m.mu.Lock()
-		st.why = []*tasks.Wait{{Code: tasks.WaitTime, At: at}}
-		m.mu.Unlock()
-
 		if err := m.sleep(ctx, nil, min(when.At.Sub(now()), clockInterval)); err != nil {
 			return err
 		}
@@ -210,6 +205,10 @@ func (t *task) pendingReason() *tasks.Wait {
 	}
 	if why := cmp.Or(t.run.extra.start.why...); why != nil {
 		return why
+	}
+	if when := t.run.Options.Start; when != nil && when.Schedule.IsZero() && t.run.m.cfg.Now().Before(when.At) {
+		at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
+		return &tasks.Wait{Code: tasks.WaitTime, At: at}
 	}
 	if t.Class.Matched() {
 		return &tasks.Wait{Code: tasks.WaitSelection}

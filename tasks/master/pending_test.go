@@ -145,6 +145,9 @@ func TestJobStartsAtItsTimeAlsoIfClockJumps(t *testing.T) {
 		b.change = func(cfg *Config) { cfg.Now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) } }
 		at := time.Now().Add(10 * time.Hour)
 		id := b.submit(cmd("x", tasks.On("w1"), starting(tasks.Start{At: at, Zone: "Asia/Tokyo"}))).ID()
+		if got := b.summary(id).Wait; !got.Is(tasks.WaitTime) {
+			t.Errorf("right after its submission, it waits for %+v", got)
+		}
 		b.killMaster()
 		b.restartMaster()
 		time.Sleep(2 * time.Minute)
