@@ -26,7 +26,7 @@ func (e *ConflictError) Error() string { return e.text }
 // conflict is the reason why one change is not applied. It follows the name of the entry.
 type conflict string
 
-func (c conflict) Error() string { return string(c) }
+func (c conflict) Error() string { return decide.Reason(c).String() }
 
 // maxProblems is how many files of a task the messages name.
 const maxProblems = 10
@@ -206,7 +206,7 @@ func (v *delivery) outcome() error {
 		text += "; note: nothing was removed"
 	}
 	if len(v.rivalled) > 0 {
-		text += "; hint: " + note.OwnFiles
+		text += "; hint: " + note.SameFileHint
 	}
 	if flags := discardFlags(v.rivalled); flags != "" {
 		text += "; hint: if you don't need these changes, submit the job with " + flags

@@ -38,6 +38,16 @@ func (e *Env) WarnOf(text string) { e.Warn("%s", printable.Text(text)) }
 // NoteOf is Note for a text that may come from another host.
 func (e *Env) NoteOf(text string) { e.Note("%s", printable.Text(text)) }
 
+// Inform is Status. It remains because command.Env exposes it.
+//
+// Deprecated: Use Status or Note.
+func (e *Env) Inform(format string, a ...any) { e.Status(format, a...) }
+
+// InformOf is Status for a text that may come from another host. It remains because command.Env exposes it.
+//
+// Deprecated: Use NoteOf.
+func (e *Env) InformOf(text string) { e.Status("%s", printable.Text(text)) }
+
 // RecordWait records a message that Status has printed about a wait. If the wait ends in an error,
 // Fail doesn't repeat the hints and notes of that message.
 func (e *Env) RecordWait(text string) {

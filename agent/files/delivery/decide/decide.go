@@ -26,24 +26,24 @@ type Decision struct {
 	Reason Reason
 }
 
-// Reason has the words that follow the name of the file in a message. It may be empty.
+// Reason identifies why an action was chosen, and may be empty. The values are part of the API, so messages use String.
 type Reason string
 
 // The reasons.
 const (
-	Edited       Reason = "was changed locally after it was uploaded"
-	EditedInput  Reason = "was changed locally, but not by the task"
-	Unseen       Reason = "wasn't uploaded"
-	RemovedHere  Reason = "was removed locally after it was uploaded"
-	LinkForFile  Reason = "is a symbolic link locally, but was uploaded as a file"
+	Edited       Reason = "was changed here since it was sent"
+	EditedInput  Reason = "was changed here, and the task has not changed the copy that was sent"
+	Unseen       Reason = "was not sent"
+	RemovedHere  Reason = "was removed here since it was sent"
+	LinkForFile  Reason = "is a symbolic link here, and was sent as a file"
 	Newer        Reason = "is newer than the result"
-	Open         Reason = "is open in another program, whose writes would be lost"
-	SameAddition Reason = "received the same appended text from another task"
-	OwnOutput    Reason = "receives this command's output"
-	OfOtherTask  Reason = "was changed by another task"
-	OfNewerJob   Reason = "comes from a newer job"
-	OfAnotherJob Reason = "another of these jobs has a result with the same name"
-	Doubted      Reason = "is replaced by a result that may be wrong"
+	Open         Reason = "is open for writing here, and a new file would not get these writes"
+	SameAddition Reason = "has got the same addition from another task"
+	OwnOutput    Reason = "is the output of this command"
+	OfOtherTask  Reason = "has other contents from another task"
+	OfNewerJob   Reason = "is the result of a newer job"
+	OfAnotherJob Reason = "another of these jobs has a result of that name"
+	Doubted      Reason = "gets a doubtful result"
 )
 
 type rule struct {

@@ -8,8 +8,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// OwnFiles is the cure for tasks that write the same file.
-const OwnFiles = "give each task its own file, for example with {#} in the name"
+// SameFileHint is the hint for tasks that write the same file.
+const SameFileHint = "give each task its own file, for example with {#} in the name"
+
+// OwnFiles is an earlier wording of SameFileHint.
+//
+// Deprecated: Use SameFileHint.
+const OwnFiles = "give each task a file of its own, as with {#} in its name"
 
 // sentence is the note for all files of a task with one decision. Its text gets their names.
 type sentence struct {
@@ -27,7 +32,7 @@ var sentences = []sentence{
 	{decide.Keep, decide.Open, StaysOpen, "kept files that the task removed, because another program is writing to them: %s"},
 	{decide.Keep, decide.OfNewerJob, Superseded, "kept cache files from a newer job: %s"},
 	{decide.Keep, decide.OfOtherTask, Superseded, "several tasks changed %s, and only the first change was applied; hint: to stage the other tasks' files, run git add again"},
-	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; hint: " + OwnFiles},
+	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; hint: " + SameFileHint},
 }
 
 func (s sentence) decision() decide.Decision {
