@@ -82,3 +82,27 @@ func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestInviteSaysWhenCurrentMembersNeedInvitations(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, posture string
+		other         api.Member
+		wantNote      bool
+	}{
+		{"open pool", "open", api.Member{Status: "alive"}, true},
+		{"secured pool", "secured", api.Member{Status: "alive"}, false},
+		{"host that left", "open", api.Member{Status: "left"}, false},
+		{"temporary node", "open", api.Member{Status: "alive", Temporary: true}, false},
+	} {
+		b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
+		b.Self.Posture = c.posture
+		b.Pool = []api.Member{{Self: true, Status: "alive"}, c.other}
+
+		console := cmdtest.NewConsole("")
+		command.Run(&console.Env, []string{"invite", "-addr", cmdtest.Serve(t, server.NewHandler(b, server.Options{}))})
+		if got := strings.Contains(console.Err.String(), "need invitations too"); got != c.wantNote {
+			t.Errorf("%s: stderr is %q", c.name, console.Err.String())
+		}
+	}
+}

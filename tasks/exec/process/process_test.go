@@ -109,7 +109,7 @@ func TestStartErrorCodes(t *testing.T) {
 		{"below a file", []string{"./plain/x"}, dir, tasks.NotFound, "no such program"},
 		{"only in the agent's PATH", []string{"true"}, dir, tasks.NotFound, "true: no such program"},
 		{"not executable", []string{"./plain"}, dir, tasks.NotExecutable, "plain isn't executable; hint: make it executable with: chmod +x "},
-		{"not executable in PATH", []string{"plain"}, dir, tasks.NotExecutable, "plain isn't executable; hint: make it executable with: chmod +x "},
+		{"not executable in PATH", []string{"plain"}, dir, tasks.NotExecutable, "plain isn't executable; hint: check its permissions"},
 		{"directory", []string{"./bin"}, dir, tasks.NotExecutable, "is a directory"},
 		{"format", []string{"./noformat"}, dir, tasks.NotExecutable, "#! line"},
 		{"interpreter", []string{"./nointerpreter"}, dir, tasks.NotExecutable, "interpreter"},
