@@ -98,8 +98,8 @@ func TestFormsOfExcludeWorkOrWarn(t *testing.T) {
 			{"a,x", all, "one -exclude for each pattern"},
 			{"{a,x}", all, "one -exclude for each pattern"},
 			{"[!a]", "p/d/e/x p/d/x p/x", "use [^"},
-			{"nothing", all, `-exclude "nothing" matches none of the files`},
-			{"/elsewhere/x", all, "matches none of the files"},
+			{"nothing", all, `-exclude "nothing" matches no file`},
+			{"/elsewhere/x", all, "matches no file"},
 		} {
 			u.wantSent("submit -in p -exclude "+c.pattern+" ok", c.files, c.message)
 		}
@@ -129,7 +129,7 @@ func TestMapWarnsOnlyOfPatternsThatMatchInNoInput(t *testing.T) {
 		u.makeEmpty("a/f b/f b/key")
 		for _, mode := range []string{"-k", "-detach"} {
 			u.run(0, "map %s -in {} -exclude key -exclude none ok ::: a b", mode)
-			if strings.Count(u.stderr, "-exclude") != 1 || !strings.Contains(u.stderr, `-exclude "none" matches none of the files`) {
+			if strings.Count(u.stderr, "-exclude") != 1 || !strings.Contains(u.stderr, `-exclude "none" matches no file`) {
 				u.t.Errorf("map %s says %q, want one warning, about none", mode, u.stderr)
 			}
 		}

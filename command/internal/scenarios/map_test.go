@@ -140,7 +140,10 @@ func TestMapHaltNow(t *testing.T) {
 	})
 	con := cmdtest.NewConsole("")
 	status := command.Run(&con.Env, []string{"map", "-addr", addr, "-halt", "now,fail=1", "-array", "1-100000", "x"})
-	if !strings.HasSuffix(withoutJobIDs(con.Err.String()), "tasks failed\n"+hintsForOneFailure) || status != 1 || stopped.Load()+1 != running.Load() {
+
+	// There is no hint to retry, because that would omit the inputs that were never read.
+	const ending = "tasks failed\nscagent: hint: see the failure with: scagent status ID\n"
+	if !strings.HasSuffix(withoutJobIDs(con.Err.String()), ending) || status != 1 || stopped.Load()+1 != running.Load() {
 		t.Errorf("status = %d, %d of %d were stopped: %s", status, stopped.Load(), running.Load(), con.Err.String())
 	}
 }
