@@ -42,14 +42,15 @@ func storedPath(d *dice) (steps []step) {
 	return steps
 }
 
-// overlappingTasks runs tests side by side that follow a path in the project's files, or that have none. The file with the path
-// differs between the sides, so each step removes it.
+// overlappingTasks runs several tests that follow a path stored in a build file. It must be a build file, because a worker
+// without mounts waits for the stable path only for those. The file differs between the sides, so each step removes it.
 func overlappingTasks(d *dice) (steps []step) {
 	for range 2 {
-		configure := submit(d.oneOf("pwd", "echo .") + " >path")
-		tests := mapOver(`sleep `+d.oneOf("0.1", "0.5")+` && cksum <"$(cat path)/main.c" >"$(cat path)"/{}.out`, []string{"x", "y", "z"})
+		configure := submit(d.oneOf("pwd", "echo .") + " >CMakeCache.txt")
+		test := ` && top=$(cat CMakeCache.txt) && cksum <"$top/main.c" >"$top"/{}.out`
+		tests := mapOver("sleep "+d.oneOf("0.1", "0.5")+test, []string{"x", "y", "z"})
 
-		const inTurn = "%s && (%s) && rm path"
+		const inTurn = "%s && (%s) && rm CMakeCache.txt"
 		both := step{here: fmt.Sprintf(inTurn, configure.here, tests.here), pool: fmt.Sprintf(inTurn, configure.pool, tests.pool)}
 		steps = append(steps, local("echo more >>main.c"), both)
 	}
