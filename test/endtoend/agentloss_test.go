@@ -131,7 +131,7 @@ func TestSubmitReportsThatItsAgentWasKilled(t *testing.T) {
 	killed := time.Now()
 	m.signal(syscall.SIGKILL)
 	r := p.awaitWithoutAgent()
-	want := regexp.MustCompile(`^scagent: warning: .*waiting for its agent.*\nscagent: error: .*\nscagent: hint: .*scagent status \w+\n$`)
+	want := regexp.MustCompile(`^scagent: warning: .*waiting for it to return.*\nscagent: error: .*\nscagent: hint: .*scagent status \w+\n$`)
 	if r.status != 125 || !want.MatchString(r.stderr) {
 		t.Errorf("%s\nwant status 125, a warning about the wait, and the error with a hint", r)
 	}

@@ -67,7 +67,7 @@ func TestMountShowsOnlyAllowedData(t *testing.T) {
 
 			for dir, want := range map[string]string{
 				"/../other": "mounts only",
-				"/out":      "a link that leads outside",
+				"/out":      "a link in its path leads outside",
 				"/missing":  "no such directory",
 				"/keys":     "the agent's own files",
 				"/alias":    "the agent's own files",

@@ -129,7 +129,7 @@ func TestInvalidSecretFileIsReportedInOneMessage(t *testing.T) {
 		{"a directory", l.dir, []string{"not a regular file"}},
 		{"a device", "/dev/zero", []string{"not a regular file"}},
 		{"empty", put("empty", "", 0o600), []string{"empty"}},
-		{"16 MB", put("large", strings.Repeat("x", 16<<20), 0o600), []string{"the limit is 16384"}},
+		{"16 MB", put("large", strings.Repeat("x", 16<<20), 0o600), []string{"the limit of 16384 bytes"}},
 		{"binary", put("binary", noise(300), 0o600), nil},
 		{"another's", put("other", text[:20]+another+text[21:], 0o600), []string{"checksum"}},
 		{"cut off", put("short", text[:30], 0o600), nil},
