@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -454,6 +455,7 @@ func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		made := len(c.held)
 		if err := b.m.DropFiles(batch.ID()); err != nil || made != 20 || len(c.held) != 0 {
 			t.Fatalf("DropFiles = %v; %d of %d files are left, want none of 20", err, len(c.held), made)
