@@ -240,6 +240,10 @@ func (s *Scheduler) fill(w *Worker) {
 	saving := false
 	for t := s.next(w, saving); t != nil; t = s.next(w, saving) {
 		if w.hasRoom(t.Class) {
+			if t.Class.key.lone && t.Bound == nil && s.offerElsewhere(t, w) {
+				continue
+			}
+
 			s.recallOlder(w, t)
 			s.assign(s.choose(t, w), w)
 			continue
@@ -419,9 +423,7 @@ func (s *Scheduler) place(c *Class) {
 			return
 		}
 
-		if w := s.pick(t); w != nil {
-			w = s.preferHolder(t, w)
-			s.assign(s.choose(t, w), w)
+		if s.assignToBest(t) {
 			if c.queue.n > 0 {
 				s.wakeClass(c) // for the next task
 			}
@@ -430,58 +432,22 @@ func (s *Scheduler) place(c *Class) {
 	}
 }
 
-// maxCompared is the largest number of workers that are all compared for a task. Of more, two random ones are
-// compared. That spreads the load nearly as well (Mitzenmacher, "The Power of Two Choices", 2001).
-const maxCompared = 16
-
-// pick returns the worker for t, or nil if none has room. It removes workers without room from Class.ready, so that
-// each is checked only once.
-func (s *Scheduler) pick(t *Task) (best *Worker) {
-	c := t.Class
-	left := len(c.ready)
-	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint || c.key.prefersMounts || c.isNested()
-	if left > maxCompared && !hasPreference {
-		left = 2
-	}
-
-	for i := len(c.ready) - 1; i >= 0 && left > 0; i-- {
-		c.swapReady(i, s.Random.IntN(i+1))
-		w := c.ready[i]
-		if !s.isOpenFor(w, c) || !w.hasRoom(c) {
-			c.unready(w)
-			continue
+// assignToBest gives t to the worker that suits it best, and reports whether any had room.
+func (s *Scheduler) assignToBest(t *Task) bool {
+	if t.Class.key.lone {
+		w, passedOver := s.placeLone(t)
+		if w != nil {
+			s.assignLone(t, w, passedOver)
 		}
+		return w != nil
+	}
 
-		if !s.mayRun(t, w) {
-			continue
-		}
-
-		left--
-		if best == nil || c.prefers(w, best) {
-			best = w
-		}
+	w := s.pick(t)
+	if w != nil {
+		w = s.preferHolder(t, w)
+		s.assign(s.choose(t, w), w)
 	}
-	return best
-}
-
-// prefers reports whether tasks of c go to w rather than to o.
-func (c *Class) prefers(w, o *Worker) bool {
-	if a, b := c.startRank(w), c.startRank(o); a != b {
-		return a > b
-	}
-	if a, b := c.fits[w.index].score, c.fits[o.index].score; a != b {
-		return a > b
-	}
-	if a, b := c.carrierRank(w), c.carrierRank(o); a != b {
-		return a > b
-	}
-	if a, b := c.mountRank(w), c.mountRank(o); a != b {
-		return a > b
-	}
-	if c.prefersWarm() && c.warmthOf(w) != c.warmthOf(o) {
-		return c.warmthOf(w) > c.warmthOf(o)
-	}
-	return w.load() < o.load()
+	return w != nil
 }
 
 // First returns a queued task of the run whose tasks wait in line, see Class, or nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 	"github.com/scagent/scagent/tasks/store/release"
 )
@@ -70,6 +71,11 @@ type key struct {
 	prefersMounts                         bool // see project.go
 	need, ship                            string
 
+	lone       bool   // see lone.go; the next fields are set only for lone tasks
+	from       string // the submitter's node, if that isn't the master's own
+	hasProject bool
+	usesPath   bool // the command or a build file contains the project's path
+
 	checkpoint  bool             // the tasks have a checkpoint
 	setup       bool             // the tasks have a setup
 	feature     *release.Feature // the newest that their worker needs; nil: none
@@ -104,6 +110,12 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.returnsFiles = sub.Task.ReturnsFiles()
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
+	if isLone(sub, group) {
+		k.lone = true
+		k.from = sub.Options.From
+		k.hasProject = sub.Task.Project != nil
+		k.usesPath = k.prefersMounts && project.UsesPath(&sub.Task)
+	}
 	k.checkpoint = sub.Task.Checkpoint != nil
 	k.setup = sub.Task.Setup != nil
 	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})

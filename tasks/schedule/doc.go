@@ -18,7 +18,8 @@
 // A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
 // prefers. Among these it goes to one with a free slot that mounts its project, or else has its environment, or else has its
-// inputs, and then to the least loaded.
+// inputs, and then to the least loaded. A command that was submitted by itself goes to the worker that is least
+// loaded with it, and rather to another host than to the submitter's own, see lone.go.
 //
 // Tasks with input files deviate a little from the order of age: a worker skips those that were announced to another
 // worker, and prefers those whose inputs it holds. A task is skipped a bounded number of times, and only for another task
@@ -51,6 +52,9 @@
 //   - After 10 s of waiting for a setup or an image, it moves to a worker that has prepared them in half the time that
 //     the task has waited.
 //
+// A command that was submitted by itself doesn't move to a smaller worker or to the submitter's host to save an upload,
+// unless it has no project and the rest of the upload would take a minute.
+//
 // # Files
 //
 //   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task
@@ -61,7 +65,8 @@
 //   - nested.go: calls that borrow the slots of the functions that wait for them.
 //   - environment.go: setups and images.
 //   - project.go: workers that show a project at its own path.
-//   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
+//   - assign.go: the choice of a task for a worker, and the room that is reserved for a task with several slots.
+//   - pick.go, lone.go: the choice of a worker for a task.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - move.go: tasks that one worker prepares while another could start them sooner.
 //   - announce.go: queued tasks whose inputs a busy worker fetches ahead.

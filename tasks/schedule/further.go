@@ -77,8 +77,8 @@ func (s *Scheduler) AssignIdle(t *Task, usable func(*Worker) bool) bool {
 		if w == nil || !w.hasIdleSlots(c) || !usable(w) {
 			continue
 		}
-		if s.mayRun(t, w) && (best == nil || c.prefers(w, best)) {
-			best = w
+		if s.mayRun(t, w) {
+			best = c.better(w, best)
 		}
 	}
 	if best == nil {

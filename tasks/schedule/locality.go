@@ -238,7 +238,12 @@ func (s *Scheduler) preferHolder(t *Task, picked *Worker) *Worker {
 
 	for _, w := range s.holdersOf(t) {
 		held := s.heldBytes(files, w)
-		isWorthIt := held >= worthMoreLoad || w.load() <= picked.load()
+		savesMuch := held >= worthMoreLoad
+		if t.Class.holdsInVain(w, picked, savesMuch) {
+			continue
+		}
+
+		isWorthIt := savesMuch || w.load() <= picked.load()
 		isBetter := held > most || held == most && w.load() < best.load()
 		if isWorthIt && isBetter && s.canReplace(w, picked, t) {
 			best = w
@@ -257,6 +262,6 @@ func (s *Scheduler) canReplace(w, picked *Worker, t *Task) bool {
 
 	isColder := c.prefersWarm() && c.warmthOf(w) < c.warmthOf(picked)
 	isWorseCarrier := c.carrierRank(w) < c.carrierRank(picked)
-	losesMounts := c.mountRank(w) < c.mountRank(picked)
+	losesMounts := c.mountRank(w) < c.mountRank(picked) && c.mountsKeepTaskOn(picked)
 	return !isColder && !isWorseCarrier && !losesMounts && c.Score(w) >= c.Score(picked)
 }

@@ -82,7 +82,7 @@ func (s *Scheduler) Sooner(p *Preparation, takers []Taker, now time.Time) (best 
 	for i := range takers {
 		k := &takers[i]
 		isLessPreferred := p.Task.Class.Score(k.Worker) < p.Task.Class.Score(p.Worker) // the program may run far slower there
-		if k.Worker == p.Worker || isLessPreferred || !s.canTake(k, p.Task) {
+		if k.Worker == p.Worker || isLessPreferred || p.undoesChoice(k.Worker) || !s.canTake(k, p.Task) {
 			continue
 		}
 

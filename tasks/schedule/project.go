@@ -24,3 +24,9 @@ func (c *Class) mountRank(w *Worker) int {
 	}
 	return 0
 }
+
+// mountsKeepTaskOn reports whether a task of c stays on w because w can mount and another worker can't. The
+// submitter's host keeps a lone task for that reason only if the task uses the project's path.
+func (c *Class) mountsKeepTaskOn(w *Worker) bool {
+	return !c.key.lone || !c.isSubmitter(w) || c.key.usesPath
+}

@@ -27,6 +27,8 @@ type Scheduler struct {
 	dueClasses []*Class  // with tasks that may get a worker
 	dueWorkers []*Worker // that may get tasks
 
+	candidates []*Worker // a buffer for placeLone
+
 	workers  []*Worker // by Worker.index; nil: free
 	byID     map[string]*Worker
 	classes  []*Class
@@ -90,18 +92,19 @@ func New() *Scheduler {
 type ActionKind uint8
 
 const (
-	Assign    ActionKind = iota + 1 // send Task to Worker
-	Recall                          // ask Worker to return Tasks, which have not started
-	Refuse                          // end Task: Worker, the only one that may run it, has too little room, even if idle
-	Limit                           // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
-	Lift                            // Worker gets all tasks of Program again
-	Wait                            // call Wake for Worker after For
-	Match                           // Worker has more free slots now, and may match a submission
-	Forget                          // Worker is gone, and has no tasks: call Remove unless something else needs it
-	GiveUp                          // end Task: only barred workers are left for it, the first of which is Worker
-	Announce                        // tell Worker that it will probably get Task, which is queued
-	Withdraw                        // tell Worker that the announcement of Task has ended
-	AllBarred                       // only barred workers are left for Task, which stays queued; the first is Worker
+	Assign      ActionKind = iota + 1 // send Task to Worker
+	Recall                            // ask Worker to return Tasks, which have not started
+	Refuse                            // end Task: Worker, the only one that may run it, has too little room, even if idle
+	Limit                             // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
+	Lift                              // Worker gets all tasks of Program again
+	Wait                              // call Wake for Worker after For
+	Match                             // Worker has more free slots now, and may match a submission
+	Forget                            // Worker is gone, and has no tasks: call Remove unless something else needs it
+	GiveUp                            // end Task: only barred workers are left for it, the first of which is Worker
+	Announce                          // tell Worker that it will probably get Task, which is queued
+	Withdraw                          // tell Worker that the announcement of Task has ended
+	AllBarred                         // only barred workers are left for Task, which stays queued; the first is Worker
+	KeptForPath                       // Task runs on the submitter's host and not on Worker, which can't mount its project
 )
 
 // Action is something that the Scheduler has decided.

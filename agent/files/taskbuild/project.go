@@ -60,9 +60,19 @@ func (b *Builder) readProject() (err error) {
 		project.KeepChanges(&b.Task)
 	}
 
+	if b.Task.Callee == nil { // the placement of calls doesn't depend on it
+		b.noteStoredPath()
+	}
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err
+}
+
+// noteStoredPath tells the scheduler if a build file contains the project's path.
+func (b *Builder) noteStoredPath() {
+	if file := b.Listing.FindStoredPath(); file != "" {
+		project.SetPathStoredIn(&b.Task, file)
+	}
 }
 
 func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {

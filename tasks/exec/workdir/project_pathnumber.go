@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -30,7 +31,7 @@ type partSearch struct {
 // storedPath is a stable path that a file of the project contains. The zero value means none.
 type storedPath struct {
 	number    int    // the N in project-KEY-N
-	buildFile string // the name of that file if it is a build file, see isBuildFile
+	buildFile string // the name of that file if it is a build file, see project.IsBuildFile
 }
 
 // or returns the more important of two paths. A path in a build file wins, and then the lower number.
@@ -81,7 +82,7 @@ func searchPart(r *tree.Reader, prefix []byte) (found storedPath) {
 		}
 
 		stored := storedPath{number: lowestNumberAfter(content, prefix, buffer)}
-		if isBuildFile(path.Base(e.Name)) {
+		if project.IsBuildFile(path.Base(e.Name)) {
 			stored.buildFile = e.Name
 		}
 		found = found.or(stored)

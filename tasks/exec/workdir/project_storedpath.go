@@ -10,28 +10,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/scagent/scagent/tasks/project"
 )
 
-const (
-	// searchBytes is how much of a file is searched at a time.
-	searchBytes = 256 << 10
-
-	// maxBuildDepth is how far below the top of a project findInBuildFiles looks, as in out/build/debug.
-	maxBuildDepth = 3
-)
-
-// isBuildFile reports whether a base name belongs to a file in which a tool records the project's
-// path and later follows it. Other files often contain the path without any harm, such as logs and
-// objects with debug information.
-func isBuildFile(name string) bool {
-	switch name {
-	case "CMakeCache.txt", "build.ninja", "config.status", "Makefile": // CMake, Meson, Autoconf and other generators
-		return true
-	case "pyvenv.cfg", "activate": // a virtualenv
-		return true
-	}
-	return strings.HasPrefix(name, "__editable__") // pip install -e
-}
+// searchBytes is how much of a file is searched at a time.
+const searchBytes = 256 << 10
 
 // findInBuildFiles is like findStoredPath, but reads only build files, because reading all files
 // would slow down every job.
@@ -45,9 +29,9 @@ func findInBuildFiles(root *os.Root, dir string, paths [][]byte) string {
 			name := path.Join(dir, e.Name())
 
 			found := ""
-			if e.IsDir() && depth < maxBuildDepth {
+			if e.IsDir() && depth < project.MaxBuildDepth {
 				found = find(name, depth+1)
-			} else if !e.IsDir() && isBuildFile(e.Name()) {
+			} else if !e.IsDir() && project.IsBuildFile(e.Name()) {
 				found = finder.findIn(name, e.Type())
 			}
 			if found != "" {

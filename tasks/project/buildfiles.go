@@ -1,0 +1,41 @@
+package project
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// MaxBuildDepth is how many directories below the top of a project build files are looked for, as in out/build/debug.
+const MaxBuildDepth = 3
+
+// IsBuildFile reports whether a base name belongs to a file in which a tool records the project's
+// path and later follows it. Other files often contain the path without any harm, such as logs and
+// objects with debug information.
+func IsBuildFile(name string) bool {
+	switch name {
+	case "CMakeCache.txt", "build.ninja", "config.status", "Makefile": // CMake, Meson, Autoconf and other generators
+		return true
+	case "pyvenv.cfg", "activate": // a virtualenv
+		return true
+	}
+	return strings.HasPrefix(name, "__editable__") // pip install -e
+}
+
+const pathStoredInKey = "scagent-project-path-in"
+
+// SetPathStoredIn records in a task that a build file contains the project's path on the submitter's host.
+func SetPathStoredIn(t *tasks.Task, file string) {
+	metadata := map[string]string{}
+	maps.Copy(metadata, t.Metadata)
+	metadata[pathStoredInKey] = tasks.Shorten(tasks.Line(file), 200)
+	t.Metadata = metadata
+}
+
+// PathStoredIn returns the file that SetPathStoredIn has recorded, or "".
+func PathStoredIn(t *tasks.Task) string { return t.Metadata[pathStoredInKey] }
+
+// UsesPath reports whether a task with a project is likely to go wrong if its copy is at another path, because the
+// command or a build file contains the path. Unlike with NeedsPath, a worker that can't mount may still run the task.
+func UsesPath(t *tasks.Task) bool { return PathStoredIn(t) != "" || NeedsPath(t) }

@@ -1,0 +1,135 @@
+package schedule
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// A lone task is a command that was submitted by itself, for any one worker. Typically it is a build
+// that somebody is waiting for, so it should get the most spare capacity: an idle desktop with 8 slots
+// beats an idle laptop with 2. Lists and function calls fill all workers anyway, so for them only the
+// present load counts.
+
+// minWaitForWorseHost is how long the rest of an upload must take before a lone task without a project
+// gives up the worker that was chosen for it, in favour of a smaller one or the submitter's host.
+const minWaitForWorseHost = time.Minute
+
+// isLone reports whether a submission makes a lone task. group is as for Scheduler.Class.
+func isLone(sub *tasks.Submission, group tasks.ID) bool {
+	isCommand := sub.Task.Kind.RunsPrograms() && sub.Task.Callee == nil
+	return isCommand && group.IsZero() && sub.Target.One()
+}
+
+// isSubmitter reports whether w is the host from which the tasks of c were submitted. With keepers,
+// that isn't the master's own node.
+func (c *Class) isSubmitter(w *Worker) bool {
+	if c.key.from != "" {
+		return w.ID == c.key.from
+	}
+	return w.IsLocal
+}
+
+// loadWith returns the load that w would have with one more task of c. A task that takes all slots
+// or none counts as one slot, so that it also goes to the larger of two idle workers.
+func (w *Worker) loadWith(c *Class) float64 {
+	return w.load() + float64(max(1, c.key.slots))/float64(max(1, w.Info.Slots))
+}
+
+// placeLone returns the worker for the lone task t, or nil if none has room. If only the project's
+// path keeps t on the submitter's host, it also returns the worker that would have got t otherwise.
+func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
+	c := t.Class
+
+	var own *Worker
+	others := s.candidates[:0]
+	for w := range s.readyFor(t) {
+		if c.isSubmitter(w) {
+			own = w
+		} else {
+			others = append(others, w)
+		}
+	}
+	defer func() {
+		clear(others)
+		s.candidates = others
+	}()
+
+	// Mounts rank the other hosts among themselves, but usually don't count against the submitter's host.
+	// So first find the hosts that beat the submitter's, and then the best of those.
+	for _, w := range others {
+		switch {
+		case own != nil && !c.beatsSubmitter(w, own, c.key.usesPath):
+			if c.key.usesPath && c.beatsSubmitter(w, own, false) {
+				passedOver = c.better(w, passedOver)
+			}
+		default:
+			chosen = c.better(w, chosen)
+		}
+	}
+
+	if chosen == nil && own == nil {
+		return nil, nil
+	}
+	if chosen == nil {
+		chosen = own
+	}
+	if chosen = s.preferHolder(t, chosen); chosen != own {
+		return chosen, nil
+	}
+	return own, passedOver
+}
+
+// assignLone gives t to the worker that placeLone has chosen.
+func (s *Scheduler) assignLone(t *Task, w, passedOver *Worker) {
+	t = s.choose(t, w)
+	if passedOver != nil {
+		s.act(Action{Kind: KeptForPath, Task: t, Worker: passedOver})
+	}
+	s.assign(t, w)
+}
+
+// offerElsewhere is called when w is about to take the lone task t because it was woken first. It assigns t
+// to a better worker that is free as well, and reports whether it has done so.
+func (s *Scheduler) offerElsewhere(t *Task, w *Worker) bool {
+	t.Class.makeReady(w)
+
+	best, passedOver := s.placeLone(t)
+	switch {
+	case best == nil:
+		return false
+	case best == w && passedOver == nil:
+		return false
+	case best != w && (!best.hasFreeSlots(t.Class) || s.next(best, false) != t):
+		return false
+	}
+
+	s.assignLone(t, best, passedOver)
+	return true
+}
+
+// beatsSubmitter reports whether w suits a lone task of c at least as well as the submitter's host.
+func (c *Class) beatsSubmitter(w, own *Worker, countsMounts bool) bool {
+	return c.compare(w, own, countsMounts) >= 0
+}
+
+// holdsInVain reports whether the lone task t should leave for picked although holder has its files. That applies
+// only to the submitter's host. A project always leaves it, because one upload serves all of its later jobs.
+func (c *Class) holdsInVain(holder, picked *Worker, savesMuch bool) bool {
+	if !c.key.lone || !c.isSubmitter(holder) || !picked.hasFreeSlots(c) {
+		return false
+	}
+	return c.key.hasProject || !savesMuch
+}
+
+// undoesChoice reports whether moving a task to w, to save the rest of its upload, would take a lone task back to
+// a worker that placeLone has ranked lower. The submitter's host would otherwise always win, as it needs no upload.
+func (p *Preparation) undoesChoice(w *Worker) bool {
+	c := p.Task.Class
+	if !c.key.lone || p.InputBytes == 0 {
+		return false
+	}
+
+	isWorse := c.isSubmitter(w) || w.Info.Slots < p.Worker.Info.Slots
+	return isWorse && (c.key.hasProject || p.Left < minWaitForWorseHost)
+}
