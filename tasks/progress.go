@@ -7,6 +7,9 @@ type ProgressCode string
 const (
 	ProgressInput       ProgressCode = "input"       // the transfer of an input
 	ProgressPreparation ProgressCode = "preparation" // the inputs, setups and images on workers
+	// ProgressChanges says that all programs of a cancelled job have stopped, and that only their changes to a project are
+	// still being stored. It has no Detail.
+	ProgressChanges ProgressCode = "changes"
 )
 
 // Progress is a notice that replaces the last one with the same code.

@@ -48,7 +48,9 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 		return
 	}
 
+	t.dropUnwantedChangesLocked(&o)
 	t.limitKeptChangesLocked(&o)
+	t.noteAwaitedChangesLocked(&o)
 
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
 	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse

@@ -13,6 +13,59 @@ import (
 type keptChanges struct {
 	total  int64
 	byTask map[tasks.ID]int64 // a later attempt replaces those of an earlier one
+
+	awaited map[tasks.ID]bool // the cancelled tasks that only wait for their changes to arrive
+}
+
+// dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
+// A worker can't tell that from a halt of the job.
+func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
+	if o.Code != tasks.Cancelled {
+		return
+	}
+
+	if isHalted := t.run.haltLocked().cause != nil; isHalted || t.Stop == 0 {
+		o.Outputs = slices.DeleteFunc(o.Outputs, project.IsKeptChanges)
+	}
+}
+
+// noteAwaitedChangesLocked is called when the files of an outcome begin to be fetched.
+func (t *task) noteAwaitedChangesLocked(o *tasks.Outcome) {
+	onlyChanges := len(o.Outputs) == 1 && project.IsKeptChanges(o.Outputs[0])
+	if o.Code != tasks.Cancelled || !onlyChanges {
+		return
+	}
+
+	kept := t.run.extra.keptChanges
+	if kept.awaited == nil {
+		kept.awaited = map[tasks.ID]bool{}
+	}
+	kept.awaited[t.ID] = true
+	t.run.noticeAwaitedChangesLocked()
+}
+
+// endAwaitedChangesLocked is called when any task of r has ended.
+func (r *Run) endAwaitedChangesLocked(t *task) {
+	if kept := r.extra.keptChanges; kept != nil && len(kept.awaited) > 0 {
+		delete(kept.awaited, t.ID)
+		r.noticeAwaitedChangesLocked()
+	}
+}
+
+// noticeAwaitedChangesLocked tells the followers if nothing is left of r but the transfer of kept changes. That can take
+// seconds, and a command that was interrupted shouldn't wait for it.
+func (r *Run) noticeAwaitedChangesLocked() {
+	awaited := len(r.extra.keptChanges.awaited)
+	if awaited == 0 || awaited != int(r.count-r.ended) {
+		return
+	}
+
+	for f := range r.followers {
+		if f.noticeTimer != nil {
+			f.notices = append(f.notices, notice{text: "storing the changes of cancelled tasks", progress: &tasks.Progress{Code: tasks.ProgressChanges}})
+			f.changed.ring()
+		}
+	}
 }
 
 // limitKeptChangesLocked replaces the kept changes of an outcome by a note, if they would exceed the limit of the run.

@@ -61,7 +61,11 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	if r.keptNote != nil {
 		return
 	}
-	names, isPartial := r.listChanges(ctx, t, kept)
+	names, isPartial, dropped := r.listChanges(ctx, t, kept)
+	if names.Count == 0 && dropped != "" {
+		r.keptNote = &note.Note{Code: note.KeptChanges, Text: dropped}
+		return
+	}
 	if names.Count == 0 && isPartial {
 		r.keptNote = &note.Note{Code: note.KeptChanges, Text: "a failed task's changes weren't kept, because there wasn't enough space; hint: to apply changes even if a task fails, add -always"}
 	}
@@ -82,14 +86,25 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	default:
 		ways = "download them with: " + fetch
 	}
-	r.keptNote = &note.Note{Code: note.KeptChanges, Text: fmt.Sprintf("a task failed, so its changes to %s weren't applied; hint: %s", names, ways)}
+
+	ended := "failed"
+	if t.Reason == tasks.Cancelled {
+		ended = "was cancelled"
+	}
+
+	text := fmt.Sprintf("a task %s, so its changes to %s weren't applied; hint: %s", ended, names, ways)
+	if dropped != "" {
+		text += "; note: " + dropped
+	}
+	r.keptNote = &note.Note{Code: note.KeptChanges, Text: text}
 }
 
 // listChanges returns the names in kept changes, as far as it can read them. It omits hidden files and caches.
-func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool) {
+// dropped is the worker's note about the files that exceeded the limit, if there is one.
+func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool, dropped string) {
 	content, err := r.openContent(ctx, task, kept)
 	if err != nil {
-		return names, false
+		return names, false, ""
 	}
 	defer content.Close()
 
@@ -107,6 +122,9 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 		switch {
 		case text != "":
 			isPartial = isPartial || e.Change == tree.Partial
+			if e.Name == project.KeptChanges {
+				dropped = text
+			}
 		case e.Mode.IsDir():
 		case path.Base(e.Name) == local.CacheTag:
 			caches[path.Dir(e.Name)] = true
@@ -120,7 +138,7 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 			names.Add(name)
 		}
 	}
-	return names, isPartial
+	return names, isPartial, dropped
 }
 
 // isByproduct reports whether a file of a project is hidden, or lies in a cache. caches remembers the directories that are known.
@@ -160,6 +178,8 @@ func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
 		why = "its results are incomplete"
 	case tasks.Timeout:
 		why = "it timed out"
+	case tasks.Cancelled:
+		why = "it was cancelled"
 	default:
 		why = "it was killed"
 	}

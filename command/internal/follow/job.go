@@ -25,6 +25,9 @@ const (
 	// pipeGrace is how long the command waits for cancelled tasks to end when its
 	// standard output is closed.
 	pipeGrace = 10 * time.Second
+
+	// changesGrace is how long an interrupted command waits for the changes of its cancelled tasks to be stored.
+	changesGrace = 50 * time.Millisecond
 )
 
 // Source has the events of a job, each once. Next returns io.EOF after the last, and fails when its context ends.
@@ -61,6 +64,10 @@ type Job struct {
 	// Cancel stops the job if its output cannot be written. nil: the job goes on.
 	Cancel func(context.Context) error
 
+	// Leaves is called repeatedly once the agent only has to store the changes of cancelled tasks. If it returns true,
+	// Run returns without the results of those tasks. nil: Run waits for them.
+	Leaves func() bool
+
 	// Mu is held while the functions and the printer run.
 	Mu sync.Locker
 
@@ -73,9 +80,10 @@ type Job struct {
 	// Closing sums up the results that say they come from a project.
 	Closing ClosingLine
 
-	hasGap   map[tasks.ID]bool
-	reuse    reuseCount
-	programs programWatch
+	hasGap          map[tasks.ID]bool
+	onlyChangesLeft bool // see tasks.ProgressChanges
+	reuse           reuseCount
+	programs        programWatch
 }
 
 // Ending is the result of a task with the outcome of Job.Files.
@@ -176,7 +184,7 @@ func (j *Job) readAhead(ctx context.Context) <-chan api.StreamEvent {
 // printAll writes the output of events that arrive together in one piece.
 func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error {
 	unflushed := 0
-	for e := range events {
+	for e, ok := j.next(events); ok; e, ok = j.next(events) {
 		j.handle(ctx, &e)
 
 		unflushed++
@@ -199,7 +207,30 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 	return j.flush()
 }
 
+// next returns the next event. It returns false after the last one, and if Leaves says so.
+func (j *Job) next(events <-chan api.StreamEvent) (api.StreamEvent, bool) {
+	for j.onlyChangesLeft && j.Leaves != nil {
+		select {
+		case e, ok := <-events:
+			return e, ok
+		case <-time.After(changesGrace):
+		}
+
+		if j.Leaves() {
+			return api.StreamEvent{}, false
+		}
+	}
+
+	e, ok := <-events
+	return e, ok
+}
+
 func (j *Job) handle(ctx context.Context, e *api.StreamEvent) {
+	if e.Progress.Is(tasks.ProgressChanges) {
+		j.onlyChangesLeft = true
+		return
+	}
+
 	j.Mu.Lock()
 	defer j.Mu.Unlock()
 
@@ -295,7 +326,7 @@ func (j *Job) flush() error {
 	return j.Flushed()
 }
 
-// cancelAndWait cancels the job, and waits for its last event, at most pipeGrace.
+// cancelAndWait cancels the job, and waits until its programs have stopped, at most pipeGrace.
 func (j *Job) cancelAndWait(events <-chan api.StreamEvent) {
 	ctx, cancel := context.WithTimeout(context.Background(), pipeGrace)
 	defer cancel()
@@ -303,9 +334,12 @@ func (j *Job) cancelAndWait(events <-chan api.StreamEvent) {
 	if err := j.Cancel(ctx); err != nil {
 		return
 	}
-	for isOpen := true; isOpen; {
+	for {
 		select {
-		case _, isOpen = <-events:
+		case e, isOpen := <-events:
+			if !isOpen || e.Progress.Is(tasks.ProgressChanges) {
+				return
+			}
 		case <-ctx.Done():
 			return
 		}

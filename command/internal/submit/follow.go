@@ -84,6 +84,10 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		},
 	}
 
+	if !f.o.JSON && !f.o.JSONStream { // a script expects a result for each task
+		job.Leaves = func() bool { return f.LeavesBeforeChanges(f.id) }
+	}
+
 	defer func() { f.bar.Clear() }() // a notice replaces f.bar
 	if err := job.Run(ctx); err != nil {
 		return 0, err

@@ -192,9 +192,10 @@ type collector struct {
 	out     Collected
 
 	// These are empty without a project.
-	formers      []*tree.Former
-	times        ranking
-	repositories map[string]bool // see addRepository
+	formers        []*tree.Former
+	times          ranking
+	repositories   map[string]bool // see addRepository
+	droppedChanges string          // the note of limitKeptChanges, if it has left out files
 
 	// Outputs move to the staging directory, which the task's user cannot reach, so that
 	// nobody can replace them while the agent reads them.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -65,7 +66,10 @@ func (c *collector) packNotes(w *tree.Writer) {
 	for _, n := range c.out.Notes {
 		w.Note(n)
 	}
-	if c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keepsChanges || c.a.Task.Always) {
+	switch {
+	case c.droppedChanges != "":
+		w.NoteOn(&tree.Entry{Name: project.KeptChanges, Change: tree.Partial}, c.droppedChanges)
+	case c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keepsChanges || c.a.Task.Always):
 		w.NotePartial()
 	}
 	if c.out.unnoted > 0 {

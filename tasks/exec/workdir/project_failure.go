@@ -3,10 +3,15 @@ package workdir
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"path/filepath"
 	"slices"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // appliesAlways reports whether the changes of a failed program return like those of a success.
@@ -32,16 +37,20 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 	return &failed
 }
 
-// keepChanges returns project.KeptChanges if a program has failed and has changed something. Its failure stays the
+// keepChanges returns project.KeptChanges if a program has changed something, and then failed or was stopped. Its failure stays the
 // outcome, so an error only loses the changes.
 func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) []tasks.OutputFile {
 	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
 		return nil
 	}
 
-	switch {
-	case code == tasks.Exit, code == tasks.Signalled:
-	case code == tasks.Timeout && wantsSavedFiles(ctx, a): // ctx has ended too
+	switch code {
+	case tasks.Exit, tasks.Signalled:
+	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
+		if !wantsSavedFiles(ctx, a) {
+			return nil
+		}
+
 		var cancel context.CancelFunc
 		ctx, cancel = untilKilled(ctx, a)
 		defer cancel()
@@ -60,7 +69,7 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 	return got.Files
 }
 
-// limitKeptChanges leaves the smallest files, up to project.MaxKeptBytes.
+// limitKeptChanges leaves the smallest files, up to project.MaxKeptBytes, and adds a note that names the largest of the others.
 func (c *collector) limitKeptChanges() {
 	const headBytes = 64 // without the name
 
@@ -78,11 +87,37 @@ func (c *collector) limitKeptChanges() {
 	}
 
 	bySize := slices.SortedStableFunc(slices.Values(c.items), func(a, b item) int { return cmp.Compare(sizes[a.name], sizes[b.name]) })
+	var dropped []string
 	for _, it := range bySize {
 		if left -= sizes[it.name]; left < 0 {
 			delete(sizes, it.name)
-			c.out.Incomplete = true
+			dropped = append(dropped, it.name)
 		}
 	}
+	if len(dropped) == 0 {
+		return
+	}
+
+	slices.Reverse(dropped)
+	c.out.Incomplete = true
+	c.droppedChanges = describeDropped(c.a.Task.Project, dropped)
 	c.items = slices.DeleteFunc(c.items, func(it item) bool { return sizes[it.name] == 0 })
+}
+
+// describeDropped returns the note about the files that exceeded project.MaxKeptBytes. The largest is first in names.
+func describeDropped(p *tasks.Project, names []string) string {
+	var list tree.NameList
+	for _, name := range names {
+		list.Add(name)
+	}
+
+	// Patterns on the command line are relative to the directory in which the task starts.
+	pattern, err := filepath.Rel(cmp.Or(p.Start, "."), names[0])
+	if err != nil {
+		pattern = names[0]
+	}
+
+	return fmt.Sprintf("%s %s stored, because a job keeps only %s of the changes of failed tasks; "+
+		"hint: next time, list the files that you need, as in: -out-always %.200q",
+		list, tasks.Plural(list.Count, "wasn't", "weren't"), humanize.IBytes(project.MaxKeptBytes), filepath.ToSlash(pattern))
 }
