@@ -34,6 +34,9 @@ func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*D
 		defer kept.Of(ctx, a).CleanUp(caches.release)
 		ctx = caches.addTo(ctx)
 
+		ctx, endTimes := cfg.beginTimes(ctx, a, caches)
+		defer endTimes()
+
 		if hasEnvironment(a.Task) {
 			return runInEnvironment(ctx, cfg, forProject(a, isShown), do)
 		}
@@ -93,7 +96,7 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 	d.parts = partsOf(t)
 
 	var err error
-	if d.baseline, err = d.recordProject(p); err != nil {
+	if d.baseline, err = d.recordProject(ctx, p); err != nil {
 		return internal("work directory", err)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package workdir
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	"path"
@@ -24,7 +25,7 @@ type projectBaseline struct {
 }
 
 // recordProject returns the baseline of a complete directory. A laid-out one has its snapshot already.
-func (d *Dir) recordProject(p *tasks.Project) (*projectBaseline, error) {
+func (d *Dir) recordProject(ctx context.Context, p *tasks.Project) (*projectBaseline, error) {
 	now, err := changes.Now(d.root)
 	if err != nil {
 		return nil, err
@@ -33,7 +34,11 @@ func (d *Dir) recordProject(p *tasks.Project) (*projectBaseline, error) {
 	hasNewTimes := false
 	mayHaveFuture := !d.layout.isKept() || d.layout.dir.HasTimesAfter(now)
 	if now.Before(p.SentAt) && mayHaveFuture {
-		if hasNewTimes, err = moveIntoPast(d.root, now); err != nil {
+		recent := now.Add(-time.Second) // leaves room for a million ranks
+		if taskTimesOf(ctx).hasPlan() { // planned times must not become older than the products of the last task
+			recent = now
+		}
+		if hasNewTimes, err = moveIntoPast(d.root, recent, now); err != nil {
 			return nil, err
 		}
 	}

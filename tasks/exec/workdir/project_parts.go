@@ -57,6 +57,9 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacke
 	defer awaitForks()
 
 	u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) && !taken.covers(e) }
+	if times := taskTimesOf(ctx); times.hasPlan() {
+		u.TimeOf = times.of
+	}
 	u.Each = func(e *tree.Entry) {
 		if !e.Mode.IsDir() {
 			d.noteInput(e.Name)
@@ -112,9 +115,18 @@ func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub st
 // listParts reads the entries of the parts that no earlier attempt has listed.
 func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt) error {
 	parts, _ := project.Divide(a.Task)
+	times := taskTimesOf(ctx)
+
 	for _, part := range parts {
-		read := func() (*laidout.List, error) { return listPart(ctx, a, part, l.sub) }
-		source := fmt.Sprint(laidout.ContentOf(part), "/", l.sub)
+		read := func() (*laidout.List, error) {
+			list, err := listPart(ctx, a, part, l.sub)
+			if err == nil {
+				times.applyTo(list, l.sub)
+			}
+			return list, err
+		}
+
+		source := fmt.Sprint(laidout.ContentOf(part), "/", l.sub, times.versionOf(part))
 		list, err := c.Layouts.List(job, source, read)
 		if err != nil {
 			return err

@@ -198,6 +198,9 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 
 	f := tree.Former{Name: e.Name, Mode: e.Mode, Size: e.Size, Sum: e.Target, Added: isAdded}
 	sent := &sentEntry{Former: f, modTime: e.ModTime}
+	if !isAdded {
+		sent.modTime = taskTimesOf(s.ctx).of(e.Name, e.ModTime)
+	}
 
 	switch {
 	case !e.Mode.IsRegular():

@@ -13,6 +13,8 @@ import (
 //   - Sent files that would lie in the worker's future move to just before the start of the task.
 //   - Files that the task has written get times just after Project.SentAt. They are then newer than all that was sent,
 //     and older than each edit that the task has not seen.
+//
+// That is enough for build products inside the project. For those that stay on the worker, see project_keptbuild.go.
 
 // rankStep separates two ranks. Common file systems store finer times.
 const rankStep = time.Microsecond
@@ -37,9 +39,9 @@ func (r ranking) of(t time.Time) time.Time {
 	return r.after.Add(time.Duration(rank+1) * rankStep)
 }
 
-// moveIntoPast makes all files and directories older than now, and reports whether it had to change any.
-func moveIntoPast(root *os.Root, now time.Time) (hasMoved bool, _ error) {
-	recent := now.Add(-time.Second) // leaves room for a million ranks
+// moveIntoPast does nothing unless a file or directory is newer than now. If one is, it moves all that are newer than
+// recent to just after that time, and reports true.
+func moveIntoPast(root *os.Root, recent, now time.Time) (hasMoved bool, _ error) {
 	times := map[string]time.Time{}
 	hasFuture := false
 
@@ -71,10 +73,24 @@ func (c *collector) rankWrittenItems() {
 	}
 
 	var written []time.Time
-	for _, it := range c.items {
-		if st, err := c.stat(it.name); err == nil && !st.ModTime().Before(c.dir.baseline.time()) {
+	infos := make([]fs.FileInfo, len(c.items))
+	for i, it := range c.items {
+		st, err := c.stat(it.name)
+		if err != nil {
+			continue
+		}
+
+		infos[i] = st
+		if !st.ModTime().Before(c.dir.baseline.time()) {
 			written = append(written, st.ModTime())
 		}
 	}
 	c.times = newRanking(written, sentAt)
+
+	planned := taskTimesOf(c.ctx)
+	for i, st := range infos {
+		if st != nil {
+			planned.noteResult(c.items[i].name, st, c.times.of(st.ModTime()))
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/filename"
@@ -39,6 +40,8 @@ type Unpacker struct {
 	Skip func(error) bool
 	// Fill, if not nil, gives each new file of a tree its content. It calls write, unless it has a faster way.
 	Fill func(f *os.File, e *Entry, write func() error) error
+	// TimeOf, if not nil, returns the modification time that an entry gets in place of the one in the tree.
+	TimeOf func(name string, inTree time.Time) time.Time
 
 	skipped map[string]bool // names of the files that Skip has left out
 
@@ -99,6 +102,9 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 
 		if u.Each != nil {
 			u.Each(&e)
+		}
+		if u.TimeOf != nil {
+			e.ModTime = u.TimeOf(e.Name, e.ModTime)
 		}
 		if err := e.checkNames(); err != nil {
 			return &PathError{e.Name, err}
