@@ -232,9 +232,11 @@ func TestTerminalEnds(t *testing.T) {
 	t.Run("without a program", func(t *testing.T) { a.inTerminal(t, "submit", "-tty", "no-such-program").ends(127) })
 
 	t.Run("before it begins", func(t *testing.T) {
-		a.call("submit", "-tty", "bash").complains(t, 125, "not a terminal", "-stdin")
-		a.call("submit", "-tty", "-all", "bash").complains(t, 125, "one worker")
-		a.call("submit", "-tty", "-detach", "bash").complains(t, 125, "scagent exec")
+		for flag, want := range map[string]string{"-all": "one worker", "-detach": "-tty=false"} {
+			u := a.inTerminal(t, "submit", "-tty", flag, "bash")
+			u.ends(125)
+			u.await(want)
+		}
 	})
 
 	t.Run("with the agent", func(t *testing.T) {

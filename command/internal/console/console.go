@@ -29,13 +29,11 @@ type Console struct {
 // Open returns the terminal of e. It replaces e.Stdout, e.Stderr and e.Exit, so it must precede their use by other
 // goroutines. The caller must catch e.Signals while the terminal is raw.
 func Open(e *cmdutil.Env) (*Console, error) {
-	in, _ := e.Stdin.(*os.File)
-	out, _ := e.Stdout.(*os.File)
-	if !isTerminal(in) || !isTerminal(out) {
+	if !Exists(e) {
 		return nil, errors.New("standard input or output is not a terminal")
 	}
 
-	c := &Console{in: in, out: out, termType: e.Getenv("TERM")}
+	c := &Console{in: e.Stdin.(*os.File), out: e.Stdout.(*os.File), termType: e.Getenv("TERM")}
 	e.Stdout = screen{c}
 	if e.ErrTerminal {
 		e.Stderr = messages{c, e.Stderr}
@@ -47,6 +45,13 @@ func Open(e *cmdutil.Env) (*Console, error) {
 		}
 	}
 	return c, nil
+}
+
+// Exists reports whether standard input and standard output are both terminals, as Open requires.
+func Exists(e *cmdutil.Env) bool {
+	in, _ := e.Stdin.(*os.File)
+	out, _ := e.Stdout.(*os.File)
+	return isTerminal(in) && isTerminal(out)
 }
 
 func isTerminal(f *os.File) bool { return f != nil && term.IsTerminal(int(f.Fd())) }

@@ -37,7 +37,6 @@ func TestLimitRejectsJobsThatAreNotCounted(t *testing.T) {
 			"submit -limit api=1 -keep here train":         "-keep here",
 			"map -limit c-{}=1 train ::: a":                "can't contain placeholders",
 			"retry -limit api=1 last":                      "keeps its job's limits",
-			"submit -limit api=1 -tty train":               "-limit",
 			"map -limit api=1 -pipe train":                 "-limit",
 			"map -limit a=1 -joblog j -resume train ::: a": "scagent retry",
 			"calls -py f.py:f -limit api=1":                "max_workers",

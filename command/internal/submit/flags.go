@@ -64,7 +64,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
 	f.Bool(&o.stdin, "stdin", "stream your standard input to the task")
-	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C")
+	f.Bool(&o.tty, "tty", "give the task a terminal, for a shell, an editor or a debugger; every key goes to the task, including Ctrl-C. Ignored if your standard input or output is not a terminal")
 
 	f.StartGroup("Limits, retries and detaching")
 	o.HowFlags(f)
@@ -110,7 +110,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 				return cmdflag.InvalidValue("-setup-in", in, err)
 			}
 		}
-		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest(), o.checkStreams(), o.checkTTY())
+		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest(), o.checkStreams())
 	}
 }
 
@@ -168,8 +168,6 @@ func (o *Options) expect(s string) error {
 // checkStreams checks the flags about standard input and output.
 func (o *Options) checkStreams() error {
 	switch {
-	case o.RunOptions.Reuse && o.tty:
-		return fmt.Errorf("%s can't be used with -tty, because the result depends on what you type", o.TypedReuseFlag())
 	case o.fold && (o.JSON || o.JSONStream):
 		return fmt.Errorf("-fold can't be used with %s", cmp.Or(o.Flags.Given("json", "json-stream")...))
 	case o.group && o.JSONStream:

@@ -183,7 +183,6 @@ func TestSubmitUsageErrors(t *testing.T) {
 		{"-dir rel x", "expected an absolute path"},
 		{"-fold -json x", "-fold can't be used with -json"},
 		{"-fold -json-stream x", "-fold can't be used with -json-stream"},
-		{"-renew -tty x", "-renew can't be used with -tty"},
 		{"-renew -local x", "-local can't be used with -renew"},
 		{"-renew -project x", " -renew"},
 		{"-project-root .. -reuse x", "-project-root "},

@@ -55,7 +55,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	return sender.With(e, &o.Job, b, func(ctx context.Context, s *sender.Sender) (int, error) {
 		req.Target = o.Target // its lists of hosts are expanded by now
 		if err := o.checkTTY(); err != nil {
-			return 0, cmdutil.UsageError{Err: err}
+			return 0, err
 		}
 		if err := s.CheckPatterns(&req.Target); err != nil {
 			return 0, err

@@ -29,10 +29,23 @@ var notWithTTY = []struct {
 	{[]string{"retry", "attempts", "out-temp"}, "a task with a terminal runs only once"},
 }
 
-// checkTTY checks the combination of -tty with other flags.
+// checkTTY returns a usage error if -tty conflicts with another flag. It must follow openTTY's test
+// for a terminal, because an ignored -tty conflicts with nothing.
 func (o *Options) checkTTY() error {
 	if !o.tty {
 		return nil
+	}
+
+	if err := o.conflictWithTTY(); err != nil {
+		// The flag may come from an alias or an options file, where the user can't just drop it.
+		return cmdutil.UsageError{Err: fmt.Errorf("%w; hint: to run without a terminal, add -tty=false", err)}
+	}
+	return nil
+}
+
+func (o *Options) conflictWithTTY() error {
+	if o.RunOptions.Reuse {
+		return fmt.Errorf("%s can't be used with -tty, because the result depends on what you type", o.TypedReuseFlag())
 	}
 
 	for _, not := range notWithTTY {
@@ -55,15 +68,22 @@ type ttySession struct {
 	typing  bool // the keys go to the task
 }
 
-// openTTY returns the session of -tty, or nil.
+// openTTY returns the session of -tty, or nil. If the command has no terminal, it removes the flag
+// from o, so that the same alias works at a prompt, in a pipe and in a script.
 func (o *Options) openTTY(e *cmdutil.Env) (*ttySession, error) {
-	if !o.tty {
+	if !o.tty || !console.Exists(e) {
+		o.tty = false
+		o.Flags.Forget("tty")
 		return nil, nil
+	}
+
+	if err := o.checkTTY(); err != nil {
+		return nil, err
 	}
 
 	c, err := console.Open(e)
 	if err != nil {
-		return nil, fmt.Errorf("-tty: %w; hint: to send a pipe or a file, use -stdin", err)
+		return nil, fmt.Errorf("-tty: %w", err)
 	}
 
 	name := make([]byte, 32)
