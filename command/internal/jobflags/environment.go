@@ -16,7 +16,8 @@ type Environment struct {
 	Dir   string
 	Setup SetupOptions
 
-	env         map[string]string
+	env         map[string]string // the variables that -env names
+	envPatterns []string
 	secretNames []string // of -secret-env
 	ownHome     bool
 	hostHome    bool

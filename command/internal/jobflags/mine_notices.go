@@ -75,7 +75,7 @@ func unsettledNotice(paths []string) string {
 func (o *Job) unsentNotice(variables []mine.UnsentVariable) string {
 	var flags string
 	for _, v := range variables {
-		if _, isGiven := o.env[v.Name]; isGiven || slices.Contains(o.secretNames, v.Name) {
+		if o.SetsVariable(v.Name) {
 			continue
 		}
 

@@ -1,13 +1,17 @@
 package jobflags
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/flagfile"
+	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -26,9 +30,28 @@ func (file *optionsFile) sets(flag string) bool {
 	return slices.ContainsFunc(file.values, func(v FlagValue) bool { return v.Flag == flag })
 }
 
+// isInConfigDir reports whether the file is in or below ~/.config/scagent, where only the user would
+// have put it. The file itself may be a symbolic link, as tools for dotfiles create them.
+func (file *optionsFile) isInConfigDir() bool {
+	home, _ := os.UserHomeDir() // without it, the path is relative
+	configs := cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config"))
+	if !filepath.IsAbs(configs) {
+		return false
+	}
+
+	configDir, err := tree.RealPath(filepath.Join(configs, "scagent"))
+	if err != nil {
+		return false
+	}
+
+	dir, _ := filepath.Split(file.path)
+	dir, err = tree.RealPath(cmp.Or(dir, "."))
+	return err == nil && isInside(configDir, dir)
+}
+
 // OptionsFlag defines -options.
 func (o *Job) OptionsFlag(f *cmdflag.Set) {
-	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flag names, such as {\"reuse\": true, \"in\": [\"lib\"]}. Flags on the command line override the file, but repeatable flags add to it. Local paths may start with ~/. If the file uses environment variables, or paths outside the current directory, a warning lists them. The file cannot choose the agent or the pool")
+	f.Text(new(string), "options", "read options from `FILE`, a JSON object whose keys are flag names, such as {\"reuse\": true, \"in\": [\"lib\"]}. Flags on the command line override the file, but repeatable flags add to it. Local paths may start with ~/. If the file uses environment variables, or paths outside the current directory, a warning lists them; a file in ~/.config/scagent gets no warning about variables. The file cannot choose the agent or the pool")
 	f.Preset = func(args []string) error { return o.preset.load(f, args) }
 }
 

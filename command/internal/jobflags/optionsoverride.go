@@ -76,7 +76,9 @@ func (l typedLine) overrides(name, value string) bool {
 	}
 
 	switch name {
-	case "env", "secret-env":
+	case "env":
+		return l.setsVariable(variableOf(value)) || l.matchesVariable(variableOf(value))
+	case "secret-env": // a pattern must not turn a secret into a plain variable
 		return l.setsVariable(variableOf(value))
 	case "a", "pre", "post": // an equal value counts twice
 		return false
@@ -104,6 +106,14 @@ func (l typedLine) hasAlternativeTo(name string) bool {
 func (l typedLine) setsVariable(name string) bool {
 	typed := slices.Concat(l.values["env"], l.values["secret-env"])
 	return slices.ContainsFunc(typed, func(value string) bool { return variableOf(value) == name })
+}
+
+// matchesVariable reports whether a pattern of -env on the line passes on a variable.
+func (l typedLine) matchesVariable(name string) bool {
+	return slices.ContainsFunc(l.values["env"], func(value string) bool {
+		_, matches := variablesMatching(value)[name]
+		return matches && isVariablePattern(value)
+	})
 }
 
 // variableOf returns the name in a value of -env or -secret-env.

@@ -16,7 +16,7 @@ const (
 	sentCallee              // FILE[:FUNCTION]
 	sentSource              // SOURCE|@FILE
 	sentRepository          // a URL or a directory
-	sentVariable            // K=V|K
+	sentVariable            // K=V|K|PATTERN
 	omittedFiles            // PATTERN
 	writtenFile             // FILE or DIR
 	results                 // GLOB, or for map FILE:PATH

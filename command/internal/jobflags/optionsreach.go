@@ -3,6 +3,7 @@ package jobflags
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -91,13 +92,28 @@ func (r *Reach) Add(v FlagValue) {
 		repository, _ := absoluteRepository(v.Text) // after an error, no task runs
 		r.nameSent(localRepository(repository))
 	case sentVariable:
-		if !strings.Contains(v.Text, "=") {
-			r.variables = append(r.variables, v.Text)
-		}
+		r.addVariables(v.Text)
 	case writtenFile:
 		r.Written.Name(v.Text, v.Text)
 	case results:
 		r.Written.AddResults(r.o.OutDir, path.Join(r.TaskDirs, asPattern(v.Text)))
+	}
+}
+
+// addVariables adds the user's variables that a value of -env or -secret-env reads.
+func (r *Reach) addVariables(value string) {
+	if strings.Contains(value, "=") || r.o.preset.isInConfigDir() {
+		return
+	}
+
+	names := []string{value}
+	if isVariablePattern(value) {
+		names = slices.Sorted(maps.Keys(r.o.passedBy(value)))
+	}
+	for _, name := range names {
+		if !slices.Contains(r.variables, name) {
+			r.variables = append(r.variables, name)
+		}
 	}
 }
 

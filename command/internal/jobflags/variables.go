@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -12,11 +13,16 @@ import (
 
 // EnvFlags defines -env and -secret-env.
 func (o *Environment) EnvFlags(f *cmdflag.Set) {
-	f.Add(cmdflag.FuncValue(o.addEnv), "env", "`K=V|K`: set the environment variable K to V; K alone passes on its value from your environment, which keeps the value out of process lists (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addEnv), "env", "`K=V|K`: set the environment variable K to V; K alone passes on its value from your environment, which keeps the value out of process lists. A quoted pattern such as 'RUST_*' passes on all the variables that match, if any; it can't start with a wildcard (repeatable)")
 	f.List(&o.secretNames, "secret-env", "pass your environment variable `K`, such as a token, to the setup and the task. Changing its value does not rerun the setup, and errors show *** in place of the value (repeatable)")
 }
 
 func (o *Environment) addEnv(s string) error {
+	if isVariablePattern(s) {
+		o.envPatterns = append(o.envPatterns, s)
+		return checkVariablePattern(s)
+	}
+
 	k, v, ok := strings.Cut(s, "=")
 	if k == "" {
 		return errors.New("expected NAME=VALUE, or the name of one of your environment variables")
@@ -49,10 +55,15 @@ func (o *Environment) CheckSecretEnv() error {
 	return nil
 }
 
-// Variables returns the variables of -env and those of -secret-env. Each map is nil without its flag.
+// Variables returns the variables of -env and those of -secret-env. A map without variables is nil.
 func (o *Environment) Variables() (plain, secret map[string]string) {
-	if len(o.env) > 0 {
-		plain = maps.Clone(o.env)
+	plain = map[string]string{}
+	for _, pattern := range o.envPatterns {
+		maps.Copy(plain, o.passedBy(pattern))
+	}
+	maps.Copy(plain, o.env)
+	if len(plain) == 0 {
+		plain = nil
 	}
 
 	if len(o.secretNames) > 0 {
@@ -62,4 +73,21 @@ func (o *Environment) Variables() (plain, secret map[string]string) {
 		secret[name] = os.Getenv(name)
 	}
 	return plain, secret
+}
+
+// passedBy returns the variables that a pattern of -env adds to the job. A flag that names a variable
+// takes precedence over the pattern, so a secret stays secret.
+func (o *Environment) passedBy(pattern string) map[string]string {
+	found := variablesMatching(pattern)
+	for _, named := range slices.Concat(slices.Collect(maps.Keys(o.env)), o.secretNames) {
+		maps.DeleteFunc(found, func(name, _ string) bool { return variableKey(name) == variableKey(named) })
+	}
+	return found
+}
+
+// SetsVariable reports whether -env or -secret-env gives tasks a variable, by name or by a pattern.
+func (o *Environment) SetsVariable(name string) bool {
+	plain, _ := o.Variables()
+	given := slices.Concat(slices.Collect(maps.Keys(plain)), o.secretNames)
+	return slices.ContainsFunc(given, func(other string) bool { return variableKey(other) == variableKey(name) })
 }

@@ -57,6 +57,9 @@ func TestOptionsFileNamesWhatIsOutside(t *testing.T) {
 
 		// Each flag
 		{`"env": "TOKEN"`, "submit x", "sends the variable TOKEN"},
+		{`"env": ["TOKE*", "TOKE?"]`, "map x ::: 1", "sends the variable TOKEN"},
+		{`"env": "TOKE*"`, "submit -env TOKEN=1 x", ""},
+		{`"env": "UNSET_*"`, "submit x", ""},
 		{`"in": "~/secret:s"`, "submit x", "uploads HOME/secret"},
 		{`"setup": "y", "setup-in": "~/far/*"`, "submit x", "uploads 'HOME/far/*'"},
 		{`"file": "~/f.py"`, "submit", "uploads HOME/f.py"},
@@ -104,6 +107,24 @@ func TestOptionsFileNamesWhatIsOutside(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOptionsFileInConfigDirMayReadVariables(t *testing.T) {
+	home := enterProject(t)
+	t.Setenv("XDG_CONFIG_HOME", "")
+	if err := os.MkdirAll("../.config/scagent", 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	own := filepath.Join(home, ".config/scagent/desk.json")
+	for path, warns := range map[string]bool{own: false, "../.config/scagent/desk.json": false, "../.config/scagent/../other.json": true} {
+		cmdtest.WriteText(t, path, `{"env": "TOKE*", "in": "~/secret"}`)
+
+		_, said := cmdtest.DryRunOf(t, nil, "-options", path, "x", ":::", "1")
+		if strings.Contains(said, "TOKEN") != warns || !strings.Contains(said, "uploads") {
+			t.Errorf("with %s, map says %q; want a warning about the upload, and about the variable: %t", path, said, warns)
+		}
+	}
 }
 
 func TestOptionsFileSendsFileFromHome(t *testing.T) {

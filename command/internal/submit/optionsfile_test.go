@@ -22,6 +22,7 @@ func requestText(t *testing.T, line string) string {
 
 func TestOptionsFileCombinesWithCommandLine(t *testing.T) {
 	cmdtest.EnterDir(t, "a", "b", "ci/o.json")
+	t.Setenv("OX_LOG", "mine")
 
 	for _, c := range []struct{ name, file, line, same string }{
 		{"values", `{"_": [], "reuse": true, "retry": 2, "retry_wait": "1s", "in": "a"}`, "x", "-reuse -retry 2 -retry-wait 1s -in a x"},
@@ -33,6 +34,9 @@ func TestOptionsFileCombinesWithCommandLine(t *testing.T) {
 		{"lists", `{"in": ["a"], "on": ["n1"]}`, "-in b -on n2 x", "-in a -in b -on n1,n2 x"},
 		{"equal value", `{"in": ["a", "b"]}`, "-in b x", "-in a -in b x"},
 		{"variables", `{"env": ["A=1", "B=1"], "secret-env": "C"}`, "-env B=2 -env C=2 x", "-env A=1 -env B=2 -env C=2 x"},
+		{"pattern in the file", `{"env": ["OX_*", "NONE_*"]}`, "x", "-env OX_LOG=mine x"},
+		{"pattern on the line", `{"env": ["OX_LOG=1", "OX_B=1"]}`, "-env OX_* x", "-env OX_LOG=mine -env OX_B=1 x"},
+		{"pattern and secret", `{"secret-env": "OX_LOG"}`, "-env OX_* x", "-secret-env OX_LOG x"},
 		{"needs", `{"need": ["a=1", "b=1"]}`, "-need b=2 x", "-need a=1 -need b=2 x"},
 		{"other target", `{"where": "true", "one": true}`, "-on n1 x", "-on n1 x"},
 		{"false alternative", `{"on": "n1"}`, "-all=false x", "-on n1 x"},

@@ -39,7 +39,7 @@ from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
 from ._submitter import Submitter
-from ._variables import Variables
+from ._variables import Variables, names_set_by
 from ._worker import SETTINGS
 
 ENTRY = Path(__file__).with_name("_scagent_entry.py")
@@ -201,7 +201,7 @@ class Executor(Submitter):
 
         given = values_of(words, "env", "secret-env")
         variables = Variables(
-            given={pair.partition("=")[0] for pair in given},
+            given=names_set_by(given),
             inherited=dict(os.environ) if local else {},
         )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import fnmatch
 import functools
 import os
 import re
@@ -82,6 +83,17 @@ class Variables:
             if _at_start().get(name) != value
             if name not in self._given and _may_travel(name, value)
         }
+
+
+def names_set_by(values: Iterable[str]) -> set[str]:
+    """Returns the variables that values of -env set, by name or pattern."""
+    names = set()
+    for value in values:
+        name, has_value, _ = value.partition("=")
+        names.add(name)
+        if not has_value:
+            names.update(fnmatch.filter(os.environ, name.replace("[^", "[!")))
+    return names
 
 
 def _may_travel(name: str, value: str) -> bool:
