@@ -72,6 +72,8 @@ type Context struct {
 
 	// HasImage says that the job has an image, which the results of a batch may not name.
 	HasImage bool
+	// HasPath says that the job sets PATH, as with -env PATH.
+	HasPath bool
 	// IsCall says that a package for Python or Node.js shows the notice.
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.

@@ -3,6 +3,7 @@ package notice
 import (
 	"os/exec"
 	"path"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,6 +16,13 @@ import (
 
 // canSendPrograms says whether this host has -image mine.
 const canSendPrograms = runtime.GOOS == "linux"
+
+// AdviceOnPath is the hint for a program that workers may have outside their PATH. It goes before
+// AdviceOnPrograms, because it takes seconds to try, while an image takes minutes.
+const AdviceOnPath = "; hint: if the workers have it at the same path, add -env PATH"
+
+// standardDirs are in the PATH of nearly every worker, so -env PATH wouldn't help to find their programs.
+var standardDirs = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
 
 // AdviceOnPrograms returns the end of a message about the programs of workers.
 func AdviceOnPrograms() string {
@@ -34,12 +42,9 @@ var (
 
 // readPrograms says that a worker lacks a library, or a program which this host has.
 func (r *reading) readPrograms() {
-	place, advice := "on "+r.task.Worker, AdviceOnPrograms()
+	place := "on " + r.task.Worker
 	if r.hasImage() {
 		place = "in the image"
-	}
-	if r.hasImage() || r.IsCall {
-		advice = "; hint: install it there"
 	}
 
 	if construct, isOldBash := strings.CutSuffix(r.cause.BashSyntax, shell.NewerBashMark); isOldBash {
@@ -48,15 +53,37 @@ func (r *reading) readPrograms() {
 		r.add(OtherShell, "the command ran without bash %s, so %.40q may have been misread; hint: install bash and scagent release 9 or later there, or write the command for sh", place, construct)
 	}
 
-	if name := r.cause.ProgramInHome; name != "" {
+	// With -env PATH, programs normally come from a home directory, so that doesn't explain a failure.
+	if name := r.cause.ProgramInHome; name != "" && !r.HasPath {
 		r.add(ProgramInHome, "%s is installed in a home directory %s, but tasks get an empty home directory; hint: if it needs its files there, add -host-home", tasks.Shorten(name, 80), place)
 	}
 
 	if name := r.skippedProgram(); name != "" {
-		r.addAbout(name, RanWithout, "%s is missing %s, and the command continued without it%s", tasks.Shorten(name, 80), place, advice)
+		r.addAbout(name, RanWithout, "%s is missing %s, and the command continued without it%s", tasks.Shorten(name, 80), place, r.adviceOn(name))
 	} else if name := r.causeOfFailure(); name != "" {
-		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, advice)
+		r.add(NoProgram, "%s is missing %s%s", tasks.Shorten(name, 80), place, r.adviceOn(name))
 	}
+}
+
+// adviceOn returns the hints for a program or library that the worker lacks.
+func (r *reading) adviceOn(name string) string {
+	switch {
+	case r.hasImage() || r.IsCall:
+		return "; hint: install it there"
+	case !r.HasPath && isInOwnPath(name):
+		return AdviceOnPath + AdviceOnPrograms()
+	}
+	return AdviceOnPrograms()
+}
+
+// isInOwnPath reports whether this host finds a program in a directory that the user has added to PATH.
+func isInOwnPath(name string) bool {
+	if strings.ContainsAny(name, `/\`) {
+		return false
+	}
+
+	file, err := exec.LookPath(name)
+	return err == nil && !slices.Contains(standardDirs, filepath.Dir(file))
 }
 
 func (r *reading) hasImage() bool {

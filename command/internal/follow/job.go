@@ -50,8 +50,9 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
-	// HasImage and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
+	// HasImage, HasPath and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
 	HasImage  bool
+	HasPath   bool
 	HowToKeep func(name string) string
 	NameOf    func(*api.StreamEvent) string
 
@@ -248,7 +249,7 @@ func (j *Job) showNotices(end Ending) {
 		return
 	}
 
-	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
+	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
 	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
 		known.Name = j.NameOf(end.StreamEvent)
 	}

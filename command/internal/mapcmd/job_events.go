@@ -158,6 +158,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		NameOf:    func(*api.StreamEvent) string { return fmt.Sprint("input ", m.current.Seq) },
 		Reuses:    m.reuse != nil,
 		HasImage:  m.o.ImageName() != "",
+		HasPath:   m.o.SetsVariable("PATH"),
 		Flushed:   func() error { return cmp.Or(m.saved.removePrinted(), m.log.out.Flush()) },
 		Mu:        wakingLock{&m.progress},
 		Cancel: func(ctx context.Context) error {

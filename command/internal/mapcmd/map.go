@@ -54,6 +54,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if template.unappended {
 		e.NoteOf(unappendedText)
 	}
+	if _, inputSetsPath := o.each.env["PATH"]; !inputSetsPath {
+		o.WarnOfActivatedEnvironment(e, common, template.lineWithoutInputs())
+	}
 	if o.DryRun && o.reuser == nil {
 		if err := o.ListPrograms(e); err != nil {
 			return 0, err

@@ -76,6 +76,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		HowToKeep: hints.HowToKeep(f.Env, &f.o.Job),
 		Reuses:    f.o.RunOptions.Reuse,
 		HasImage:  f.o.ImageName() != "",
+		HasPath:   f.o.SetsVariable("PATH"),
 		Cancel: func(ctx context.Context) error {
 			if !mayGrow && f.ended >= len(s.Tasks) {
 				return nil
