@@ -96,6 +96,8 @@ func (h editingHost) RunProgram(ctx context.Context, a *tasks.Attempt, spec *pro
 			if stored, _ := os.ReadFile(filepath.Join(spec.Dir, operand)); string(stored) != spec.Dir {
 				err = errors.New("the stored path leads to another copy")
 			}
+		case "make":
+			err = makeInCache(spec, operand)
 		case "hang":
 			<-ctx.Done()
 			return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)

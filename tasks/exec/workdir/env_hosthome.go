@@ -64,6 +64,7 @@ func (d *Dir) isInHostHome(t *tasks.Task, path string) bool {
 // often needs the files next to it.
 func (d *Dir) noteProgramInHome(out *tasks.Outcome, t *tasks.Task, s *process.Spec) {
 	choseHome := t.HostHome || t.HasOwnHome() || HasVariable(t.Env, "HOME")
+	choseHome = choseHome || HasVariable(t.Env, "PATH") // such a PATH normally leads into the home
 	if out.Code != tasks.Exit || choseHome || t.Image != nil || t.Kind.ReturnsValue() || d.isOfSetup() {
 		return
 	}

@@ -31,11 +31,14 @@ func (d *Dir) recordProject(ctx context.Context, p *tasks.Project) (*projectBase
 		return nil, err
 	}
 
+	times := taskTimesOf(ctx)
+	times.noteStart(now)
+
 	hasNewTimes := false
 	mayHaveFuture := !d.layout.isKept() || d.layout.dir.HasTimesAfter(now)
 	if now.Before(p.SentAt) && mayHaveFuture {
 		recent := now.Add(-time.Second) // leaves room for a million ranks
-		if taskTimesOf(ctx).hasPlan() { // planned times must not become older than the products of the last task
+		if times.hasPlan() {            // planned times must not become older than the products of the last task
 			recent = now
 		}
 		if hasNewTimes, err = moveIntoPast(d.root, recent, now); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
 	"github.com/scagent/scagent/tasks/exec/laidout"
+	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -51,7 +52,7 @@ type taskTimes struct {
 	plans  *timePlans
 	caches *heldCaches
 	a      *tasks.Attempt
-	began  time.Time
+	began  time.Time // by the clock of the disk; zero until it is needed or the program starts
 
 	plan    *timePlan // nil: the worker kept nothing when the task began
 	results map[string]filetimes.Result
@@ -71,7 +72,7 @@ func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldC
 		return ctx, func() {}
 	}
 
-	t := &taskTimes{plans: &c.Projects.times, caches: caches, a: a, began: time.Now()}
+	t := &taskTimes{plans: &c.Projects.times, caches: caches, a: a}
 	t.begin(ctx)
 	return context.WithValue(ctx, taskTimesKey{}, t), func() { t.end(context.WithoutCancel(ctx)) }
 }
@@ -108,6 +109,10 @@ func (t *taskTimes) begin(ctx context.Context) {
 		return
 	}
 
+	if t.began.IsZero() {
+		t.began = t.now()
+	}
+
 	t.plans.mu.Lock()
 	defer t.plans.mu.Unlock()
 
@@ -129,7 +134,7 @@ func (t *taskTimes) begin(ctx context.Context) {
 
 // end records the task. If it was the first to keep something, its upload becomes the first entry of the record.
 func (t *taskTimes) end(ctx context.Context) {
-	if t.plan == nil {
+	if t.plan == nil && !t.began.IsZero() {
 		t.begin(ctx)
 	}
 	if t.plan == nil {
@@ -138,7 +143,29 @@ func (t *taskTimes) end(ctx context.Context) {
 
 	t.plans.mu.Lock()
 	defer t.plans.mu.Unlock()
-	t.store().NoteEnd(t.plan.began, time.Now(), t.results)
+	t.store().NoteEnd(t.plan.began, t.now(), t.results)
+}
+
+// now returns the time that a new product would get. A file server has a clock of its own.
+func (t *taskTimes) now() time.Time {
+	root, err := os.OpenRoot(t.caches.hold.Dir())
+	if err != nil {
+		return time.Now()
+	}
+	defer root.Close()
+
+	now, err := changes.Now(root)
+	if err != nil {
+		return time.Now()
+	}
+	return now
+}
+
+// noteStart is called just before the task's program starts.
+func (t *taskTimes) noteStart(now time.Time) {
+	if t != nil && t.began.IsZero() {
+		t.began = now
+	}
 }
 
 func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {

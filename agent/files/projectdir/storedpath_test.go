@@ -1,0 +1,45 @@
+package projectdir
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestFindStoredPath(t *testing.T) {
+	for _, c := range []struct {
+		name, text string
+		isFound    bool
+	}{
+		{"build/CMakeCache.txt", "CMAKE_HOME_DIRECTORY:INTERNAL=TOP\n", true},
+		{".venv/bin/activate", "VIRTUAL_ENV='TOP/.venv'", true},
+		{"Makefile", "CFLAGS = -ITOP/include", true},
+		{"Makefile", "OTHER = TOP-old/include", false},
+		{"Makefile", "OTHER = /mnt/backupTOP", false},
+		{"build/CMakeCache.txt", "CMAKE_HOME_DIRECTORY:INTERNAL=/var/lib/scagent/project-0123-1/task/project", false},
+		{"test.log", "TOP/a.c:1: warning", false},
+	} {
+		t.Setenv("XDG_CACHE_HOME", t.TempDir())
+		top := filepath.ToSlash(t.TempDir())
+
+		file := filepath.Join(top, c.name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(strings.ReplaceAll(c.text, "TOP", top)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+
+		l, err := Scan(tasks.Project{Path: top}, Options{Filter: &omit.Filter{}, Note: func(string) {}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := l.FindStoredPath(); (found == c.name) != c.isFound && filepath.Separator == '/' {
+			t.Errorf("FindStoredPath = %q for %s with %q", found, c.name, c.text)
+		}
+	}
+}

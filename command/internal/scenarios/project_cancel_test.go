@@ -1,0 +1,102 @@
+//go:build integration && unix
+
+package scenarios
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+)
+
+// cancelAfterStart submits a task that hangs after some steps, cancels it, and waits for its end.
+func (p *projectPool) cancelAfterStart(cancelFlags, steps string) {
+	id := p.run(0, "submit -q -detach -project edit %s hang", steps)
+	time.Sleep(5 * time.Second)
+	p.run(0, "cancel %s %s", cancelFlags, id)
+	p.line("wait %s", id)
+}
+
+func TestCancelledTaskKeepsItsChanges(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.cancelAfterStart("", "write,model,saved")
+		p.says(1, "fetch -always last", "because it was cancelled")
+
+		p.run(0, "fetch -always -out-dir peek last")
+		p.wantFiles("peek/model=saved")
+	})
+}
+
+func TestKilledAndHaltedTasksKeepNoChanges(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.cancelAfterStart("-kill", "write,model,saved")
+		p.line("fetch -always -out-dir peek last")
+
+		p.line("map -project -halt now,fail=1 edit {1} {2} ::: write,model,saved sleep,5s :::+ hang fail")
+		if got := p.line("status last"); !strings.Contains(got.stdout, "1 cancelled") {
+			t.Errorf("status prints %+v, want a cancelled task", got)
+		}
+		p.line("fetch -always -out-dir peek last")
+
+		if got := filesBelow(p.top); strings.Contains(got, "model") {
+			t.Errorf("the project has %s, want no model", got)
+		}
+	})
+}
+
+func TestDroppedChangeIsNamed(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.cancelAfterStart("", "write,log,epoch large,model,"+strings.Repeat("x", 65))
+
+		for _, line := range []string{"fetch last", "fetch -always -out-dir peek last"} {
+			said := p.line("%s", line).stderr
+			if !strings.Contains(said, `"model" wasn't stored`) || !strings.Contains(said, `-out-always "model"`) {
+				t.Errorf("%s prints %q, want the name of the dropped file and a way to keep it", line, said)
+			}
+		}
+		p.wantFiles("peek/log=epoch")
+	})
+}
+
+func TestInterruptDoesNotWaitForKeptChanges(t *testing.T) {
+	const delay = 200 * time.Millisecond
+
+	// The same task without a change shows how long the stop itself takes.
+	for _, form := range []string{"submit -project edit STEP pause hang", "map -project edit STEP pause ::: hang"} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.Delay(delay)
+
+			interrupt := func(step string) (took time.Duration, said string) {
+				c := cmdtest.NewConsole("")
+				c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(p.api), nil }
+
+				var began time.Time
+				p.meanwhile = func() {
+					began = time.Now()
+					c.SignalQueue <- os.Interrupt
+				}
+				if status := command.Run(&c.Env, strings.Fields(strings.Replace(form, "STEP", step, 1))); status != cmdutil.ExitCancelled {
+					t.Errorf("%s ends with %d: %s", form, status, &c.Err)
+				}
+				return time.Since(began), c.Err.String()
+			}
+
+			plain, _ := interrupt("sleep,0s")
+			took, said := interrupt("noise,model,1000000")
+			if took >= plain+delay || !strings.Contains(said, "scagent fetch -always -out-dir DIR") {
+				t.Errorf("%s took %v, and %v without changes; it prints %q", form, took, plain, said)
+			}
+
+			p.line("wait last")
+			p.run(0, "fetch -always -out-dir peek last")
+			if got := filesBelow(p.top); !strings.Contains(got, "peek/model=") {
+				t.Errorf("after %s, fetch gives %s", form, got)
+			}
+		})
+	}
+}
