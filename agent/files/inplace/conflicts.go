@@ -40,34 +40,6 @@ func OpenConflicts(p *tasks.Project) string {
 	return ""
 }
 
-// discardFlags returns the options with which tasks no longer return the files of a conflict. Several files in one hidden
-// directory, which is usually the cache of a tool, get one option together.
-func discardFlags(names []string) string {
-	const maxFlags = 3
-
-	var flags []string
-	for _, name := range names {
-		if project.RepositoryOf(name) != "" { // discarding a ref would drop commits
-			return ""
-		}
-
-		dir := path.Dir(name)
-		hasSibling := slices.ContainsFunc(names, func(other string) bool { return other != name && path.Dir(other) == dir })
-		if hasSibling && dir != "." && strings.Contains("/"+dir, "/.") {
-			name = dir
-		}
-		if !strings.Contains(name, "/") { // a bare name would match at any depth
-			name = "/" + name
-		}
-
-		flag := "-discard " + tasks.QuoteWord(strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(name))
-		if !slices.Contains(flags, flag) && len(flags) < maxFlags {
-			flags = append(flags, flag)
-		}
-	}
-	return strings.Join(flags, " ")
-}
-
 func (v *delivery) conflictDir() string {
 	if v.conflicts == "" {
 		v.conflicts = path.Join(conflictsNameIn(v.top), v.Task.Short())

@@ -208,7 +208,7 @@ func (v *delivery) outcome() error {
 	if len(v.rivalled) > 0 {
 		text += "; hint: " + note.SameFileHint
 	}
-	if flags := discardFlags(v.rivalled); flags != "" {
+	if flags := discardFlags(v.rivalled, v.Entries); flags != "" {
 		text += "; hint: if you don't need these changes, submit the job with " + flags
 	}
 
