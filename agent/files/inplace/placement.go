@@ -71,7 +71,11 @@ func (v *delivery) notePlacedEarlier(e *Entry) {
 func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	switch d.Action {
 	case decide.Write:
-		return v.write(e, s)
+		if err := v.write(e, s); err != nil {
+			return err
+		}
+		v.decided.Add(d, e.Name)
+		return nil
 	case decide.Append:
 		return v.append(e, s)
 	case decide.Refresh:

@@ -44,6 +44,7 @@ const (
 	OfNewerJob   Reason = "is the result of a newer job"
 	OfAnotherJob Reason = "another of these jobs has a result of that name"
 	Doubted      Reason = "gets a doubtful result"
+	OnlyPointer  Reason = "is only a Git LFS pointer in the task's copy"
 )
 
 type rule struct {
@@ -82,6 +83,7 @@ var changeRules = []rule{
 	{when(IsCommandOutput), SetAside, OwnOutput},
 	{when(not(Absent), StaysInGit), Skip, ""},
 
+	{when(Absent, not(WasSent), ArrivesAsPointer), Write, OnlyPointer},
 	{when(Absent, not(WasSent)), Write, ""},
 	{when(Absent, SentBeside), Write, ""},
 	{when(Absent, InCache), Write, ""},
@@ -95,6 +97,9 @@ var changeRules = []rule{
 	{when(WasSent, ChangedSinceSent, FromOtherTask, AsArriving, OnlyExtended), Refresh, SameAddition},
 	{when(AsArriving), Refresh, ""},
 	{when(ArrivesAsSent), Refresh, ""},
+
+	{when(PointsToPresent), Skip, ""},
+	{when(ArrivesAsPointer, PresentIsData), Keep, OnlyPointer},
 
 	{when(not(WasSent), not(ChangedSinceSent), OpenForWriting), SetAside, Open},
 	{when(OpenForWriting), Conflict, Open},
@@ -156,6 +161,7 @@ func Output(holds Facts) Decision { return withCare(first(outputRules, holds), h
 // Below a CACHEDIR.TAG, the last result to arrive wins, unless the present file comes from a newer job.
 // If several tasks change only the index of a nested repository, the first one wins.
 // A file that is open for writing here is never replaced. That is a conflict only if it was uploaded or has changed since.
+// A Git LFS pointer never replaces real data.
 func Change(holds Facts) Decision { return withCare(first(changeRules, holds), holds) }
 
 // withCare saves each file that a doubtful success replaces.

@@ -48,6 +48,11 @@ const (
 
 	// The name.
 	IsGitIndex // it is the index of a nested clone
+
+	// Git LFS. A task has no copy of the LFS store, so git checks out pointers instead of files.
+	ArrivesAsPointer // the arriving version is an LFS pointer
+	PointsToPresent  // the arriving version is the LFS pointer for the present one
+	PresentIsData    // the present version is a regular file, and not an LFS pointer
 )
 
 // not returns the opposite of a fact.

@@ -33,6 +33,8 @@ func (c *Comparison) Holds(fact decide.Fact) bool {
 		return c.Arriving.Is(c.Sent)
 	case decide.OnlyExtended:
 		return c.Arriving.extends(c.Sent)
+	case decide.ArrivesAsPointer:
+		return c.Arriving.lfsPointer() != nil
 	}
 	return c.Present != nil && c.holdsForPresent(fact)
 }
@@ -66,6 +68,10 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 		return c.Present.IsLink() && c.Sent != nil && c.Sent.Mode.IsRegular()
 	case decide.OpenForWriting:
 		return c.Present.HasWriter()
+	case decide.PointsToPresent:
+		return c.Arriving.lfsPointer().pointsTo(c.Present)
+	case decide.PresentIsData:
+		return c.Present.Mode().IsRegular() && c.Present.lfsPointer() == nil
 	}
 	panic(fmt.Sprint("local: a rule needs the fact ", fact, ", which its kind of result does not answer"))
 }

@@ -32,6 +32,7 @@ const (
 	Saved                        // files here were saved, and then replaced
 	Replaced                     // a returned link has given way
 	SavedInDoubt                 // as Saved, for a doubtful success
+	LFSPointer                   // a task returned Git LFS pointers instead of files
 )
 
 // New returns a note with a formatted text.
