@@ -18,8 +18,8 @@ type Config struct {
 	Main string
 	// Budget removes unused entries. nil: they stay.
 	Budget *budget.Budget
-	// Mutable lets holders change the files at any time. The entry is measured after its uses, and counts as
-	// one without files while the directories in Kept are empty.
+	// Mutable lets holders change the files at any time. The entry is measured in the background after its
+	// uses, and counts as one without files while the directories in Kept are empty.
 	Mutable bool
 	// NoSync lets an entry count before its files are on the disk.
 	NoSync bool
@@ -31,9 +31,10 @@ type Config struct {
 
 // Cache is a set of directories. It is safe for concurrent use.
 type Cache struct {
-	cfg    Config // constant
+	cfg    Config                 // constant
+	usage  func(dir string) int64 // Usage, except in tests
 	loaded sync.Once
-	wg     sync.WaitGroup // builds and trims
+	wg     sync.WaitGroup // builds, counts and trims
 
 	// mu guards the fields below, and those of entries and builds. It is not held over I/O or a call of the budget.
 	mu      sync.Mutex
@@ -49,7 +50,7 @@ func New(cfg Config) *Cache {
 		cfg.RemoveAll = os.RemoveAll
 	}
 
-	c := &Cache{cfg: cfg, entries: map[string][]*entry{}}
+	c := &Cache{cfg: cfg, usage: Usage, entries: map[string][]*entry{}}
 	cfg.Budget.Add(c)
 	return c
 }

@@ -79,6 +79,7 @@ func hasFewerFiles(dir string, want int64) bool {
 }
 
 // refresh loads the cache, and removes the rest of each unused entry that a user has deleted.
+// It waits until the sizes of the unused entries are up to date.
 func (c *Cache) refresh() {
 	c.loaded.Do(c.load)
 
@@ -92,6 +93,7 @@ func (c *Cache) refresh() {
 	c.mu.Unlock()
 
 	for _, e := range unused {
+		c.awaitCount(e)
 		if c.isDeleted(e) {
 			c.removeIfUnused(e)
 		}

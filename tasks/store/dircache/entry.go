@@ -40,7 +40,10 @@ type entry struct {
 	suspect    bool      // files may be missing
 	nextCount  time.Time // the files are not counted again before this time
 
-	isUnmeasured bool // see Config.Mutable
+	// These are only for mutable entries, see Config.Mutable.
+	isUnmeasured bool          // it was used since the last call of remeasure
+	needsCount   bool          // countBytes must walk it once more
+	counted      chan struct{} // closed when countBytes ends; nil while it isn't running
 }
 
 // Kept returns the directory for the files of the entry in dir.

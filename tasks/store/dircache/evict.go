@@ -108,6 +108,7 @@ func (c *Cache) trimSoon() {
 
 // remove removes a dropped entry that has no users.
 func (c *Cache) remove(e *entry) {
+	c.awaitCount(e) // it writes to the entry's path, which a new entry may take
 	trash := c.moveToTrash(e)
 
 	c.mu.Lock()

@@ -21,15 +21,16 @@ func (c *Cache) seal(e *entry) error {
 	if err != nil {
 		return err
 	}
-	return c.record(e, s)
-}
 
-// record gives an entry its size, also on the disk.
-func (c *Cache) record(e *entry, s size) error {
 	c.mu.Lock()
 	e.size = s
 	c.mu.Unlock()
 
+	return c.writeMarker(e, s)
+}
+
+// writeMarker stores the label and the size of an entry on the disk.
+func (c *Cache) writeMarker(e *entry, s size) error {
 	facts, err := json.Marshal(about{Label: e.label, Files: s.files})
 	if err != nil {
 		return err

@@ -18,7 +18,8 @@ func (c *Cache) noteChanges(e *entry) {
 	}
 }
 
-// remeasure updates the size of a held, mutable entry, unless another holder does that now.
+// remeasure updates the size of a held, mutable entry, unless another holder does that now. It only
+// checks whether the entry is empty, and leaves the slow count of its bytes to the background.
 func (c *Cache) remeasure(e *entry) {
 	select {
 	case e.turn <- struct{}{}:
@@ -31,16 +32,67 @@ func (c *Cache) remeasure(e *entry) {
 	e.isUnmeasured = false
 	c.mu.Unlock()
 
-	began := time.Now()
-	s := size{bytes: Usage(Kept(e.dir))}
+	var files int64
 	if hasContents(Kept(e.dir)) {
-		s.files = 1
+		files = 1
 	}
-	c.record(e, s) // an error: the next agent begins with the earlier size
 
 	c.mu.Lock()
+	e.size.files = files
+	e.needsCount = true
+	isClosed := c.closed
+	starts := e.counted == nil
+	if starts {
+		e.counted = make(chan struct{})
+	}
+	if starts && !isClosed {
+		c.wg.Go(func() {
+			c.countBytes(e)
+			c.trimSoon()
+		})
+	}
+	c.mu.Unlock()
+
+	if starts && isClosed { // nobody would wait for a goroutine
+		c.countBytes(e)
+	}
+}
+
+// countBytes walks a mutable entry and records its size, and repeats that if the entry was used meanwhile.
+func (c *Cache) countBytes(e *entry) {
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.nextCount = time.Now().Add(countPause * time.Since(began))
+
+	for e.needsCount {
+		e.needsCount = false
+		c.mu.Unlock()
+
+		began := time.Now()
+		bytes := c.usage(Kept(e.dir))
+
+		c.mu.Lock()
+		e.size.bytes = bytes
+		e.nextCount = time.Now().Add(countPause * time.Since(began))
+		s := e.size
+		c.mu.Unlock()
+
+		c.writeMarker(e, s) // an error: the next agent begins with the earlier size
+		c.mu.Lock()
+	}
+
+	close(e.counted)
+	e.counted = nil
+}
+
+// awaitCount waits until countBytes has finished with an entry that nobody holds.
+func (c *Cache) awaitCount(e *entry) {
+	c.mu.Lock()
+	counted := e.counted
+	c.mu.Unlock()
+
+	if counted != nil {
+		<-counted
+	}
 }
 
 // hasContents reports whether one of the directories in dir is not empty.
