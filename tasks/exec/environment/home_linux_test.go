@@ -189,7 +189,7 @@ func TestCachesServeOneOwnerAndProject(t *testing.T) {
 		}
 	}
 
-	if entries := w.budget.Entries(); len(entries) != 1 {
+	if entries := w.budget.Entries(); len(entries) != 1 || entries[0].Label != w.project {
 		t.Errorf("the budget has %+v, want only the caches that have files", entries)
 	}
 }
@@ -214,8 +214,8 @@ func TestCachesCountAndAreCleared(t *testing.T) {
 	w.stop()
 	w.start()
 	entries := w.budget.Entries()
-	if len(entries) != 1 || entries[0].Kind != budget.Home || entries[0].Label != w.project || entries[0].Bytes < 1e6 {
-		t.Fatalf("the budget has %+v, want the caches of the project with their size", entries)
+	if len(entries) != 1 || entries[0].Kind != budget.Home || !strings.HasPrefix(entries[0].Label, "shared") || entries[0].Bytes < 1e6 {
+		t.Fatalf("the budget has %+v, want the shared caches with their size", entries)
 	}
 
 	w.budget.Clear()

@@ -87,6 +87,7 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image.HostDirs = img.hostDirs
 	s.Box.Image.Private = img.private
 	s.Box.Image.Caches = d.Caches()
+	s.Box.Image.SharedCaches = d.SharedCaches()
 	if img.Listing != nil {
 		img.enterSnapshot(d, s.Box.Image)
 	}

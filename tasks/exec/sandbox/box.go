@@ -14,6 +14,9 @@ const TaskDir = "/task"
 // CachesDir is the path of Image.Caches in an image.
 const CachesDir = "/.scagent-caches"
 
+// SharedCachesDir is the path of Image.SharedCaches in an image.
+const SharedCachesDir = "/.scagent-shared-caches"
+
 // LoginVariables describe Image.Login. The Launcher finds them in the environment of the helper process.
 var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
 
@@ -65,6 +68,8 @@ type Image struct {
 	Scratch string
 	// Caches is a directory that appears at CachesDir, writable. It may be empty.
 	Caches string
+	// SharedCaches is a directory that appears at SharedCachesDir, writable. It may be empty.
+	SharedCaches string
 
 	// HostDirs appear in the image. If one cannot, the program does not start, and the error is a *HostDirError.
 	HostDirs []HostDir

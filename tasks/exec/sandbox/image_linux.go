@@ -44,7 +44,10 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	if err := o.mountSystem(root); err != nil {
 		return nil, err
 	}
-	if err := o.mountCaches(root + CachesDir); err != nil {
+	if err := o.mountCaches(o.Box.Image.Caches, root+CachesDir); err != nil {
+		return nil, err
+	}
+	if err := o.mountCaches(o.Box.Image.SharedCaches, root+SharedCachesDir); err != nil {
 		return nil, err
 	}
 	if merged, err = o.mountTaskDir(root + TaskDir); err != nil {
@@ -183,16 +186,16 @@ func (o *order) mountTaskDir(at string) (merged *os.File, err error) {
 	return os.Open(at)
 }
 
-// mountCaches mounts Image.Caches, if the image has them.
-func (o *order) mountCaches(at string) error {
-	if o.Box.Image.Caches == "" {
+// mountCaches mounts a directory of caches, unless dir is "".
+func (o *order) mountCaches(dir, at string) error {
+	if dir == "" {
 		return nil
 	}
 
 	if err := o.makeDir(at); err != nil {
 		return err
 	}
-	return bind(o.Box.Image.Caches, at, noRightsAttr)
+	return bind(dir, at, noRightsAttr)
 }
 
 // pivot makes root the root of the namespace, and removes all mounts of the host from it.

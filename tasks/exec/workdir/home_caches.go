@@ -10,18 +10,30 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// HomeCaches keeps the caches that the tasks of projects have in HOME. It is safe for concurrent use. A nil *HomeCaches
-// keeps none. An entry of package dircache serves one owner and project:
+// HomeCaches keeps the caches that the tasks of projects have in HOME. It is safe for concurrent use.
+// A nil *HomeCaches keeps none.
+//
+// Each task holds two entries of package dircache. The project's entry serves one owner and project:
 //
 //	kept/NAME  the files of a cachePlace; kept belongs to the task's user
 //	home       an empty directory, on which each task mounts its own HOME
-type HomeCaches struct{ dirs *dircache.Cache }
+//
+// The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks run,
+// the project's entry has symlinks to them.
+type HomeCaches struct {
+	dirs *dircache.Cache
+
+	// mu guards holders. It is also held while the links to shared caches are made or removed.
+	mu      sync.Mutex
+	holders map[string]int // the number of heldCaches, by the directory of the project's entry
+}
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
 // The result is nil on Windows, where links need a privilege.
@@ -30,7 +42,7 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 		return nil
 	}
 
-	return &HomeCaches{dircache.New(dircache.Config{
+	dirs := dircache.New(dircache.Config{
 		Dir:       dir,
 		Kind:      budget.Home,
 		Budget:    b,
@@ -38,7 +50,8 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 		NoSync:    true,
 		RemoveAll: RemoveAll,
 		Logger:    logger,
-	})}
+	})
+	return &HomeCaches{dirs: dirs, holders: map[string]int{}}
 }
 
 // Sweep removes what earlier agents have left half made, and applies the budget.
@@ -55,41 +68,67 @@ func (c *HomeCaches) Close() {
 	}
 }
 
-// heldCaches is an entry of HomeCaches in use. With a nil *heldCaches, the caches of a task end with it.
-// An entry is in use while a task runs, while an interpreter waits for calls, and while -keep-failed keeps a directory.
-type heldCaches struct{ hold *dircache.Hold }
+// heldCaches is the pair of entries that a task uses. With a nil *heldCaches, the task's caches end with it.
+// The entries are in use while a task runs, while an interpreter waits for calls, and while -keep-failed
+// keeps a directory.
+type heldCaches struct {
+	caches          *HomeCaches
+	project, shared *dircache.Hold
+	released        sync.Once
+}
 
-// holdCaches returns the entry for an attempt in a project. It returns nil if there is none, because a task works
-// without caches too.
+// holdCaches returns the entries for an attempt in a project. It returns nil after an error, because a task
+// works without caches too.
 func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
 	if c.HomeCaches == nil {
 		return nil
 	}
 
-	hold, err := c.HomeCaches.dirs.Acquire(ctx, &dircache.Request{
-		Key:   c.keyOfCaches(a),
-		Label: labelOfCaches(a.Task),
-		Build: func(context.Context, *dircache.Build) error { return nil },
-	})
+	t := a.Task
+	project, err := c.HomeCaches.acquire(ctx, c.keyOfCaches(a), labelOfCaches(t, t.Project.Path))
 	if err != nil {
 		return nil
 	}
+	shared, err := c.HomeCaches.acquire(ctx, c.keyOfOwner(a, "shared"), labelOfCaches(t, sharedLabel))
+	if err != nil {
+		project.Release()
+		return nil
+	}
 
-	h := &heldCaches{hold}
+	h := &heldCaches{caches: c.HomeCaches, project: project, shared: shared}
+	c.HomeCaches.mu.Lock()
+	c.HomeCaches.holders[project.Dir()]++
+	c.HomeCaches.mu.Unlock()
+
 	if err := os.MkdirAll(h.home(), 0o700); err != nil {
-		hold.Release()
+		h.release()
 		return nil
 	}
 	return h
 }
 
-// keyOfCaches also separates images, whose compiled files may not fit elsewhere, and the users of -run-as.
+// acquire returns the entry with a key, which starts out empty.
+func (c *HomeCaches) acquire(ctx context.Context, key, label string) (*dircache.Hold, error) {
+	return c.dirs.Acquire(ctx, &dircache.Request{
+		Key:   key,
+		Label: label,
+		Build: func(context.Context, *dircache.Build) error { return nil },
+	})
+}
+
+// keyOfCaches returns the key of the project's entry.
 func (c *Config) keyOfCaches(a *tasks.Attempt) string {
+	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path))
+}
+
+// keyOfOwner returns the key of one of the owner's entries, which scope identifies. It also separates images,
+// whose compiled files may not fit elsewhere, and the users of -run-as.
+func (c *Config) keyOfOwner(a *tasks.Attempt, scope string) string {
 	t := a.Task
 	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // older masters name no owner
 
 	h := sha256.New()
-	fmt.Fprintf(h, "owner %q\nproject %q\n", owner, t.Project.Path)
+	fmt.Fprintf(h, "owner %q\n%s\n", owner, scope)
 	if t.Image != nil {
 		fmt.Fprintf(h, "image %q\n", t.Image.Name)
 	}
@@ -99,15 +138,16 @@ func (c *Config) keyOfCaches(a *tasks.Attempt) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-func labelOfCaches(t *tasks.Task) string {
-	label := t.Project.Path
+// labelOfCaches returns the text that "scagent cache" shows for an entry.
+func labelOfCaches(t *tasks.Task, label string) string {
 	if t.Image != nil {
 		label += ", " + t.Image.Name
 	}
 	return tasks.Shorten(tasks.Line(label), 200)
 }
 
-func (h *heldCaches) files() string { return dircache.Kept(h.hold.Dir()) }
+func (h *heldCaches) files() string       { return dircache.Kept(h.project.Dir()) }
+func (h *heldCaches) sharedFiles() string { return dircache.Kept(h.shared.Dir()) }
 
 // home returns the path of HOME for tasks with mounts, or "". It is the same for all of them, because
 // compilers build a library again when its path changes.
@@ -115,13 +155,19 @@ func (h *heldCaches) home() string {
 	if h == nil {
 		return ""
 	}
-	return filepath.Join(h.hold.Dir(), "home")
+	return filepath.Join(h.project.Dir(), "home")
 }
 
 func (h *heldCaches) release() {
-	if h != nil {
-		h.hold.Release()
+	if h == nil {
+		return
 	}
+
+	h.released.Do(func() {
+		h.unlinkShared()
+		h.project.Release()
+		h.shared.Release()
+	})
 }
 
 // heldCachesKey is the key of the *heldCaches in a context, which takes them through Environments.

@@ -48,6 +48,7 @@ type homeLinks struct {
 	home, files *os.Root
 	path        string        // of files
 	shown       string        // the same for the task
+	sharedPath  string        // of the shared caches, to which files has links
 	user        *process.User // of the task; may be nil
 
 	mixed []mixedPlace
@@ -70,20 +71,34 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	if err != nil {
 		return
 	}
+	l.sharedPath = held.sharedFiles()
+	d.caches = l
+
+	sharedShown := l.sharedPath
 	if t.Image != nil {
 		l.shown = sandbox.CachesDir
+		sharedShown = sandbox.SharedCachesDir
 	}
-	d.caches = l
+	held.linkShared(sharedShown, d.cfg.User)
 
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)
 
 		// Go compiles a module again when its path changes, as that of HOME may. An image may bring modules of its own.
 		if isLinked && place == goModules && t.Image == nil && !movesGoModules(t, s.Env) {
-			s.Env = append(s.Env, "GOMODCACHE="+path.Join(l.shown, place.name))
+			s.Env = append(s.Env, "GOMODCACHE="+l.resolve(place.name))
 		}
 	}
 	l.linkMixed()
+	l.configureUV(t, s.Env) // an error: uv follows the link
+}
+
+// resolve returns the path of a cache without symlinks. A shared cache then has the same path in all projects.
+func (l *homeLinks) resolve(name string) string {
+	if target, err := l.files.Readlink(name); err == nil {
+		return target
+	}
+	return path.Join(l.shown, name)
 }
 
 // movesGoModules reports whether the task or its worker has chosen another place for the modules of Go.
@@ -100,6 +115,14 @@ func (d *Dir) Caches() string {
 		return ""
 	}
 	return d.caches.path
+}
+
+// SharedCaches returns the directory that an image must mount at sandbox.SharedCachesDir, or "".
+func (d *Dir) SharedCaches() string {
+	if d.caches == nil {
+		return ""
+	}
+	return d.caches.sharedPath
 }
 
 // CachePlaces returns the paths in HOME that lead to the lasting caches.
@@ -126,7 +149,7 @@ func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error
 		return nil, err
 	}
 
-	l.give(l.files, ".")
+	giveToUser(l.user, l.files, ".")
 	return l, nil
 }
 
@@ -135,7 +158,7 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 	if place.system != "" && place.system != runtime.GOOS {
 		return false
 	}
-	if !place.isLock && l.mkdirAll(l.files, place.name) != nil {
+	if !place.isLock && mkdirAllForUser(l.user, l.files, place.name) != nil {
 		return false
 	}
 
@@ -152,13 +175,13 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 }
 
 func (l *homeLinks) link(inHome, name string) error {
-	if err := l.mkdirAll(l.home, path.Dir(inHome)); err != nil {
+	if err := mkdirAllForUser(l.user, l.home, path.Dir(inHome)); err != nil {
 		return err
 	}
 	if err := l.home.Symlink(path.Join(l.shown, name), inHome); err != nil {
 		return err
 	}
-	return l.give(l.home, inHome)
+	return giveToUser(l.user, l.home, inHome)
 }
 
 // linkMixed links the caches whose names are free in the mixed places.
@@ -218,12 +241,12 @@ func (l *homeLinks) close() {
 	l.files.Close()
 }
 
-// mkdirAll makes a directory and those above it, for the task's user.
-func (l *homeLinks) mkdirAll(root *os.Root, dir string) error {
+// mkdirAllForUser makes a directory and those above it, for the task's user.
+func mkdirAllForUser(u *process.User, root *os.Root, dir string) error {
 	if dir == "." {
 		return nil
 	}
-	if err := l.mkdirAll(root, path.Dir(dir)); err != nil {
+	if err := mkdirAllForUser(u, root, path.Dir(dir)); err != nil {
 		return err
 	}
 
@@ -233,14 +256,15 @@ func (l *homeLinks) mkdirAll(root *os.Root, dir string) error {
 	if info, err := root.Lstat(dir); err == nil && info.IsDir() && info.Mode()&0o700 != 0o700 { // an earlier task has locked it
 		root.Chmod(dir, info.Mode()|0o700) // otherwise its user fails
 	}
-	return l.give(root, dir)
+	return giveToUser(u, root, dir)
 }
 
-func (l *homeLinks) give(root *os.Root, name string) error {
-	if l.user == nil {
+// giveToUser makes the task's user the owner of a file or link. u may be nil.
+func giveToUser(u *process.User, root *os.Root, name string) error {
+	if u == nil {
 		return nil
 	}
-	return root.Lchown(name, int(l.user.UID), int(l.user.GID))
+	return root.Lchown(name, int(u.UID), int(u.GID))
 }
 
 // namesIn returns the sorted names in a directory, up to maxListedEntries. It returns none after an error.

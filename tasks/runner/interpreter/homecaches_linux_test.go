@@ -38,8 +38,8 @@ func TestCallsInProjectKeepCachesAndNameResultsInHome(t *testing.T) {
 			wantStray(1, "test -e ~/.cache/tool/x && ! test -e ~/out.csv", "")
 			wantStray(2, "test -e ~/.cache/tool/x", "")
 
-			if entries, _ := os.ReadDir(homes); len(entries) != 1 {
-				t.Errorf("the worker has the caches %v, want one for both runs", entries)
+			if entries, _ := os.ReadDir(homes); len(entries) != 2 {
+				t.Errorf("the worker has the caches %v, want the project's and the shared ones for both runs", entries)
 			}
 		}
 	}

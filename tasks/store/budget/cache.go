@@ -14,7 +14,7 @@ const (
 	Image  Kind = "image"  // an unpacked image, or a layer of one
 	Mirror Kind = "mirror" // a copy of a git repository
 	Failed Kind = "failed" // the directory of a failed task
-	Home   Kind = "home"   // the caches in HOME of the tasks of a project
+	Home   Kind = "home"   // the caches in HOME of the tasks of a project, or of all projects of an owner
 
 	Directory Kind = "directory" // a work directory with its inputs, for the next task
 	Program   Kind = "program"   // a file of a snapshot that a task has read

@@ -1,0 +1,175 @@
+package environment_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+const sharedFiles = ".cache/go-build/x .cache/pip/x .cache/uv/x go/pkg/mod/x .npm/x .cargo/registry/x .cargo/.package-cache .cargo/.package-cache-mutate"
+
+// writing returns a shell command that creates the named files in HOME.
+func writing(names string) string { return `cd; for f in ` + names + `; do echo >$f || exit; done` }
+
+func TestProjectsShareOnlyContentAddressedCaches(t *testing.T) {
+	const private = " .cache/x .cargo/git/x .gradle/caches/x"
+
+	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
+		modules := w.print(writing(sharedFiles+private) + "; echo $GOMODCACHE")
+
+		w.project += "2"
+		w.want(existing(sharedFiles+private), sharedFiles)
+		w.want("echo $GOMODCACHE", modules) // Go recompiles a module whose path has changed
+	})
+}
+
+func TestSharedCachesAreLinkedBesideThoseOfSetup(t *testing.T) {
+	w := newProjectWorker(t, workerKind{setup: "mkdir -p ~/.cache/model"})
+	w.print(writing(sharedFiles))
+
+	w.project += "2"
+	w.want(existing(sharedFiles), sharedFiles)
+}
+
+func TestSharedCachesSeparateOwnersImagesAndUsers(t *testing.T) {
+	w := newProjectWorker(t, workerKind{mounts: true, image: true})
+	w.print(writing(sharedFiles))
+
+	for name, change := range map[string]func(*tasks.Task){
+		"another owner": func(t *tasks.Task) { t.Owner = "bob" },
+		"another image": func(t *tasks.Task) { t.Image.Name = "other" },
+		"no image":      func(t *tasks.Task) { t.Image = nil },
+	} {
+		a := w.attempt(existing(sharedFiles))
+		change(a.Task)
+		if got, _ := w.run(a, func() {}); got != "" {
+			t.Errorf("a task with %s finds %s", name, got)
+		}
+	}
+
+	suite.Requires(t, suite.OtherUsers)
+	w = newProjectWorker(t, workerKind{})
+	w.print(writing(sharedFiles))
+	w.work.User = &process.User{Name: "nobody", UID: 65534, GID: 65534}
+	w.want(existing(sharedFiles), "")
+}
+
+func TestSharedCachesStayWhileAnyProjectUsesThem(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+	first := w.project
+
+	w.run(w.attempt(writing(sharedFiles)), func() {
+		w.project = first + "2"
+		w.want(existing(sharedFiles), sharedFiles)
+
+		w.project = first
+		w.print("true")
+		if links, _ := filepath.Glob(w.state + "/homes/*/kept/cache/uv/x"); len(links) != 1 {
+			t.Errorf("after another task ended, the running task has the links %v, want one", links)
+		}
+		if removed := w.budget.Clear(); len(removed) > 0 {
+			t.Errorf("Clear removes %+v while a task runs", removed)
+		}
+	})
+}
+
+func TestProjectHasNoLinksToSharedCachesBetweenTasks(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+	w.print(writing(sharedFiles + " .cache/x"))
+
+	filepath.WalkDir(w.state+"/homes", func(path string, e os.DirEntry, err error) error {
+		if err == nil && e.Type() == os.ModeSymlink {
+			t.Errorf("%s is left, and would dangle after an eviction", path)
+		}
+		return err
+	})
+}
+
+func TestSharedCachesWorkAfterTheyAreDeleted(t *testing.T) {
+	for name, line := range map[string]string{
+		"links":   "rm -rf ~/.cache/* ~/.npm",
+		"targets": "cd; rm -rf $(realpath .cache/uv .npm) $GOMODCACHE",
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newProjectWorker(t, workerKind{otherUser: true})
+			w.run(w.attempt(line), func() { w.print(writing(sharedFiles)) })
+
+			w.project += "2"
+			w.want(existing(sharedFiles), sharedFiles)
+		})
+	}
+}
+
+// leaveCachesOfRelease10 creates the entry that release 10 kept for the current project. Its files contain text.
+func (w *projectWorker) leaveCachesOfRelease10(text string) {
+	key := sha256.Sum256(fmt.Appendf(nil, "owner %q\nproject %q\n", "ann", w.project))
+	entry := fmt.Sprintf("%s/homes/%x-1", w.state, key[:16])
+
+	for name := range strings.FieldsSeq("cache/go-build/x go/x cargo/x cargo.lock") {
+		file := filepath.Join(entry, "kept", name)
+		os.MkdirAll(filepath.Dir(file), 0o700)
+		os.WriteFile(file, []byte(text+"\n"), 0o600)
+	}
+	os.WriteFile(entry+"/ready", []byte("4096\n"), 0o600)
+}
+
+func TestCachesOfRelease10AreAdoptedOrStayInUse(t *testing.T) {
+	const read = "cat ~/.cache/go-build/x $GOMODCACHE/x ~/.cargo/registry/x; realpath ~/.cargo/.package-cache"
+
+	w := newProjectWorker(t, workerKind{})
+	base := w.project
+	for _, name := range []string{"a", "b"} {
+		w.project = base + name
+		w.leaveCachesOfRelease10(name)
+	}
+
+	w.project = base + "a"
+	lock := w.print("realpath ~/.cargo/.package-cache")
+	for _, c := range []struct{ project, want string }{{"a", "a a a "}, {"b", "b b b "}, {"new", "a a a "}} {
+		w.project = base + c.project
+		w.want(read, c.want+lock)
+	}
+
+	if entries := w.budget.Entries(); len(entries) != 2 {
+		t.Errorf("the budget has %+v, want the shared caches and those of b", entries)
+	}
+}
+
+func TestUVGetsTheRealPathOfItsCache(t *testing.T) {
+	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
+		setting := w.print(`read line <~/.config/uv/uv.toml; echo $line`)
+		dir := strings.TrimPrefix(setting, "cache-dir = ")
+		w.want("if [ ! -h "+dir+" ] && [ "+dir+" -ef ~/.cache/uv ]; then echo real; fi", "real")
+	})
+}
+
+func TestOwnUVSettingsStay(t *testing.T) {
+	for name, kind := range workerKinds {
+		if kind.image { // the image has no mkdir
+			continue
+		}
+
+		t.Run(name, func(t *testing.T) {
+			w := newProjectWorker(t, kind)
+			w.kind.setup = ""
+			a := w.attempt(existing(".config"))
+			a.Task.Env = map[string]string{"XDG_CACHE_HOME": "/var/tmp/cache"}
+			if got, _ := w.run(a, func() {}); got != "" {
+				t.Errorf("a task with XDG_CACHE_HOME finds %s", got)
+			}
+
+			w.kind.setup = "mkdir -p ~/.config/uv; echo own >~/.config/uv/uv.toml"
+			w.want("cat ~/.config/uv/uv.toml", "own")
+
+			w.kind.setup = "mkdir -p ~/.cache/uv"
+			w.want(existing(".config"), "")
+		})
+	}
+}

@@ -1,0 +1,162 @@
+package workdir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"runtime"
+
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// sharedLabel describes the shared entry in the output of "scagent cache".
+const sharedLabel = "shared by projects (Go, npm, Cargo, pip, uv)"
+
+// sharedCache is a cache that all projects of an owner use together. That is safe only if its tool
+// addresses files by content or by version, and allows concurrent use. Sharing a build directory would
+// give one project the stale programs of another.
+type sharedCache struct {
+	inProject string // its path in the project's entry, see cachePlace.name
+	isLock    bool   // a file that its tool creates
+}
+
+// name returns the name of the cache in the shared entry.
+func (c sharedCache) name() string { return path.Base(c.inProject) }
+
+var sharedCaches = []sharedCache{
+	{inProject: goModules.name},
+	{inProject: userCacheDir() + "/go-build"},
+	{inProject: userCacheDir() + "/pip"},
+	{inProject: uvCache},
+	{inProject: "npm"},
+	{inProject: "cargo"},
+	{inProject: "cargo.lock", isLock: true},
+	{inProject: "cargo-mutate.lock", isLock: true},
+}
+
+// userCacheDir returns the name of the cachePlace in which this system's tools usually keep their caches.
+func userCacheDir() string {
+	if runtime.GOOS == "darwin" {
+		return "library"
+	}
+	return "cache"
+}
+
+// linkShared links the shared caches into the project's entry. Every task does that, because an earlier one
+// may have deleted a link or its target. After an error, the project gets a cache of its own.
+// shown is the path at which the task sees the shared entry's files.
+func (h *heldCaches) linkShared(shown string, u *process.User) {
+	h.caches.mu.Lock()
+	defer h.caches.mu.Unlock()
+
+	// Tasks can write to both directories, so all access goes through a Root.
+	project, err := os.OpenRoot(h.files())
+	if err != nil {
+		return
+	}
+	defer project.Close()
+
+	shared, err := os.OpenRoot(h.sharedFiles())
+	if err != nil {
+		return
+	}
+	defer shared.Close()
+
+	giveToUser(u, shared, ".")
+	for _, c := range sharedCaches {
+		c.link(project, shared, path.Join(shown, c.name()), u)
+	}
+}
+
+// link makes the cache's path in the project's entry a symlink to target.
+//
+// The project may already have a directory there, from release 10 or because a task replaced the link.
+// If the shared cache is still empty, that directory becomes the shared cache. Otherwise the project
+// goes on using its own directory, so no downloads are lost either way.
+func (c sharedCache) link(project, shared *os.Root, target string, u *process.User) error {
+	if err := mkdirAllForUser(u, project, path.Dir(c.inProject)); err != nil {
+		return err
+	}
+
+	info, err := project.Lstat(c.inProject)
+	isLinked := false
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case info.IsDir() && !c.isLock:
+		if err := c.adopt(project, shared); err != nil {
+			return err
+		}
+	default:
+		// Cargo's own lock file wouldn't keep other projects out of the shared registry.
+		current, _ := project.Readlink(c.inProject)
+		if isLinked = current == target; !isLinked {
+			project.Remove(c.inProject) // an error: Symlink fails with the reason
+		}
+	}
+
+	if !c.isLock {
+		if err := mkdirAllForUser(u, shared, c.name()); err != nil {
+			return err
+		}
+	}
+	if isLinked {
+		return nil
+	}
+
+	if err := project.Symlink(target, c.inProject); err != nil {
+		return err
+	}
+	return giveToUser(u, project, c.inProject)
+}
+
+// adopt moves the project's own directory to the shared entry, or removes it if it is empty.
+// It fails if both entries have files for this cache.
+func (c sharedCache) adopt(project, shared *os.Root) error {
+	if err := project.Remove(c.inProject); err == nil {
+		return nil
+	}
+
+	from, err := project.Open(path.Dir(c.inProject) + "/.")
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+
+	to, err := shared.Open(".")
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+
+	return moveBetween(from, to, c.name()) // rename replaces only an empty directory
+}
+
+// unlinkShared counts one holder less, and removes the links if it was the project's last one. The shared
+// entry can be evicted from then on, and after a downgrade nothing would repair the dangling links, on
+// which tools fail. The links would also keep an otherwise empty entry on the disk.
+func (h *heldCaches) unlinkShared() {
+	h.caches.mu.Lock()
+	defer h.caches.mu.Unlock()
+
+	dir := h.project.Dir()
+	h.caches.holders[dir]--
+	if h.caches.holders[dir] > 0 {
+		return
+	}
+	delete(h.caches.holders, dir)
+
+	project, err := os.OpenRoot(h.files())
+	if err != nil {
+		return
+	}
+	defer project.Close()
+
+	for _, c := range sharedCaches {
+		if _, err := project.Readlink(c.inProject); err == nil {
+			project.Remove(c.inProject) // an error: the next task checks the link
+		}
+	}
+}
