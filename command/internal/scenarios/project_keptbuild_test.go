@@ -17,7 +17,12 @@ import (
 // copy, and prints the copy.
 func makeInCache(spec *process.Spec, name string) error {
 	source := filepath.Join(spec.Dir, name)
-	product := filepath.Join(filepath.Dir(spec.Dir), ".cache", "build", name)
+	var product string
+	for _, entry := range spec.Env {
+		if home, found := strings.CutPrefix(entry, "HOME="); found {
+			product = filepath.Join(home, ".cache", "build", name)
+		}
+	}
 
 	sourceInfo, err := os.Stat(source)
 	if err != nil {
@@ -38,14 +43,15 @@ func makeInCache(spec *process.Spec, name string) error {
 	return err
 }
 
-// build runs steps on one worker, in a later tick of the disk's clock, and checks what makeInCache prints.
-func (p *projectPool) build(steps, want string) {
+// build runs a line on one worker, in a later tick of the disk's clock, and checks what makeInCache prints.
+func (p *projectPool) build(line, want string) {
 	p.t.Helper()
 
 	p.edit("")
-	got := p.line("submit -q -on n2 -project edit %s", steps)
+	flags, steps, _ := strings.Cut(line, "edit ")
+	got := p.line("submit -q -on n2 -project %s edit %s", flags, steps)
 	if got.status != 0 || strings.TrimSpace(got.stdout) != want {
-		p.t.Errorf("%s gives %+v, want %q", steps, got, want)
+		p.t.Errorf("%s gives %+v, want %q", line, got, want)
 	}
 }
 
@@ -55,11 +61,11 @@ func TestKeptBuildSeesEditDuringJob(t *testing.T) {
 			inProjectPool(t, func(t *testing.T, p *projectPool) {
 				p.edit("write,a,old write,b,old " + ballast)
 				p.meanwhile = func() { p.edit("write,a,new"); p.edit("") }
-				p.build("pause make,a make,b", "built a=old;built b=old;")
+				p.build("edit pause make,a make,b", "built a=old;built b=old;")
 
-				p.build("make,b", "kept b=old;") // the edit must still count after a job that hasn't built it
-				p.build("make,a make,b", "built a=new;kept b=old;")
-				p.build("make,a make,b", "kept a=new;kept b=old;")
+				p.build("edit make,b", "kept b=old;") // the edit must still count after a job that hasn't built it
+				p.build("edit make,a make,b", "built a=new;kept b=old;")
+				p.build("edit make,a make,b", "kept a=new;kept b=old;")
 			})
 		})
 	}
@@ -74,11 +80,11 @@ func TestKeptBuildSeesEditWithOldTime(t *testing.T) {
 
 		save("old")
 		p.edit("write,b,old")
-		p.build("make,a make,b", "built a=old;built b=old;")
+		p.build("edit make,a make,b", "built a=old;built b=old;")
 
 		save("new")
-		p.build("make,a make,b", "built a=new;kept b=old;")
-		p.build("make,a make,b", "kept a=new;kept b=old;")
+		p.build("edit make,a make,b", "built a=new;kept b=old;")
+		p.build("edit make,a make,b", "kept a=new;kept b=old;")
 	})
 }
 
@@ -87,8 +93,8 @@ func TestKeptBuildSeesEditsOfTasks(t *testing.T) {
 		p.meanwhile = func() { p.edit("") }
 		p.edit("write,a,old")
 
-		p.build("write,generated,1 make,generated make,a pause write,a,formatted", "built generated=1;built a=old;")
-		p.build("make,generated make,a", "kept generated=1;built a=formatted;")
+		p.build("edit write,generated,1 make,generated make,a pause write,a,formatted", "built generated=1;built a=old;")
+		p.build("edit make,generated make,a", "kept generated=1;built a=formatted;")
 	})
 }
 
@@ -96,10 +102,20 @@ func TestKeptBuildSeesEditAfterRestartOfWorker(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,a,old write,b,old")
 		p.meanwhile = func() { p.edit("write,a,new"); p.edit("") }
-		p.build("pause make,a make,b", "built a=old;built b=old;")
+		p.build("edit pause make,a make,b", "built a=old;built b=old;")
 
+		p.Kill(2)
 		p.Restart(t, 2)
 		p.WaitMembers(t)
-		p.build("make,a make,b", "built a=new;kept b=old;")
+		p.build("edit make,a make,b", "built a=new;kept b=old;")
+	})
+}
+
+func TestKeptBuildInRealHomeSeesEditDuringJob(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,a,old")
+		p.meanwhile = func() { p.edit("write,a,new"); p.edit("") }
+		p.build("-host-home edit pause make,a", "built a=old;")
+		p.build("-host-home edit make,a", "built a=new;")
 	})
 }

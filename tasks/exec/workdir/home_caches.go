@@ -24,11 +24,13 @@ import (
 //
 //	kept/NAME  the files of a cachePlace; kept belongs to the task's user
 //	home       an empty directory, on which each task mounts its own HOME
+//	times*     the files of a filetimes.Store
 //
 // The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks run,
 // the project's entry has symlinks to them.
 type HomeCaches struct {
-	dirs *dircache.Cache
+	dirs  *dircache.Cache
+	times timePlans
 
 	// mu guards holders. It is also held while the links to shared caches are made or removed.
 	mu      sync.Mutex

@@ -68,16 +68,16 @@ func taskTimesOf(ctx context.Context) *taskTimes {
 // beginTimes plans the file times for an attempt, and returns the context that applies them. The caller calls
 // end after the results were collected. Function calls keep the uploaded times.
 func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldCaches) (_ context.Context, end func()) {
-	if c.Projects == nil || caches == nil || a.Task.Callee != nil {
+	if caches == nil || a.Task.Callee != nil {
 		return ctx, func() {}
 	}
 
-	t := &taskTimes{plans: &c.Projects.times, caches: caches, a: a}
+	t := &taskTimes{plans: &caches.caches.times, caches: caches, a: a}
 	t.begin(ctx)
 	return context.WithValue(ctx, taskTimesKey{}, t), func() { t.end(context.WithoutCancel(ctx)) }
 }
 
-func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.hold.Dir()) }
+func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.project.Dir()) }
 
 // mayKeepProducts reports whether the task can write to a lasting place where a build directory may be. That is the real
 // home directory, a mounted directory, or the project's own part of ~/.cache once a task has put something there.
@@ -148,7 +148,7 @@ func (t *taskTimes) end(ctx context.Context) {
 
 // now returns the time that a new product would get. A file server has a clock of its own.
 func (t *taskTimes) now() time.Time {
-	root, err := os.OpenRoot(t.caches.hold.Dir())
+	root, err := os.OpenRoot(t.caches.project.Dir())
 	if err != nil {
 		return time.Now()
 	}
@@ -187,8 +187,21 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 	}
 
 	record.Plan(job)
+	t.keepEntry()
 	t.store().Save(record) // after an error, the next job compares with the older record, and so sees these edits again
 	return newTimePlan(&job), nil
+}
+
+// keepEntry puts a directory among the project's caches. An entry without any is removed after its task, and the
+// record with it, although the products may be in the real home directory or a mounted one.
+func (t *taskTimes) keepEntry() {
+	files, err := os.OpenRoot(t.caches.files()) // tasks can write there
+	if err != nil {
+		return
+	}
+	defer files.Close()
+
+	files.MkdirAll("times/recorded", 0o700) // after an error, the next job has the uploaded times
 }
 
 func idOfPart(part *tasks.Content) string {

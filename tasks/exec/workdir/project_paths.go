@@ -32,8 +32,6 @@ type Projects struct {
 	timesShowWrites func() bool
 	canProtect      func() bool
 
-	times timePlans
-
 	mu       sync.Mutex
 	searches map[searchKey]*pathSearch
 	probes   map[[2]string]pathProbe // by Path and Alias
