@@ -231,6 +231,8 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 	a.noteInputsHeld(o)
 	a.seat.Worker.RTT = l.RTT()
 
+	t.dropUnwantedChangesLocked(o)
+
 	mayLackFiles := !a.untrackedFiles(o).Lost.IsEmpty()
 	if hasFiles(o) || a.needsTranscript() || mayLackFiles {
 		c := *o

@@ -48,7 +48,6 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 		return
 	}
 
-	t.dropUnwantedChangesLocked(&o)
 	t.limitKeptChangesLocked(&o)
 	t.noteAwaitedChangesLocked(&o)
 

@@ -32,7 +32,7 @@ func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
 // noteAwaitedChangesLocked is called when the files of an outcome begin to be fetched.
 func (t *task) noteAwaitedChangesLocked(o *tasks.Outcome) {
 	onlyChanges := len(o.Outputs) == 1 && project.IsKeptChanges(o.Outputs[0])
-	if o.Code != tasks.Cancelled || !onlyChanges {
+	if o.Code != tasks.Cancelled || !onlyChanges || !hasFiles(o) {
 		return
 	}
 

@@ -88,7 +88,7 @@ func TestInterruptDoesNotWaitForKeptChanges(t *testing.T) {
 
 			plain, _ := interrupt("sleep,0s")
 			took, said := interrupt("noise,model,1000000")
-			if took >= plain+delay || !strings.Contains(said, "scagent fetch -always -out-dir DIR") {
+			if took >= plain+delay {
 				t.Errorf("%s took %v, and %v without changes; it prints %q", form, took, plain, said)
 			}
 
