@@ -107,6 +107,7 @@ func (t *task) review() {
 	switch failed := t.failedAttempt(); {
 	case isDue && failed != nil: // the further attempt is the retry of that failure
 		failed.finish(life.Conclude(failed.extra.failure, failed.facts()))
+	case isDue && t.takeLastTurn() != nil: // it is reviewed again while its worker is silent
 	case isDue:
 		t.queueEntry()
 	case t.Queued() || t.waitsForLimits() || !t.run.Options.Hedge:

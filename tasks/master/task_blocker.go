@@ -8,7 +8,7 @@ import (
 // blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
 // leave it earlier, such as by a cancellation. The journal has no blockers: a restored task meets its reason again.
 //
-// The blockers are pacing, lookups, limitWait, retryDelay, setupDelay, recovery, holderWatch, inquiry and clientAbsence.
+// The blockers are pacing, lookups, limitWait, retryDelay, setupDelay, recovery, holderWatch, inquiry, clientAbsence and lastTurns.
 // Master.mu guards them.
 type blocker interface {
 	// add and remove are called by task.move, and must not move the task.
@@ -38,6 +38,9 @@ func (t *task) blockerBeforeOffer() blocker {
 	}
 	if d := t.restoredSetupDelay(); d != nil {
 		return d
+	}
+	if turns := t.takeLastTurn(); turns != nil {
+		return turns
 	}
 	return nil
 }

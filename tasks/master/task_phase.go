@@ -21,6 +21,9 @@ func (t *task) move(to destination) {
 	}
 
 	t.leave(to.phase)
+	if to.phase != life.Queued && !to.phase.HasAttempts() {
+		t.endLastTurn()
+	}
 
 	t.phase = to.phase
 	t.result = to.result

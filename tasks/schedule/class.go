@@ -344,6 +344,12 @@ func (c *Class) Observe(o *tasks.Outcome) {
 // Kind returns the kind of the tasks.
 func (c *Class) Kind() tasks.Kind { return c.key.kind }
 
+// SharesProcess reports whether the tasks are functions that run in their worker's own process, and for which no other
+// function waits.
+func (c *Class) SharesProcess() bool {
+	return c.key.kind == tasks.Function && c.key.ship == "" && !c.isNested()
+}
+
 // Trusted reports whether the tasks exclude workers that have only a worker token.
 func (c *Class) Trusted() bool { return c.key.trusted }
 
