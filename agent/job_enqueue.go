@@ -213,6 +213,7 @@ const scheduleKeyPrefix = "every/"
 // The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
 // keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each host has its own, see Config.Program.
+// If the keepers have the schedule, Every ends an equal one that an earlier call has left on this host.
 // If the name belongs to another function of another Config.Program, Every changes nothing and returns an error. o.Key must be empty.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
 	if name == "" || schedule == "" || o.Key != "" {
@@ -248,7 +249,11 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	}
 
 	req.Options.Program = a.cfg.Program
-	return a.ensureSchedule(ctx, name, req)
+	id, err := a.ensureSchedule(ctx, name, req)
+	if err == nil {
+		a.endLocalTwins(ctx, id, &req)
+	}
+	return id, err
 }
 
 // ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.

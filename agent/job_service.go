@@ -32,7 +32,7 @@ func withJobs[T any](ctx context.Context, q *queue, do func(context.Context) (T,
 	}
 
 	caller := func() jobs.Caller { return jobs.Caller{Owner: q.owner, FirstHost: q.firstHost} }
-	own, cancel := context.WithCancel(jobs.WithCaller(q.ctx, caller))
+	own, cancel := context.WithCancel(jobs.WithDeadlineOf(jobs.WithCaller(q.ctx, caller), ctx))
 	defer cancel()
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()

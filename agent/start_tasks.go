@@ -333,6 +333,7 @@ func (a *Agent) openOwners(context.Context) error {
 	a.keeper = a.newKeeper()
 	a.owners.Keeping = a
 	a.owners.RemembersKeepers = a.keeperMemory.hasKeepers
+	a.owners.AwaitSearch = (&poolSearch{a: a}).await
 	return nil
 }
 

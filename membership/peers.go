@@ -240,6 +240,7 @@ func (p *Pool) savePeers() {
 // rejoinLoop tries to reach absent peers, and saves the peers when they change.
 func (p *Pool) rejoinLoop() {
 	p.rejoin(startPeers)
+	p.noteSearch(func(s *Search) { s.TriesPeers = false })
 
 	again := time.NewTimer(backoff.Jitter(rejoinInterval))
 	var save <-chan time.Time // nil unless a change must be saved

@@ -46,6 +46,7 @@ type Pool struct {
 	tally     tally
 	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	seedTries seedTries
+	search    firstSearch
 	started   atomic.Pointer[time.Time] // when memberlist began to probe; nil before that
 	transport *transport
 	counters  guard.Counters
@@ -184,6 +185,11 @@ func (p *Pool) Start(ctx context.Context) error {
 		return fmt.Errorf("membership: start gossip: %w", err)
 	}
 	p.list = list
+
+	p.search.mu.Lock()
+	p.search.UntriedSeeds = len(*p.seeds.Load())
+	p.search.TriesPeers = true
+	p.search.mu.Unlock()
 
 	now := time.Now()
 	p.started.Store(&now)

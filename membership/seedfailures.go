@@ -36,7 +36,12 @@ func (p *Pool) SeedFailures() (list []SeedFailure) {
 var errNoAnswerYet = errors.New("it hasn't answered yet")
 
 // SettleSeeds ends the reports of SeedFailures as the answer of a seed does. It is for a user who has named another address.
-func (p *Pool) SettleSeeds() { p.seedTries.succeed() }
+func (p *Pool) SettleSeeds() {
+	p.seedTries.succeed()
+	if p.running() {
+		p.noteSeedTry(false, true)
+	}
+}
 
 // seedTries has the results of one round of seedLoop.
 type seedTries struct {

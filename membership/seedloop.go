@@ -65,6 +65,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 
 	var pause time.Duration
 	answered := false
+	isFirst := true
 	for ctx.Err() == nil {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
@@ -74,6 +75,11 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
 		}
+		if isFirst || found && !answered {
+			p.noteSeedTry(isFirst, found)
+			isFirst = false
+		}
+
 		if found {
 			answered = true
 			p.seedTries.succeed()
@@ -97,6 +103,16 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 	}
 }
 
+// noteSeedTry records the end of a try in the Search.
+func (p *Pool) noteSeedTry(isFirst, answered bool) {
+	p.noteSearch(func(s *Search) {
+		s.SeedAnswered = s.SeedAnswered || answered
+		if isFirst { // a later round has first tries too
+			s.UntriedSeeds = max(0, s.UntriedSeeds-1)
+		}
+	})
+}
+
 func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 	var rejected *NotAllowedError
 	if errors.As(err, &rejected) {
@@ -112,6 +128,10 @@ func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 // answered, or has an address of a present member.
 func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) {
 	addrs, err := p.resolve(ctx, sd)
+	if own := p.ownEndpoints(); slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return slices.Contains(own, a) }) {
+		p.noteSearch(func(s *Search) { s.SeedIsSelf = true })
+	}
+
 	present := p.presentAddrs()
 
 	others := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return present[a] })

@@ -143,6 +143,9 @@ func (s *OptionsSpec) Options() (o tasks.Options, err error) {
 // HasLimits reports whether the job shares a limit with other jobs.
 func (s *OptionsSpec) HasLimits() bool { return s.Limits != nil && len(*s.Limits) > 0 }
 
+// AppliesToPool reports whether the job has a key, a limit or a schedule. Only keepers can make those hold for a whole pool.
+func (s *OptionsSpec) AppliesToPool() bool { return s.Key != "" || s.HasLimits() || s.Every != "" }
+
 // Apply returns o with the options that are set in s, as for a retry. The start, the pace, the limits and the key of o stay.
 func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	o.Name = cmp.Or(s.Name, o.Name)

@@ -72,6 +72,14 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 		return "", nil
 	}
 
+	// A node that has passed a job on has searched already.
+	if o.AwaitSearch != nil && options.AppliesToPool() && senderOf(ctx) == nil {
+		o.AwaitSearch(ctx, deadlineOf(ctx))
+		if err := ctx.Err(); err != nil {
+			return "", err
+		}
+	}
+
 	pool, err := o.awaitPool(ctx)
 	if err != nil {
 		text := fmt.Sprintf("the job was not accepted: %v", err)

@@ -37,6 +37,9 @@ type Owners struct {
 	Keeping Keeping // nil in a pool that cannot have keepers
 	// RemembersKeepers reports whether this host knows of keepers, which the member list may lack. It may be nil.
 	RemembersKeepers func() bool
+	// AwaitSearch returns when this node knows whether its pool has keepers, or has given up. It leaves some time before
+	// deadline, unless that is zero. It may be nil.
+	AwaitSearch func(ctx context.Context, deadline time.Time)
 	// Pool is Transport for the member pool, which answers a submission only when it has the files.
 	Pool Peers
 	// Blobs has the contents of this node. It may be nil.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
@@ -83,6 +84,26 @@ func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, b
 		}
 	}
 	return schema.WithUser(context.WithValue(ctx, senderKey{}, s), s), done
+}
+
+type deadlineKey struct{}
+
+// WithDeadlineOf returns ctx with a record of the deadline of caller, if that has one. ctx itself doesn't expire.
+func WithDeadlineOf(ctx, caller context.Context) context.Context {
+	if deadline, found := caller.Deadline(); found {
+		return context.WithValue(ctx, deadlineKey{}, deadline)
+	}
+	return ctx
+}
+
+// deadlineOf returns the time at which the caller stops waiting, or the zero time.
+func deadlineOf(ctx context.Context) time.Time {
+	if deadline, found := ctx.Value(deadlineKey{}).(time.Time); found {
+		return deadline
+	}
+
+	deadline, _ := ctx.Deadline()
+	return deadline
 }
 
 // senderOf returns the sender of a forwarded submission, or nil.

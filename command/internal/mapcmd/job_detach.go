@@ -110,6 +110,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 
 	m.reportOmitted(sent > 0)
 	sender.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
+	m.WarnOfMissedKeepers(ctx, &req.Options, &run)
 	m.WarnOfNamesakes(ctx, &req.Options, &run)
 	if first != nil {
 		m.sayEarlyHint(first)

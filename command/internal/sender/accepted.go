@@ -58,6 +58,20 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 	return nil
 }
 
+// WarnOfMissedKeepers warns if a job with a key, limit or schedule stays with an agent that hasn't reached its pool.
+func (s *Sender) WarnOfMissedKeepers(ctx context.Context, job *api.OptionsSpec, run *api.Submitted) {
+	isOnThisHost := run.From == "" && job.Keep != api.KeepHere
+	if !job.AppliesToPool() || !isOnThisHost {
+		return
+	}
+
+	// The job is accepted, so a failed request only costs the warning.
+	if info, _ := s.Client.Info(ctx); info.JoinError != "" && info.Posture == "secured" {
+		s.Env.Warn("the job is stored on this host, because the agent hasn't reached its pool; " +
+			"note: if the pool has keepers, they don't know the job's key, limits or schedule")
+	}
+}
+
 // WarnOfNamesakes warns if a job is a new schedule, and the user has others with its name. It was probably meant to replace them.
 func (s *Sender) WarnOfNamesakes(ctx context.Context, job *api.OptionsSpec, run *api.Submitted) {
 	if job.Every == "" || job.Name == "" || run.Duplicate {
