@@ -39,7 +39,7 @@ func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 
 	file := project.PathStoredIn(what)
 	if dir := strings.TrimSuffix(path.Dir(file), "/bin"); dir != "." { // a virtualenv has bin/activate
-		return fmt.Sprintf("%q", file), fmt.Sprintf("add -exclude %s, and let the task create that directory", tasks.QuoteWord(dir))
+		return fmt.Sprintf("%q", file), fmt.Sprintf("add -exclude %s, and create that directory in the same command", tasks.QuoteWord(dir))
 	}
 	return fmt.Sprintf("%q", file), "delete the file, and let the task create it"
 }

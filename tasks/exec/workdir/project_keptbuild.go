@@ -82,7 +82,7 @@ func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.pr
 // mayKeepProducts reports whether the task can write to a lasting place where a build directory may be. That is the real
 // home directory, a mounted directory, or the project's own part of ~/.cache once a task has put something there.
 func (t *taskTimes) mayKeepProducts() bool {
-	if t.a.Task.HostHome || len(t.a.Task.Mounts) > 0 {
+	if t.writesOutsideCaches() {
 		return true
 	}
 
@@ -90,6 +90,8 @@ func (t *taskTimes) mayKeepProducts() bool {
 		return place.isCommon && hasOwnEntry(filepath.Join(t.caches.files(), place.name))
 	})
 }
+
+func (t *taskTimes) writesOutsideCaches() bool { return t.a.Task.HostHome || len(t.a.Task.Mounts) > 0 }
 
 // hasOwnEntry reports whether a directory contains anything but links, which lead to the caches that projects share.
 func hasOwnEntry(dir string) bool {
@@ -187,13 +189,15 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 	}
 
 	record.Plan(job)
-	t.keepEntry()
+	if t.writesOutsideCaches() {
+		t.keepEntry()
+	}
 	t.store().Save(record) // after an error, the next job compares with the older record, and so sees these edits again
 	return newTimePlan(&job), nil
 }
 
 // keepEntry puts a directory among the project's caches. An entry without any is removed after its task, and the
-// record with it, although the products may be in the real home directory or a mounted one.
+// record with it, although the products are in the real home directory or a mounted one.
 func (t *taskTimes) keepEntry() {
 	files, err := os.OpenRoot(t.caches.files()) // tasks can write there
 	if err != nil {
