@@ -71,8 +71,8 @@ func (m *Master) runActionsLocked(now time.Time) {
 			taskOf(a.Task).giveUp(w)
 		case schedule.AllBarred:
 			taskOf(a.Task).retrySetup()
-		case schedule.KeptForPath:
-			taskOf(a.Task).noteKeptForPath(w)
+		case schedule.KeptHere:
+			taskOf(a.Task).noteKeptHere(w, a.Why)
 		case schedule.Limit:
 			m.cfg.log().Warn("tasks: worker fails what others can run",
 				"worker", w.Info.Name, logs.Quoted("program", a.Program), logs.Quoted("cause", a.Text))

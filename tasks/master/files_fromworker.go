@@ -49,14 +49,16 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 	}
 
 	t.limitKeptChangesLocked(&o)
-	t.noteAwaitedChangesLocked(&o)
 
 	f := &outputFetch{t: t, a: a, w: a.worker(), link: l, boot: l.Peer().Boot, outcome: o}
 	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse
 	f.spec = t.Spec
 	f.workerSpeed = f.w.speed()
 	f.lost = a.untrackedFiles(&o).Lost
-	f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
+	f.arrived = func() {}
+	if !isBackgroundFetch(&o) {
+		f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
+	}
 	a.free()
 
 	ctx, cancel := context.WithCancel(m.ctx)
@@ -115,8 +117,13 @@ func (f *outputFetch) fetchInTurn(ctx context.Context) error {
 		f.kin = newResultKin(f.spec, f.workerSpeed)
 	}
 
-	f.w.fetching <- struct{}{}
-	defer func() { <-f.w.fetching }()
+	turns := f.w.fetching
+	if isBackgroundFetch(&f.outcome) {
+		turns = f.w.fetchingInBackground
+	}
+
+	turns <- struct{}{}
+	defer func() { <-turns }()
 	return f.fetchWhenRoom(ctx)
 }
 

@@ -17,26 +17,37 @@ type keptChanges struct {
 	awaited map[tasks.ID]bool // the cancelled tasks that only wait for their changes to arrive
 }
 
-// dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
-// A worker can't tell that from a halt of the job.
-func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
-	if o.Code != tasks.Cancelled {
-		return
+func (r *Run) allocKeptChangesLocked() *keptChanges {
+	extra := r.allocExtraLocked()
+	if extra.keptChanges == nil {
+		extra.keptChanges = &keptChanges{byTask: map[tasks.ID]int64{}}
 	}
+	return extra.keptChanges
+}
 
-	if isHalted := t.run.haltLocked().cause != nil; isHalted || t.Stop == 0 {
+// wasCancelledByUserLocked is false for a task that a halt has stopped. A worker can't tell the difference.
+func (t *task) wasCancelledByUserLocked() bool { return t.Stop != 0 && t.run.haltLocked().cause == nil }
+
+// dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
+func (t *task) dropUnwantedChangesLocked(o *tasks.Outcome) {
+	if o.Code == tasks.Cancelled && !t.wasCancelledByUserLocked() {
 		o.Outputs = slices.DeleteFunc(o.Outputs, project.IsKeptChanges)
 	}
 }
 
-// noteAwaitedChangesLocked is called when the files of an outcome begin to be fetched.
-func (t *task) noteAwaitedChangesLocked(o *tasks.Outcome) {
-	onlyChanges := len(o.Outputs) == 1 && project.IsKeptChanges(o.Outputs[0])
-	if o.Code != tasks.Cancelled || !onlyChanges || !hasFiles(o) {
+// isBackgroundFetch reports whether nobody waits for the files of an outcome, because they are only the kept changes of a
+// cancelled task. Such a download must not hold up the user's next job.
+func isBackgroundFetch(o *tasks.Outcome) bool {
+	return o.Code == tasks.Cancelled && !project.HasResults(o.Outputs)
+}
+
+// noteAwaitedChangesLocked is called when the worker of t has reported project.StoringStep.
+func (t *task) noteAwaitedChangesLocked() {
+	if !t.wasCancelledByUserLocked() {
 		return
 	}
 
-	kept := t.run.extra.keptChanges
+	kept := t.run.allocKeptChangesLocked()
 	if kept.awaited == nil {
 		kept.awaited = map[tasks.ID]bool{}
 	}
@@ -76,12 +87,7 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 		return
 	}
 
-	extra := t.run.allocExtraLocked()
-	if extra.keptChanges == nil {
-		extra.keptChanges = &keptChanges{byTask: map[tasks.ID]int64{}}
-	}
-	kept := extra.keptChanges
-
+	kept := t.run.allocKeptChangesLocked()
 	kept.total -= kept.byTask[t.ID]
 	delete(kept.byTask, t.ID)
 

@@ -40,8 +40,17 @@ func (t *task) describeFiles(what *tasks.Task) {
 		t.allocExtra().placing = &placing{Files: schedule.Files{List: files}, lacksJobFiles: hasJobFiles}
 	}
 
-	if what.Project != nil && len(files) > 0 && !t.run.FromInputs() { // a list needs all workers
-		t.extra.placing.addResultsOf(what)
+	if what.Project == nil || t.run.FromInputs() { // a list needs all workers
+		return
+	}
+
+	// Even for a small project, a command's worker has the build caches and the path that build files contain.
+	if len(files) > 0 || what.Callee == nil {
+		extra := t.allocExtra()
+		if extra.placing == nil {
+			extra.placing = &placing{}
+		}
+		extra.placing.addResultsOf(what)
 	}
 }
 
@@ -68,6 +77,9 @@ func (p *placing) addResultsOf(what *tasks.Task) {
 	results := schedule.File{Key: p.resultsKey}
 	for _, part := range project.AllParts(what) {
 		results.Bytes += part.Size
+	}
+	if what.Callee == nil {
+		results.Bytes = max(results.Bytes, schedule.MinSavedBytes)
 	}
 	p.List = append(p.List, results)
 }
@@ -150,11 +162,20 @@ func (a *attempt) noteInputsHeld(o *tasks.Outcome) {
 		return
 	}
 
+	m := a.t.run.m
 	for _, f := range files.List {
-		if f.Key != a.t.extra.placing.resultsKey {
-			a.t.run.m.cfg.Hints.Note(f.Key, a.worker().ID)
+		// A project belongs to its first worker until another returns files, see noteLatestResults.
+		isTaken := f.Key == a.t.extra.placing.resultsKey && slices.ContainsFunc(m.cfg.Hints.Holders(f.Key), m.isOtherHostLocked)
+		if !isTaken {
+			m.cfg.Hints.Note(f.Key, a.worker().ID)
 		}
 	}
+}
+
+// isOtherHostLocked reports whether a node is a member, and not this one.
+func (m *Master) isOtherHostLocked(node string) bool {
+	w := m.roster.workers[node]
+	return w != nil && w.Listed && !w.IsLocal
 }
 
 // noteResultHeld lets the worker cache an output file that has arrived as c, and that it knows by name.

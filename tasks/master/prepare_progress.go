@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -84,6 +85,11 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	if a == nil || a.hasRun() || m.closed {
 		return
 	}
+	if report.Step == project.StoringStep { // it follows the program, so it is no preparation
+		a.t.noteAwaitedChangesLocked()
+		return
+	}
+
 	a.begin()
 	if report.AwaitsSpace {
 		m.sched.SetAsideForSpace(a.seat)

@@ -48,7 +48,7 @@ func (f *Follower) Notify() {
 			f.run.noticeLocked("wait", "waiting: "+why)
 		}
 	})
-	f.run.noticeKeptForPathLocked()
+	f.run.noticeKeptHereLocked()
 }
 
 // waitReason returns the reason why t does not start or end, or nil. known is that of schedule.Scheduler.Wait.

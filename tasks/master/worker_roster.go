@@ -30,7 +30,7 @@ var digits = text.MustCompile(`[0-9]`)
 func (ro *roster) ensureLocked(node string) *worker {
 	w := ro.workers[node]
 	if w == nil {
-		w = &worker{m: ro.m, fetching: make(chan struct{}, maxFetches)}
+		w = &worker{m: ro.m, fetching: make(chan struct{}, maxFetches), fetchingInBackground: make(chan struct{}, 1)}
 		w.ID = node
 		w.Owner = w
 		w.IsLocal = node == ro.m.cfg.Node

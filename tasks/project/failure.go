@@ -16,6 +16,10 @@ const KeptChanges = ".scagent-changes"
 // MaxKeptBytes bounds the kept changes of a job.
 const MaxKeptBytes = 64 << 20
 
+// StoringStep is the step that a worker reports when the program of a cancelled task has stopped, and KeptChanges is all
+// that the task will return. Masters compare the text.
+const StoringStep = "stores the changes of the cancelled task"
+
 // IsKeptChanges reports whether an output is KeptChanges.
 func IsKeptChanges(f tasks.OutputFile) bool { return f.Name == KeptChanges }
 

@@ -15,8 +15,8 @@ const (
 	minWindow       = 64
 	maxWindow       = 256
 
-	// minSavedBytes is the smallest transfer that is worth a worker with more load.
-	minSavedBytes = 1 << 20
+	// MinSavedBytes is the smallest transfer that is worth a worker with more load.
+	MinSavedBytes = 1 << 20
 )
 
 // File is an input of a task.
@@ -37,7 +37,7 @@ type Files struct {
 // it gets one of them.
 func (f *Files) AddSiblings(key hints.Key) {
 	f.siblings = key
-	f.List = append(f.List, File{Key: key, Bytes: minSavedBytes})
+	f.List = append(f.List, File{Key: key, Bytes: MinSavedBytes})
 }
 
 // attractSiblings is called when t goes to w.
@@ -234,7 +234,7 @@ func (s *Scheduler) preferHolder(t *Task, picked *Worker) *Worker {
 
 	best := picked
 	most := s.heldBytes(files, picked)
-	worthMoreLoad := most + minSavedBytes
+	worthMoreLoad := most + MinSavedBytes
 
 	for _, w := range s.holdersOf(t) {
 		held := s.heldBytes(files, w)

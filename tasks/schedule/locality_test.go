@@ -38,7 +38,7 @@ func (b *placed) heldBy(holders ...string) func(*Task, *tasks.Submission) {
 	return func(t *Task, _ *tasks.Submission) {
 		t.Inputs = uint16(len(b.files) + 1)
 		key := hints.KeyOf(fmt.Sprintf("%032x", t.Inputs))
-		b.files[t] = &Files{List: []File{{key, minSavedBytes}}}
+		b.files[t] = &Files{List: []File{{key, MinSavedBytes}}}
 		for _, id := range holders {
 			b.s.Hints.Note(key, id)
 		}

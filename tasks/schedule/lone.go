@@ -36,6 +36,15 @@ func (w *Worker) loadWith(c *Class) float64 {
 	return w.load() + float64(max(1, c.key.slots))/float64(max(1, w.Info.Slots))
 }
 
+// KeepReason says why a project runs on the submitter's host, although its user may expect another worker.
+type KeepReason uint8
+
+const (
+	UsesPath    KeepReason = iota + 1 // the other worker can't mount the project at the path that the task uses
+	IsPrepared                        // only the submitter's host has the task's setup or image ready
+	OtherIsBusy                       // the other worker is larger, but has more load
+)
+
 // placeLone returns the worker for the lone task t, or nil if none has room. If only the project's
 // path keeps t on the submitter's host, it also returns the worker that would have got t otherwise.
 func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
@@ -83,10 +92,36 @@ func (s *Scheduler) placeLone(t *Task) (chosen, passedOver *Worker) {
 // assignLone gives t to the worker that placeLone has chosen.
 func (s *Scheduler) assignLone(t *Task, w, passedOver *Worker) {
 	t = s.choose(t, w)
-	if passedOver != nil {
-		s.act(Action{Kind: KeptForPath, Task: t, Worker: passedOver})
-	}
+	s.explainKeeping(t, w, passedOver)
 	s.assign(t, w)
+}
+
+// explainKeeping reports the action KeptHere if the project of t is about to run on the submitter's host, in
+// place of passedOver or of a larger worker. passedOver may be nil.
+func (s *Scheduler) explainKeeping(t *Task, chosen, passedOver *Worker) {
+	c := t.Class
+	if passedOver != nil {
+		s.act(Action{Kind: KeptHere, Task: t, Worker: passedOver, Why: UsesPath})
+		return
+	}
+	if !c.key.hasProject || !c.isSubmitter(chosen) || c.prefer != nil {
+		return
+	}
+
+	largest := chosen
+	for _, w := range s.workers {
+		if w != nil && w.Info.Slots > largest.Info.Slots && s.mayRun(t, w) {
+			largest = w
+		}
+	}
+
+	switch {
+	case largest == chosen:
+	case largest.hasFreeSlots(c) && c.warmthOf(chosen) > c.warmthOf(largest):
+		s.act(Action{Kind: KeptHere, Task: t, Worker: largest, Why: IsPrepared})
+	default:
+		s.act(Action{Kind: KeptHere, Task: t, Worker: largest, Why: OtherIsBusy})
+	}
 }
 
 // offerElsewhere is called when w is about to take the lone task t because it was woken first. It assigns t
@@ -98,9 +133,10 @@ func (s *Scheduler) offerElsewhere(t *Task, w *Worker) bool {
 	switch {
 	case best == nil:
 		return false
-	case best == w && passedOver == nil:
+	case best == w:
+		s.explainKeeping(t, w, passedOver)
 		return false
-	case best != w && (!best.hasFreeSlots(t.Class) || s.next(best, false) != t):
+	case !best.hasFreeSlots(t.Class) || s.next(best, false) != t:
 		return false
 	}
 

@@ -74,7 +74,7 @@ func TestPlaceOfLoneTask(t *testing.T) {
 
 				passedOver := ""
 				for a := range b.s.Actions(b.now) {
-					if a.Kind == KeptForPath {
+					if a.Kind == KeptHere {
 						passedOver = a.Worker.ID
 					}
 				}
@@ -83,6 +83,34 @@ func TestPlaceOfLoneTask(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestProjectOnSmallerOwnHostIsExplained(t *testing.T) {
+	withSetup := func(_ *Task, s *tasks.Submission) { s.Task.Setup = &tasks.Setup{Line: "npm ci"} }
+
+	for _, want := range []KeepReason{OtherIsBusy, IsPrepared} {
+		b := newHome([]int{2, 8})
+		for _, w := range b.workers {
+			w.Info.Setups = true
+		}
+
+		task := b.queue("a", inProject, withSetup)
+		if want == OtherIsBusy {
+			b.workers[1].Info.Others = 0.9
+		} else {
+			b.workers[0].environments.add(task.Class.environment)
+		}
+
+		var got KeepReason
+		for a := range b.s.Actions(b.now) {
+			if a.Kind == KeptHere {
+				got = a.Why
+			}
+		}
+		if task.Worker != b.workers[0] || got != want {
+			t.Errorf("the task goes to %s for reason %d, want w0 and %d", task.Worker.ID, got, want)
+		}
 	}
 }
 

@@ -92,19 +92,19 @@ func New() *Scheduler {
 type ActionKind uint8
 
 const (
-	Assign      ActionKind = iota + 1 // send Task to Worker
-	Recall                            // ask Worker to return Tasks, which have not started
-	Refuse                            // end Task: Worker, the only one that may run it, has too little room, even if idle
-	Limit                             // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
-	Lift                              // Worker gets all tasks of Program again
-	Wait                              // call Wake for Worker after For
-	Match                             // Worker has more free slots now, and may match a submission
-	Forget                            // Worker is gone, and has no tasks: call Remove unless something else needs it
-	GiveUp                            // end Task: only barred workers are left for it, the first of which is Worker
-	Announce                          // tell Worker that it will probably get Task, which is queued
-	Withdraw                          // tell Worker that the announcement of Task has ended
-	AllBarred                         // only barred workers are left for Task, which stays queued; the first is Worker
-	KeptForPath                       // Task runs on the submitter's host and not on Worker, which can't mount its project
+	Assign    ActionKind = iota + 1 // send Task to Worker
+	Recall                          // ask Worker to return Tasks, which have not started
+	Refuse                          // end Task: Worker, the only one that may run it, has too little room, even if idle
+	Limit                           // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
+	Lift                            // Worker gets all tasks of Program again
+	Wait                            // call Wake for Worker after For
+	Match                           // Worker has more free slots now, and may match a submission
+	Forget                          // Worker is gone, and has no tasks: call Remove unless something else needs it
+	GiveUp                          // end Task: only barred workers are left for it, the first of which is Worker
+	Announce                        // tell Worker that it will probably get Task, which is queued
+	Withdraw                        // tell Worker that the announcement of Task has ended
+	AllBarred                       // only barred workers are left for Task, which stays queued; the first is Worker
+	KeptHere                        // Task runs on the submitter's host and not on Worker, for the reason Why
 )
 
 // Action is something that the Scheduler has decided.
@@ -116,6 +116,7 @@ type Action struct {
 	For     time.Duration
 	Program string
 	Text    string
+	Why     KeepReason
 }
 
 // Due reports whether Actions has something to decide. Most changes need no decision.

@@ -169,7 +169,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	}
 
 	if !m.o.JSON && !m.o.JSONStream { // a script expects a result for each task
-		job.Leaves = func() bool { return m.LeavesBeforeChanges(m.batch.Run) }
+		job.Leaves = func() bool { return m.Stop.Signalled() && m.LeavesBeforeChanges(m.batch.Run) }
 	}
 
 	// Nothing waits for feed: it can block on standard input after the last task has ended.

@@ -63,6 +63,25 @@ func TestDroppedChangeIsNamed(t *testing.T) {
 	})
 }
 
+func TestStoredChangesDoNotHoldUpNextJob(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.Delay(200 * time.Millisecond)
+		p.took("submit -on n2 -project edit list")
+		usual := p.took("submit -on n2 -project edit list")
+
+		for _, name := range []string{"a", "b", "c"} {
+			p.detach("noise," + name + ",20000000 hang")
+			time.Sleep(2 * time.Second)
+			p.run(0, "cancel last")
+		}
+		time.Sleep(500 * time.Millisecond)
+
+		if took := p.took("submit -on n2 -project edit list"); took > usual+200*time.Millisecond {
+			t.Errorf("the next job took %v, and %v before", took, usual)
+		}
+	})
+}
+
 func TestInterruptDoesNotWaitForKeptChanges(t *testing.T) {
 	const delay = 200 * time.Millisecond
 

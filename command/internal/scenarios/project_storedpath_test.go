@@ -135,3 +135,12 @@ func TestStopOfWorkerUsesNoAttemptOfTaskThatWaits(t *testing.T) {
 		p.run(0, "wait %s", waiting)
 	})
 }
+
+func TestSmallProjectStaysWithItsWorker(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(0, "submit -project edit storepath,CMakeCache.txt")
+		for range 10 { // two equal workers have different paths
+			p.run(0, "submit -project edit checkpath,CMakeCache.txt")
+		}
+	})
+}

@@ -85,8 +85,12 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		},
 	}
 
+	hasLeft := false
 	if !f.o.JSON && !f.o.JSONStream { // a script expects a result for each task
-		job.Leaves = func() bool { return f.LeavesBeforeChanges(f.id) }
+		job.Leaves = func() bool {
+			hasLeft = f.LeavesBeforeChanges(f.id)
+			return hasLeft
+		}
 	}
 
 	defer func() { f.bar.Clear() }() // a notice replaces f.bar
@@ -106,7 +110,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	syncErr := follow.FinishFiles(ctx, f.Env, f.files, nil)
 
 	switch {
-	case f.Stop.Signalled():
+	case f.Stop.Signalled(), hasLeft:
 		return cmdutil.ExitCancelled, nil
 	case !complete:
 		return 0, follow.CutShort(job.Broken, f.id.Short())

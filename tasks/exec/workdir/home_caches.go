@@ -28,7 +28,10 @@ import (
 //
 // The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks run,
 // the project's entry has symlinks to them.
-type HomeCaches struct {
+type HomeCaches struct{ *homeCaches }
+
+// homeCaches is separate so that HomeCaches stays comparable.
+type homeCaches struct {
 	dirs  *dircache.Cache
 	times timePlans
 
@@ -53,7 +56,7 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 		RemoveAll: RemoveAll,
 		Logger:    logger,
 	})
-	return &HomeCaches{dirs: dirs, holders: map[string]int{}}
+	return &HomeCaches{&homeCaches{dirs: dirs, holders: map[string]int{}}}
 }
 
 // Sweep removes what earlier agents have left half made, and applies the budget.

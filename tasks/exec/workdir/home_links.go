@@ -90,7 +90,9 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 		}
 	}
 	l.linkMixed()
-	l.configureUV(t, s.Env) // an error: uv follows the link
+	if d.usesUV(t) {
+		l.configureUV(t, s.Env) // an error: uv follows the link
+	}
 }
 
 // resolve returns the path of a cache without symlinks. A shared cache then has the same path in all projects.

@@ -4,17 +4,33 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const (
 	uvCache  = "cache/uv" // in the project's entry; uv uses ~/.cache on macOS too
 	uvConfig = ".config/uv/uv.toml"
 )
+
+// uvCommand matches a command line that calls uv.
+var uvCommand = text.MustCompile(`\buvx?\b`)
+
+// usesUV reports whether a task is likely to call uv. Other tasks don't get its configuration file, so that
+// their home directory has no ~/.config.
+func (d *Dir) usesUV(t *tasks.Task) bool {
+	if uvCommand.MatchString(t.Shell) || slices.ContainsFunc(t.Argv, uvCommand.MatchString) {
+		return true
+	}
+
+	_, err := os.Lstat(filepath.Join(d.path, "uv.lock"))
+	return err == nil
+}
 
 // configureUV gives uv the real path of its shared cache, because "uv cache clean" fails if the cache
 // directory is a symlink. A user-level configuration file leaves the task's environment unchanged, and

@@ -149,6 +149,9 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 	if d.keepsChanges && len(c.items)+len(c.formers) == 0 {
 		return c.out, nil
 	}
+	if d.beforeKeeping != nil {
+		d.beforeKeeping()
+	}
 	if d.keepsChanges {
 		c.limitKeptChanges()
 	}

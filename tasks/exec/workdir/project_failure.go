@@ -58,8 +58,16 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 		return nil
 	}
 
+	// A user who has pressed Ctrl-C needn't wait while the changes are packed and downloaded.
+	if code == tasks.Cancelled && !hasResults(a.Task, code) && a.Waiting != nil {
+		d.beforeKeeping = func() { a.Waiting(project.StoringStep) }
+	}
+
 	d.keepsChanges = true
-	defer func() { d.keepsChanges = false }()
+	defer func() {
+		d.keepsChanges = false
+		d.beforeKeeping = nil
+	}()
 
 	got, _ := d.Collect(ctx, afterFailure(a, true))
 	for i := range got.Files {

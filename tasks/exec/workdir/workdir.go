@@ -38,7 +38,8 @@ type Dir struct {
 	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
 	unlisted string           // a name at the top that a topWalk skips; may be empty
 
-	keepsChanges bool // Collect makes project.KeptChanges
+	keepsChanges  bool   // Collect makes project.KeptChanges
+	beforeKeeping func() // is called when Collect has found changes for that; may be nil
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called

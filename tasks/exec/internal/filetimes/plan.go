@@ -100,7 +100,7 @@ func (r *Record) Plan(job Job) {
 	}
 	r.LastEnd = min(r.LastEnd, job.Began)
 
-	var ordered []*File
+	var all, changed []*File
 	names := map[string]bool{}
 	for _, part := range job.Parts {
 		for i := range part.Files {
@@ -112,14 +112,14 @@ func (r *Record) Plan(job Job) {
 				r.planUnchanged(f, &before)
 			} else {
 				r.planChanged(f, &job, isKnown && f.hasOtherContents(&before))
+				changed = append(changed, f)
 			}
-
-			if !f.Unordered {
-				ordered = append(ordered, f)
-			}
+			all = append(all, f)
 		}
 	}
-	keepOrder(ordered)
+
+	r.followRestored(changed, &job)
+	keepOrder(slices.DeleteFunc(all, func(f *File) bool { return f.Unordered }))
 
 	isCrowded := len(r.Results) > 2*project.MaxFiles
 	maps.DeleteFunc(r.Results, func(name string, result Result) bool {
@@ -155,7 +155,7 @@ func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 
 	result, wasBuilt := r.Results[f.Name]
 	isFirstJob := r.SentAt == 0
-	isBackdated := f.Sent < r.SentAt-maxRounding
+	isBackdated := r.isBackdated(f)
 
 	switch {
 	case f.Sent > job.SentAt+maxScanTime:
@@ -174,6 +174,29 @@ func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 		f.Unordered = isBackdated && job.SentAt >= r.SentAt
 	}
 }
+
+// followRestored keeps the order among the changed files if some were restored with old times. An unpacked release may
+// have a new grammar, for example, and a generated parser with a later time that is just as old.
+func (r *Record) followRestored(changed []*File, job *Job) {
+	var oldest *File
+	for _, f := range changed {
+		if isRestored := f.Unordered && f.EditedAt != 0; isRestored && (oldest == nil || f.Sent < oldest.Sent) {
+			oldest = f
+		}
+	}
+	if oldest == nil {
+		return
+	}
+
+	later := slices.DeleteFunc(changed, func(f *File) bool { return f.Sent < oldest.Sent || f.Sent > job.SentAt+maxScanTime })
+	for _, f := range later {
+		f.Unordered = r.isBackdated(f)
+	}
+	keepOrder(later)
+}
+
+// isBackdated reports whether a changed file has a time from before the last job, so that nobody has just saved it.
+func (r *Record) isBackdated(f *File) bool { return f.Sent < r.SentAt-maxRounding }
 
 func (r *Record) planEdit(f *File, job *Job) {
 	if f.Sent <= r.LastEnd || f.Sent > job.Began {

@@ -230,3 +230,22 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 		d.wantBuilt("ab")
 	})
 }
+
+func TestRestoredFilesKeepTheirOrder(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.wantBuilt("ab")
+
+		// b is generated from a. It gets a later time, but the same contents.
+		d.save("a")
+		d.backdate("a", 48*time.Hour)
+		d.backdate("b", 24*time.Hour)
+
+		for range 2 {
+			k := d.start()
+			if k.files["b"].Shown <= k.files["a"].Shown {
+				d.t.Errorf("the times are %+v, want b to be newer", k.files)
+			}
+			d.end(k)
+		}
+	})
+}

@@ -9,21 +9,32 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// noteKeptForPath tells the followers why t runs on the submitter's host and not on a better worker.
-func (t *task) noteKeptForPath(passedOver *worker) {
-	what, err := wire.DecodeTask(t.Spec)
-	if err != nil {
-		return
+// noteKeptHere tells the followers why t runs on the submitter's host and not on another worker.
+func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
+	name := other.Info.Name
+	reason := name + " is busy"
+	remedy := "add -on " + tasks.QuoteWord(name)
+
+	switch why {
+	case schedule.IsPrepared:
+		reason = "its setup or image is ready here"
+	case schedule.UsesPath:
+		what, err := wire.DecodeTask(t.Spec)
+		if err != nil {
+			return
+		}
+
+		var where string
+		where, remedy = describeUseOfPath(&what)
+		reason = fmt.Sprintf("%s contains the project's absolute path, which %s can't mount", where, name)
 	}
 
-	where, remedy := describeUseOfPath(&what)
-	name := passedOver.Info.Name
-	t.run.allocExtraLocked().keptForPath = fmt.Sprintf("running on this host, because %s contains the project's absolute path, "+
-		"which %s can't mount; hint: to run on %s, %s", where, name, name, remedy)
-	t.run.noticeKeptForPathLocked()
+	t.run.allocExtraLocked().keptHere = fmt.Sprintf("running on this host, because %s; hint: to run on %s, %s", reason, name, remedy)
+	t.run.noticeKeptHereLocked()
 }
 
 // describeUseOfPath returns the part of a task that contains its project's path, and how to do without it.
@@ -44,10 +55,10 @@ func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 	return fmt.Sprintf("%q", file), "delete the file, and let the task create it"
 }
 
-// noticeKeptForPathLocked sends the text of noteKeptForPath, if there is one. The submitter usually
+// noticeKeptHereLocked sends the text of noteKeptHere, if there is one. The submitter usually
 // asks for notices only after the task was assigned.
-func (r *Run) noticeKeptForPathLocked() {
-	if r.extra != nil && r.extra.keptForPath != "" {
-		r.noticeLocked("path", r.extra.keptForPath)
+func (r *Run) noticeKeptHereLocked() {
+	if r.extra != nil && r.extra.keptHere != "" {
+		r.noticeLocked("path", r.extra.keptHere)
 	}
 }
