@@ -1,0 +1,64 @@
+package master
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// noteKeptHere tells the followers why t runs on the submitter's host and not on another worker.
+func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
+	name := other.Info.Name
+	reason := name + " is busy"
+	remedy := "add -on " + tasks.QuoteWord(name)
+
+	switch why {
+	case schedule.IsPrepared:
+		reason = "its setup or image is ready here"
+	case schedule.UsesPath:
+		what, err := wire.DecodeTask(t.Spec)
+		if err != nil {
+			return
+		}
+
+		var where string
+		where, remedy = describeUseOfPath(&what)
+		reason = fmt.Sprintf("%s contains the project's absolute path, which %s can't mount", where, name)
+	}
+
+	t.run.allocExtraLocked().keptHere = fmt.Sprintf("running on this host, because %s; hint: to run on %s, %s", reason, name, remedy)
+	t.run.noticeKeptHereLocked()
+}
+
+// describeUseOfPath returns the part of a task that contains its project's path, and how to do without it.
+func describeUseOfPath(what *tasks.Task) (where, remedy string) {
+	for _, name := range slices.Sorted(maps.Keys(what.Env)) {
+		if project.NeedsPath(&tasks.Task{Project: what.Project, Env: map[string]string{name: what.Env[name]}}) {
+			return "the variable " + name, "don't pass it with -env"
+		}
+	}
+	if project.NeedsPath(what) {
+		return "the command", "use relative paths"
+	}
+
+	file := project.PathStoredIn(what)
+	if dir := strings.TrimSuffix(path.Dir(file), "/bin"); dir != "." { // a virtualenv has bin/activate
+		return fmt.Sprintf("%q", file), fmt.Sprintf("add -exclude %s, and create that directory in the same command", tasks.QuoteWord(dir))
+	}
+	return fmt.Sprintf("%q", file), "delete the file, and let the task create it"
+}
+
+// noticeKeptHereLocked sends the text of noteKeptHere, if there is one. The submitter usually
+// asks for notices only after the task was assigned.
+func (r *Run) noticeKeptHereLocked() {
+	if r.extra != nil && r.extra.keptHere != "" {
+		r.noticeLocked("path", r.extra.keptHere)
+	}
+}
