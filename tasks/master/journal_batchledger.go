@@ -145,6 +145,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 
 		CancelledBy: b.stored.item.CancelledBy,
 	}
+	rec.Options.Limits = b.limitsTextLocked()
 	if rec.Options.Detached {
 		rec.Blocks = len(b.stored.item.Blocks)
 	}

@@ -28,6 +28,7 @@ type restore struct {
 	blocks     []*restoredBlock           // in the order of their ids
 	lostBlock  tasks.ID                   // the last block that cannot be read; its run is unknown
 	over       []*Batch                   // batches that have ended since the last record of theirs
+	oldLimits  []*Run                     // runs whose record lacks the limits of their change
 
 	isBackup      bool
 	backupChanges []journal.Record // see preventRepetition
@@ -88,6 +89,10 @@ func (m *Master) restoreLocked() error {
 		rs.removeOrphanedCheckpoints()
 	} else {
 		rs.holdFilesOfAside()
+	}
+
+	for _, r := range rs.oldLimits {
+		r.saveLimitsLocked()
 	}
 
 	m.retention.Sort()

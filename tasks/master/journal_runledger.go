@@ -125,6 +125,7 @@ func (r *Run) encodeSubmissionLocked(s *tasks.Submission, spec []byte) []byte {
 		QueuedAt: r.tasks[0].queuedAt,
 		Tasks:    make([]record.Task, len(r.tasks)),
 	}
+	rec.Options.Limits = r.limitsTextLocked()
 
 	for i, t := range r.tasks {
 		rec.Tasks[i].ID = t.ID

@@ -1,6 +1,8 @@
 package master
 
 import (
+	"cmp"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/limits"
@@ -24,8 +26,12 @@ type placement struct {
 
 func (t *task) hasLimits() bool { return t.run.Options.Limits != "" }
 
-func (r *Run) limits() []tasks.Limit {
-	parsed, _ := tasks.ParseLimits(r.Options.Limits) // checked at the submission
+// limitsTextLocked returns the limits that are in force for r, in the format of Options.Limits.
+func (r *Run) limitsTextLocked() string { return cmp.Or(r.changeLocked().Limits, r.Options.Limits) }
+
+// limitsLocked returns the limits that are in force for r.
+func (r *Run) limitsLocked() []tasks.Limit {
+	parsed, _ := tasks.ParseLimits(r.limitsTextLocked()) // checked at the submission or change
 	return parsed
 }
 
@@ -73,7 +79,7 @@ type limitWait struct{}
 
 func (limitWait) add(t *task) {
 	rank := limits.Rank{Priority: t.run.Priority(), ID: t.ID}
-	t.allocExtra().limits.ticket = t.run.m.limits.Enter(t, t.run.Options.Limits, placement{t.Class, t.Bound}, rank)
+	t.allocExtra().limits.ticket = t.run.m.limits.Enter(t, t.run.limitsTextLocked(), placement{t.Class, t.Bound}, rank)
 }
 
 func (limitWait) remove(t *task) {
@@ -130,13 +136,13 @@ func (t *task) takeLimits(w *worker) bool {
 	if t.allocExtra().limits.hold != nil {
 		return true
 	}
-	if t.yieldsToRival() || !m.limits.HasRoom(t.run.limits()) {
+	if t.yieldsToRival() || !m.limits.HasRoom(t.run.limitsLocked()) {
 		t.awaitLimits()
 		return false
 	}
 
 	t.leaveLimits()
-	t.extra.limits.hold = m.limits.Take(t.run.limits())
+	t.extra.limits.hold = m.limits.Take(t.run.limitsLocked())
 	return true
 }
 
@@ -161,4 +167,6 @@ func (t *task) yieldsToRival() bool {
 }
 
 // limitsHaveRoom reports whether the limits of t allow a further attempt now.
-func (t *task) limitsHaveRoom() bool { return !t.hasLimits() || t.run.m.limits.HasRoom(t.run.limits()) }
+func (t *task) limitsHaveRoom() bool {
+	return !t.hasLimits() || t.run.m.limits.HasRoom(t.run.limitsLocked())
+}

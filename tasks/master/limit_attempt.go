@@ -38,7 +38,7 @@ func (a *attempt) inheritHold() {
 	hold := t.allocExtra().limits.hold
 	t.extra.limits.hold = nil
 	if hold == nil {
-		hold = t.run.m.limits.Take(t.run.limits())
+		hold = t.run.m.limits.Take(t.run.limitsLocked())
 	}
 	a.allocExtra().limits.hold = hold
 }

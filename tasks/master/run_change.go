@@ -12,12 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A change holds a run, or replaces its priority or its limit. The options of the run are constant, so the change is a
+// A change holds a run, or replaces its priority or a limit. The options of the run are constant, so the change is a
 // record of its own. All tasks of a changed run pass its pacing (run_pacing.go) on their way to a queue, also those that
 // return from a worker.
 
@@ -28,7 +29,8 @@ const leastBatchWindow = 1000
 type Settings struct {
 	Held     bool
 	Priority int
-	AtOnce   int // 0: no limit
+	AtOnce   int    // 0: no limit
+	Limits   string // as in tasks.Options
 }
 
 // changeTurn lets one change at a time write its records and take effect. Master.mu guards it.
@@ -51,7 +53,16 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 		}
 	}
 
-	m := r.m
+	err := r.m.change(ctx, c, func() ([]*Run, error) { return r.m.runsToChangeLocked(r.id, c) })
+	if err == nil && c.Limit != (tasks.Limit{}) {
+		r.m.syncJournal() // for saveLimitsLocked
+	}
+	return err
+}
+
+// change stores and applies a valid change. It calls selectLocked for the open runs to change,
+// once no other change is in progress.
+func (m *Master) change(ctx context.Context, c tasks.Change, selectLocked func() ([]*Run, error)) error {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
@@ -66,7 +77,14 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 		m.changing.ended.ring()
 	}()
 
-	sums, records, err := m.planChangeLocked(r.id, c)
+	if m.closed {
+		return ErrClosed
+	}
+	runs, err := selectLocked()
+	if err != nil {
+		return err
+	}
+	sums, records, err := m.planChangeLocked(runs, c)
 	if err != nil {
 		return err
 	}
@@ -95,21 +113,29 @@ type changedRun struct {
 	sum record.Change
 }
 
-// planChangeLocked checks a change of a job, and returns what it makes of each open run.
-func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRun, records []journal.Record, _ error) {
-	if m.closed {
-		return nil, nil, ErrClosed
-	}
+// runsToChangeLocked returns the open runs of a job, or an error if the change doesn't apply to it.
+func (m *Master) runsToChangeLocked(id tasks.ID, c tasks.Change) ([]*Run, error) {
 	runs := m.openRunsLocked(id)
 	if len(runs) == 0 && c != (tasks.Change{Detach: true}) { // a job that has ended needs no client
-		return nil, nil, fmt.Errorf("%w, so %s can't be changed; hint: rerun it with: scagent retry %s", tasks.ErrEnded, id.Short(), id)
+		return nil, fmt.Errorf("%w, so %s can't be changed; hint: rerun it with: scagent retry %s", tasks.ErrEnded, id.Short(), id)
 	}
+	return runs, nil
+}
 
+// planChangeLocked checks a change, and returns what it makes of each run.
+func (m *Master) planChangeLocked(runs []*Run, c tasks.Change) (sums []changedRun, records []journal.Record, err error) {
 	for _, r := range runs {
 		if err := r.checkLimit(c.AtOnce); err != nil {
 			return nil, nil, err
 		}
+
 		sum := r.changeLocked().With(c, m.cfg.Now())
+		if c.Limit != (tasks.Limit{}) {
+			if sum.Limits, err = r.limitsWithLocked(c.Limit); err != nil {
+				return nil, nil, err
+			}
+		}
+
 		sums = append(sums, changedRun{r, sum})
 		if r.durable {
 			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sum)})
@@ -120,11 +146,15 @@ func (m *Master) planChangeLocked(id tasks.ID, c tasks.Change) (sums []changedRu
 	}
 
 	if len(records) > 0 {
-		if err := m.cfg.CheckNeed(release.Changes.Need()); err != nil {
+		// Any keeper may lead next, and an older one could not change the limit back.
+		feature := release.Changes
+		if c.Limit != (tasks.Limit{}) {
+			feature = release.LimitChanges
+		}
+		if err := m.cfg.CheckNeed(feature.Need()); err != nil {
 			return nil, nil, refusal.Error(err.Error())
 		}
 		m.need = m.need.Max(release.Changes.Need())
-
 	}
 	return sums, records, nil
 }
@@ -245,7 +275,15 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	for _, t := range unsent {
 		t.block(r.pacingLocked())
 	}
+
+	oldLimits := r.limitsTextLocked()
+	m.backlog.removeLocked(r)
 	r.setChangeLocked(c)
+	m.backlog.addLocked(r)
+	if r.limitsTextLocked() != oldLimits {
+		r.saveLimitsLocked()
+	}
+
 	if wasHeld && !c.Held {
 		r.countHoldLocked()
 	}
@@ -267,7 +305,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 	}
 
 	s := r.settingsLocked()
-	m.cfg.log().Info("tasks: job changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce)
+	m.cfg.log().Info("tasks: job changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce, logs.Quoted("limits", s.Limits))
 }
 
 // holdReason returns the reason why the tasks of a held run wait.
@@ -286,7 +324,7 @@ func (r *Run) settingsLocked() Settings {
 	}
 
 	c := r.changeLocked()
-	s := Settings{Held: c.Held, Priority: r.Priority()}
+	s := Settings{Held: c.Held, Priority: r.Priority(), Limits: r.limitsTextLocked()}
 	pace := r.Options.Pace
 	isPaced := pace != nil && (pace.Limit > 0 || pace.Share > 0 || pace.Pause > 0)
 	switch {
@@ -330,6 +368,9 @@ func (rs *restore) readChanges() {
 func (rs *restore) restoreChange(r *Run) {
 	if c, changed := rs.changes[r.id]; changed {
 		r.setChangeLocked(c)
+	}
+	if r.limitsTextLocked() != r.Options.Limits { // the master stopped between the two records
+		rs.oldLimits = append(rs.oldLimits, r)
 	}
 	rs.preventRepetition(r)
 

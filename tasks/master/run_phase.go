@@ -12,7 +12,16 @@ func (r *Run) moveLocked(to life.RunPhase) {
 	if err := life.RunPhases.Use(r.phase, to); err != nil {
 		r.m.noteBadMoveLocked(r.id, err)
 	}
+
+	wasOpen := r.phase.IsOpen()
 	r.phase = to
+
+	switch {
+	case to.IsOpen() && !wasOpen:
+		r.m.backlog.addLocked(r)
+	case wasOpen && !to.IsOpen():
+		r.m.backlog.removeLocked(r)
+	}
 
 	if to == life.RunEnded {
 		r.endStartLocked()

@@ -25,7 +25,7 @@ func (t *Term) CheckNeed(need release.Need) error {
 		}
 
 		remedy := "upgrade it"
-		if need.For != release.Limits.Name { // only the keepers can count a limit
+		if need.For != release.Limits.Name && need.For != release.LimitChanges.Name { // only the keepers can count a limit
 			remedy += ", or submit the job with -keep here"
 		}
 		return fmt.Errorf("the scagent on keeper %s is too old for a job with %s; hint: %s", t.r.nameOf(h), need.For, remedy)

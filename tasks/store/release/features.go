@@ -353,6 +353,11 @@ var (
 	})
 )
 
+// Release 11.
+var (
+	LimitChanges = add(&Feature{Since: Eleven, Name: "change -limit", Request: []string{"limit"}})
+)
+
 func hasZoneRule(when *tasks.Start) bool {
 	return when != nil && when.Every != "" && strings.Contains(when.Zone, ",")
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Change is the sum of the changes of a run since its submission. The record of the run keeps the submitted options.
+// Change is the sum of the changes of a run since its submission. The record of the run keeps the submitted options,
+// except that it gets a copy of Limits.
 type Change struct {
 	Held     bool           `codec:",omitempty"`
 	Released schedule.Stamp `codec:",omitempty"` // when the last hold ended
@@ -16,11 +17,15 @@ type Change struct {
 	AtOnce   *int           `codec:",omitempty"` // nil: as submitted; 0: no limit
 	Detached bool           `codec:",omitempty"`
 
+	// Limits replaces Options.Limits unless it is empty. Release 10 ignores this field, and finds
+	// the same text in the record of the run.
+	Limits string `codec:",omitempty"`
+
 	// FromBackup says that the master itself has held the run, because it may have run since a backup.
 	FromBackup bool `codec:",omitempty"`
 }
 
-// With returns the sum of c and a further change at a time.
+// With returns the sum of c and a further change at a time. The caller sets Limits, which depends on the run.
 func (c Change) With(next tasks.Change, now time.Time) Change {
 	if next.Hold != nil {
 		if c.Held && !*next.Hold {
@@ -52,12 +57,13 @@ func (c Change) Limit(submitted int) int {
 	return cmp.Or(*c.AtOnce, tasks.MaxAtOnce)
 }
 
-// ApplyTo gives the changed priority and limit to the options of a retry, or of a run of a schedule. A hold is not
+// ApplyTo gives the changed priority and limits to the options of a retry, or of a run of a schedule. A hold is not
 // passed on. A batch has a further limit outside its options, see Limit.
 func (c Change) ApplyTo(o *tasks.Options) {
 	if c.Priority != nil {
 		o.Priority = *c.Priority
 	}
+	o.Limits = cmp.Or(c.Limits, o.Limits)
 	if c.AtOnce == nil {
 		return
 	}

@@ -4,7 +4,7 @@
 // fields are a part of the format: fields may be added, but not renamed or removed.
 //
 //   - run.go: a submission, the progress of its start, and its totals once it has ended
-//   - change.go: the hold, the priority and the limit that a run got after its submission
+//   - change.go: the hold, the priority and the limits that a run got after its submission
 //   - block.go: the tasks of a durable batch
 //   - attempt.go: the newest attempt of a task, with the attempts before it
 //   - pastoutput.go: the output of attempts that did not count
@@ -119,6 +119,6 @@
 //   - Unfetched says that a task of a detached batch has made files. Without it, they are protected after a restart
 //     only if a later task makes files too.
 //
-// scagent change leaves that record as it is. Kind 13 has Held, Priority, AtOnce, and the time of the last release in
-// Released.
+// scagent change writes kind 13, which has Held, Priority, AtOnce, Limits, and the time of the last release in Released.
+// Only Limits is also copied to the options in the record of the run, because that is where release 10 reads it.
 package record
