@@ -106,6 +106,11 @@ func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob 
 	return b.master.Named(name, owner)
 }
 
+// ChangeLimit implements jobs.Extensions.
+func (b backend) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) {
+	return b.master.ChangeLimit(ctx, owner, limit)
+}
+
 // Removal implements jobs.Extensions.
 func (b backend) Removal(run tasks.ID) *tasks.Removal { return b.master.Removal(run) }
 

@@ -7,16 +7,28 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
-// Change holds or releases a job or a schedule, or replaces its priority or its limit. Running tasks continue. The job may
+// Change holds or releases a job or a schedule, or replaces its priority or a limit. Running tasks continue. The job may
 // belong to this agent, to another one or to the keepers, and the change survives their restarts. id is that of a run, or of
 // its only task. The error wraps tasks.ErrEnded if the job has ended, and tasks.ErrUnknown if there is no such job.
 func (a *Agent) Change(ctx context.Context, id tasks.ID, c tasks.Change) error {
 	_, err := withJobs(ctx, &a.queue, func(ctx context.Context) (api.RunSummary, error) { return a.service.Change(ctx, id, c) })
 	return unknownIfNoOwner(err)
+}
+
+// ChangeLimit gives a new number to all unfinished jobs and schedules that have a limit with the
+// same Name and Per, and returns how many there are. It changes only the jobs that this user has
+// submitted on this host, whether this agent, another copy of the program or the keepers store
+// them. Later submissions keep their own numbers. After an error, it is safe to call it again.
+func (j Jobs) ChangeLimit(ctx context.Context, limit tasks.Limit) (int, error) {
+	answer, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (schema.ChangedJobs, error) {
+		return j.a.service.ChangeLimit(ctx, j.identity(), limit)
+	})
+	return answer.Changed, err
 }
 
 // Cancel stops a task, or all tasks of a job and its retries, and returns how many it has stopped. The job may belong to this

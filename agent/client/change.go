@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Change holds or releases a job or a schedule, or replaces its priority or its limit. It returns the job as it is then.
+// Change holds or releases a job or a schedule, or replaces its priority or a limit. It returns the job as it is then.
 // id is that of a run, or of its only task. The first id of a job stands for its open retries too. The error wraps
 // tasks.ErrEnded if the job has ended.
 func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
@@ -21,4 +21,11 @@ func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (
 		return s, rejected
 	}
 	return s, err
+}
+
+// ChangeLimit gives a new number to all of the caller's unfinished jobs and schedules that have a
+// limit with the same name and duration, and returns how many there are. Use a client from Mine
+// to include the jobs that were submitted under an earlier name of this host.
+func (c *Client) ChangeLimit(ctx context.Context, limit tasks.Limit) (schema.ChangedJobs, error) {
+	return ask[schema.ChangedJobs](ctx, c, http.MethodPost, "/v1/limits/change", c.listQuery(), schema.LimitChange{Limit: limit})
 }

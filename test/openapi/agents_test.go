@@ -221,6 +221,11 @@ func (r *tour) jobs() {
 	r.ok("GET /v1/names?name=long", "")
 	r.ok("GET /v1/storage", "")
 
+	for _, limit := range []string{"api=2", "api=3"} {
+		r.submit(`{"task":` + napFor(1) + `,"options":{"every":"24h","limits":["` + limit + `"]}}`)
+	}
+	r.ok("POST /v1/limits/change", `{"limit":"api=1"}`)
+
 	schedule := r.submit(`{"task":` + napFor(1) + `,"options":{"every":"24h","zone":"+05:30"}}`)
 	r.ok("GET /v1/runs/"+schedule, "")
 	r.ok("GET /v1/runs?job=1", "")

@@ -29,6 +29,8 @@ var bodies = map[string]any{
 	"Blob":              schema.Blob{},
 	"CancelRequest":     schema.CancelRequest{},
 	"Change":            tasks.Change{},
+	"ChangedJobs":       schema.ChangedJobs{},
+	"LimitChange":       schema.LimitChange{},
 	"Code":              schema.Code{},
 	"CodeRequest":       schema.CodeRequest{},
 	"DataChange":        schema.DataChange{},

@@ -33,6 +33,8 @@ type RunSummary struct {
 	Held     bool `json:"held,omitempty"`
 	Priority int  `json:"priority,omitempty"`
 	AtOnce   int  `json:"at_once,omitempty"` // 0: no limit
+	// Limits has the limits that the run shares with other jobs. The pointer keeps the summary comparable.
+	Limits *[]tasks.Limit `json:"limits,omitempty"`
 
 	// HeldSeconds is the time since StartedAt that an open run has spent in holds that have ended; -1: a restart has lost it.
 	HeldSeconds float64 `json:"held_seconds,omitempty"`
@@ -114,6 +116,16 @@ type RunOverview struct {
 // FoundID answers GET /v1/ids/{ending}.
 type FoundID struct {
 	ID tasks.ID `json:"id"`
+}
+
+// LimitChange is the body of POST /v1/limits/change.
+type LimitChange struct {
+	Limit tasks.Limit `json:"limit"`
+}
+
+// ChangedJobs answers a LimitChange with the number of jobs and schedules that have the limit.
+type ChangedJobs struct {
+	Changed int `json:"changed"`
 }
 
 // CancelRequest is the optional body of POST /v1/tasks/{id}/cancel.

@@ -89,6 +89,12 @@ type Submitted struct {
 	// OlderWorkers names the workers that may get tasks of a detached job, and stop them 10 minutes after they have lost
 	// the agent that keeps it.
 	OlderWorkers string `json:"older_workers,omitempty"`
+	// BacklogLimit is set if the owner's other unfinished jobs have one of this job's limits with
+	// a different number. It is the limit as those jobs have it.
+	BacklogLimit tasks.Limit `json:"backlog_limit,omitzero"`
+	// LimitsPerHost says that the job has limits, and that other hosts can submit jobs which don't
+	// count toward them, because the pool has no keepers.
+	LimitsPerHost bool `json:"limits_per_host,omitempty"`
 	// Unmatched says why no worker matches the job at the moment.
 	Unmatched string `json:"unmatched,omitempty"`
 	// Duplicate says that nothing was submitted: this is an earlier job with the same key.

@@ -179,6 +179,7 @@ func (h *handler) jobRoutes() []route {
 		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 		{"GET", "/v1/names", h.named, []string{"name", schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
+		{"POST", "/v1/limits/change", withBody(h, h.changeLimit), []string{schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
 		{"GET", "/v1/storage", h.storage, nil},
 	}
 }

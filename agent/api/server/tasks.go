@@ -108,6 +108,14 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	return answer(w, summary, err)
 }
 
+func (h *handler) changeLimit(r *http.Request, req schema.LimitChange) (any, error) {
+	owner, err := schema.ParseOwnerQuery(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	return h.jobs.ChangeLimit(r.Context(), owner, req.Limit)
+}
+
 func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	hash := r.PathValue("hash")
 	f, err := h.jobs.OpenOwnFile(r.Context(), id, hash)

@@ -25,6 +25,7 @@ type Extensions interface {
 	silenceBackend
 	releaseBackend
 	retentionBackend
+	limitBackend
 }
 
 // Parts of Extensions.
@@ -65,6 +66,9 @@ type (
 		Removal(run tasks.ID) *tasks.Removal
 		Storage() master.Storage
 	}
+	limitBackend interface {
+		ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // see master.Master.ChangeLimit
+	}
 )
 
 // fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
@@ -82,6 +86,7 @@ type fullBackend struct {
 	rejoining rejoiningBackend
 	temp      tempBackend
 	retention retentionBackend
+	limits    limitBackend
 }
 
 func adaptBackend(b Backend) *fullBackend {
@@ -98,6 +103,7 @@ func adaptBackend(b Backend) *fullBackend {
 		rejoining: extension[rejoiningBackend](b, nil),
 		temp:      extension[tempBackend](b, nil),
 		retention: extension[retentionBackend](b, nil),
+		limits:    extension[limitBackend](b, nil),
 	}
 }
 
@@ -146,6 +152,14 @@ func (b *fullBackend) earlierResults() (reusingBackend, error) {
 		return nil, schema.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
 	}
 	return b.reusing, nil
+}
+
+// limitChanger returns the part that changes a limit in all jobs of an owner.
+func (b *fullBackend) limitChanger() (limitBackend, error) {
+	if b.limits == nil {
+		return nil, schema.BadRequest("this agent can't change a limit in all jobs at once; hint: change each job by its ID")
+	}
+	return b.limits, nil
 }
 
 // canRejoin reports whether batches may outlast a restart.

@@ -80,7 +80,13 @@ func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.
 	if err != nil {
 		return none, err
 	}
-	return ownAnswer(commit(ctx, b.run, b.Submitted, b.add(ctx, lines)))
+
+	first, err := commit(ctx, b.run, b.Submitted, b.add(ctx, lines))
+	if err != nil {
+		return none, err
+	}
+	svc.describeLimits(&first, &options)
+	return ownAnswer(first, nil)
 }
 
 // OpenBatch begins a batch of this agent whose tasks start as the caller adds them.

@@ -176,6 +176,9 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Priority:    s.Settings.Priority,
 		AtOnce:      s.Settings.AtOnce,
 	}
+	if limits, _ := tasks.ParseLimits(s.Settings.Limits); limits != nil { // the master has checked them
+		out.Limits = &limits
+	}
 	if s.Only != nil {
 		t := schema.BriefOf(s.Only)
 		out.Task = &t

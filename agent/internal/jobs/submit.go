@@ -23,7 +23,13 @@ func (svc *Service) Submit(ctx context.Context, req Submission) (none Answer[sch
 	if res, err := svc.offerToKeepers(ctx, &req, &s, nil); res != nil || err != nil {
 		return decodeAnswer[schema.Submitted](res, err)
 	}
-	return ownAnswer(accepted(svc.backend.Submit(ctx, s)))
+
+	first, err := accepted(svc.backend.Submit(ctx, s))
+	if err != nil {
+		return none, err
+	}
+	svc.describeLimits(&first, &s.Options)
+	return ownAnswer(first, nil)
 }
 
 // SubmitFollowed submits a job, and returns all its events.
@@ -63,6 +69,8 @@ func (svc *Service) SubmitFollowed(ctx context.Context, req Submission) (*Events
 	if req.Notices {
 		f.Notify()
 	}
+
+	svc.describeLimits(&first, &s.Options)
 	return &Events{Submitted: first, source: ownEvents{follower: f}}, nil
 }
 

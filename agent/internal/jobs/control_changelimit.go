@@ -1,0 +1,83 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/ownership"
+)
+
+// ChangeLimit is master.Master.ChangeLimit for this agent, the keepers and the other copies of a
+// program. The zero owner stands for the caller.
+func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (none schema.ChangedJobs, _ error) {
+	if limit == (tasks.Limit{}) {
+		return none, schema.BadRequest("the limit is missing: expected NAME=N or NAME=N/DURATION")
+	}
+	if err := (tasks.Change{Limit: limit}).Validate(); err != nil {
+		return none, err
+	}
+	own, err := svc.backend.limitChanger()
+	if err != nil {
+		return none, err
+	}
+
+	if owner.Owner == "" {
+		owner.Owner = CallerOf(ctx)
+	}
+
+	// The other nodes come first, so that nothing changes if the keepers refuse.
+	elsewhere, err := svc.cfg.Owners().changeLimit(ctx, owner, limit)
+	if err != nil {
+		return none, err
+	}
+
+	here, err := own.ChangeLimit(ctx, owner, limit)
+	return schema.ChangedJobs{Changed: elsewhere + here}, err
+}
+
+// changeLimit sends the change to the keepers and to the other copies of a program, and returns
+// how many jobs they have changed. o may be nil.
+func (o *Owners) changeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (changed int, _ error) {
+	if o == nil {
+		return 0, nil
+	}
+	if _, err := o.awaitPool(ctx); err != nil {
+		return 0, &schema.Error{Code: schema.CodeNoMajority, Message: fmt.Sprintf("the limit wasn't changed: %v", err), Status: http.StatusServiceUnavailable}
+	}
+
+	c := call{route: "POST /v1/limits/change", query: schema.OwnerQuery(owner), body: schema.LimitChange{Limit: limit}}
+	for _, node := range append(o.presentPools(), o.siblings()...) {
+		req := c.request()
+		res, err := o.ask(ctx, o.Pool.Transport, node, req, bytes.NewReader(req.Body))
+		if err != nil {
+			text := "an agent that stores your jobs stopped responding, so some may still have the old limit; hint: try again"
+			return 0, &schema.Error{Code: schema.CodeOwnerAway, Message: text, Status: http.StatusServiceUnavailable}
+		}
+
+		answer, err := decodeAnswer[schema.ChangedJobs](successOf(res, nil))
+		if err != nil {
+			return 0, o.explainLimitRejection(err, node)
+		}
+		changed += answer.Value.Changed
+	}
+	return changed, nil
+}
+
+// explainLimitRejection replaces the error of an older node, which says only that it lacks the route.
+func (o *Owners) explainLimitRejection(err error, node string) error {
+	var rejected *schema.Error
+	if !errors.As(err, &rejected) || rejected.Code != schema.CodeNotFound {
+		return err
+	}
+
+	if slices.Contains(o.siblings(), node) {
+		return schema.BadRequest("another copy of this program is too old to change a limit; hint: upgrade or stop it")
+	}
+	return schema.BadRequest("the keepers' leader is too old to change a limit; hint: upgrade all keepers, which you can list with: scagent keep")
+}
