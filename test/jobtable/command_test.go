@@ -101,3 +101,11 @@ func (u commandUser) hold(id tasks.ID, held bool) {
 func (u commandUser) fetch(id tasks.ID, dir string) {
 	value(u.run("fetch", "-out-dir", dir, id.String()))
 }
+
+func (u commandUser) changeLimit(id tasks.ID, limit tasks.Limit) {
+	value(u.run("change", "-limit", limit.String(), id.String()))
+}
+
+func (u commandUser) changeOwnLimits(limit tasks.Limit) {
+	value(u.run("change", "-limit", limit.String()))
+}

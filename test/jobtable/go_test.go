@@ -84,3 +84,9 @@ func (u goUser) hold(id tasks.ID, held bool) {
 }
 
 func (u goUser) fetch(id tasks.ID, dir string) { value(u.jobs.Fetch(u.ctx, id, dir)) }
+
+func (u goUser) changeLimit(id tasks.ID, limit tasks.Limit) {
+	must(u.jobs.Change(u.ctx, id, tasks.Change{Limit: limit}))
+}
+
+func (u goUser) changeOwnLimits(limit tasks.Limit) { value(u.jobs.ChangeLimit(u.ctx, limit)) }

@@ -141,3 +141,11 @@ func (u httpUser) fetch(id tasks.ID, dir string) {
 		}
 	}
 }
+
+func (u httpUser) changeLimit(id tasks.ID, limit tasks.Limit) {
+	value(u.send("POST /v1/tasks/ID/change", id, jsonLine(object{"limit": limit.String()})))
+}
+
+func (u httpUser) changeOwnLimits(limit tasks.Limit) {
+	value(u.send("POST /v1/limits/change", tasks.ID{}, jsonLine(object{"limit": limit.String()})))
+}

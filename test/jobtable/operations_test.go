@@ -88,6 +88,30 @@ var operations = []struct {
 		c.hold(id, false)
 		c.wantEnd(id, "done")
 	}},
+	{"change a limit", func(c *column) {
+		limited := request{command: "echo", option: oneEachDay("one")}
+		c.wantEnd(c.start(limited), "done")
+
+		id := c.start(limited)
+		time.Sleep(5 * time.Second)
+		want("the state at the old rate", c.states(id), "queued")
+
+		c.changeLimit(id, tasks.Limit{Name: "one", N: 2, Per: 24 * time.Hour})
+		c.wantEnd(id, "done")
+	}},
+	{"change a limit in all own jobs", func(c *column) {
+		limited := request{command: "echo", option: oneEachDay("own")}
+		c.wantEnd(c.start(limited), "done")
+
+		second := c.start(limited)
+		third := c.start(limited)
+		time.Sleep(5 * time.Second)
+		want("the state at the old rate", c.states(second), "queued")
+
+		c.submitter.changeOwnLimits(tasks.Limit{Name: "own", N: 3, Per: 24 * time.Hour})
+		c.wantEnd(second, "done")
+		c.wantEnd(third, "done")
+	}},
 	{"send a directory with a setup", func(c *column) {
 		dir := c.directory(files{"src/deep/a": "A\n"})
 		id := c.start(request{command: "cat src/deep/a built/deep/a", dir: dir, setup: "copy src built"})

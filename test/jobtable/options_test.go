@@ -31,6 +31,12 @@ const second = time.Second
 
 var delayed = option{"-at +2s", `"options":{"at":"+2s"}`, func(s *spec) { s.Options.Start = &tasks.Start{At: time.Now().Add(2 * second)} }, func(e *effect) bool { return e.began(0) >= 2*second }}
 
+// oneEachDay is a limit that lets only the first task with a name start during a test.
+func oneEachDay(name string) option {
+	limit := name + "=1/24h"
+	return option{flags: "-limit " + limit, json: `"options":{"limits":["` + limit + `"]}`, set: func(s *spec) { s.Options.Limits = limit }}
+}
+
 // token is the value of the variable TOKEN in the environment of commands.
 const token = "s3cret"
 

@@ -32,6 +32,8 @@ type user interface {
 	cancel(id tasks.ID)
 	retry(id tasks.ID, r request) error // with the image, the directory and the variables of r
 	hold(id tasks.ID, held bool)
+	changeLimit(id tasks.ID, limit tasks.Limit)
+	changeOwnLimits(limit tasks.Limit)
 	fetch(id tasks.ID, dir string)
 }
 

@@ -69,7 +69,7 @@ func (o *Job) StartFlags(f *cmdflag.Set) {
 	f.Text(&o.At, "at", "`TIME|+DURATION`: start at a time in this host's time zone, such as 22:00 or 2026-12-24T06:00, or after a delay, such as +2h. Implies -detach")
 	f.Text(&o.Every, "every", "`DURATION|'CRON'`: repeat the job at an interval, such as 15m, or on a cron schedule, such as '0 2 * * 1-5'. A run is skipped if the previous one has not finished. Implies -detach")
 	f.Text(&o.RunOptions.Key, "key", "avoid duplicates: if a job with the same `KEY` is waiting, is running or has succeeded, use that job instead of submitting a new one")
-	f.Add(cmdflag.FuncValue(o.addLimits), "limit", "`NAME=N[/DURATION]`: share a limit between all jobs that use this NAME. A task starts only if fewer than N of their tasks are running, as in api=5. With DURATION, as in mail=10/1s, count the tasks that started within that time instead (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addLimits), "limit", "`NAME=N[/DURATION]`: share a limit between all jobs that use this NAME. A task starts only if fewer than N of their tasks are running, as in api=5. With DURATION, as in mail=10/1s, count the tasks that started within that time instead. Unless the pool has keepers, each host counts only the jobs submitted on it. To change N later, use scagent change -limit (repeatable)")
 }
 
 // addLimits reads one -limit.

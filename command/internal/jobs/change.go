@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -12,6 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // ChangeCommand is "scagent change".
@@ -30,6 +32,7 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 	f.Bool(&release, "release", "let a held job continue")
 	f.Int(&priority, "priority", "set the priority to `N`, from -32768 to 32767, for tasks that have not started; tasks with a higher priority start first")
 	f.Int(&atOnce, "j", "run at most `N` tasks at once; 0 removes the limit")
+	f.Add(cmdflag.FuncValue(o.setLimit), "limit", "`NAME=N[/DURATION]`: set a new N for the limit with this NAME and DURATION, which the job must already have. Without an ID, change all your unfinished jobs and schedules that have it")
 	f.Bool(&o.change.Detach, "detach", "move a foreground job to the background, so that the command that submitted it only watches it. \"scagent change\" returns once the agent has the whole job")
 	o.Common.Define(f)
 
@@ -48,17 +51,33 @@ func changeFlags(o *changeOptions, f *cmdflag.Set) {
 		case hold && release:
 			return errors.New("-hold and -release can't be used together")
 		case o.change == tasks.Change{}:
-			return errors.New("nothing to change; hint: add -hold, -release, -priority, -j or -detach before the IDs")
+			return errors.New("nothing to change; hint: add -hold, -release, -priority, -j, -limit or -detach before the IDs")
 		}
 		if err := o.change.Validate(); err != nil {
 			return err
+		}
+
+		if onlyLimit := o.change == (tasks.Change{Limit: o.change.Limit}); onlyLimit && len(operands) == 0 {
+			return nil
 		}
 		return CheckIDs(operands)
 	}
 }
 
+// setLimit reads -limit.
+func (o *changeOptions) setLimit(text string) error {
+	if o.change.Limit != (tasks.Limit{}) || strings.Contains(text, ",") {
+		return errors.New("only one limit can be changed at a time; hint: run the command once for each limit")
+	}
+	return o.change.Limit.UnmarshalText([]byte(text))
+}
+
 // runChange changes jobs.
 func runChange(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *changeOptions, ids []string) (int, error) {
+	if len(ids) == 0 {
+		return changeOwnJobs(ctx, e, cl, o)
+	}
+
 	return eachID(ctx, e, cl, ToChange, ids, func(id tasks.ID) error {
 		job, err := cl.Change(ctx, id, o.change)
 		if err != nil {
@@ -68,9 +87,37 @@ func runChange(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *change
 	})
 }
 
-// addSettings adds the hold, the priority and the limit of an open run, unless they are the defaults.
+// changeOwnJobs changes a limit in all of the user's unfinished jobs that have it.
+func changeOwnJobs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *changeOptions) (int, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if !cmdutil.ReleaseOf(ctx, cl, &info).Has(release.LimitChanges) {
+		return 0, cmdutil.OldAgentError{What: release.LimitChanges.Name}
+	}
+
+	limit := o.change.Limit
+	answer, err := cl.Mine(&info).ChangeLimit(ctx, limit)
+	if err != nil {
+		return 0, err
+	}
+
+	// This is an error because a mistyped name or duration leaves the backlog running at full speed.
+	n := answer.Changed
+	if n == 0 {
+		return 0, fmt.Errorf("none of your unfinished jobs has a limit with the name and duration of %s"+
+			"; hint: see a job's limits with: scagent status ID; hint: to change a job from another user or host, give its ID", limit)
+	}
+	return cmdutil.ExitOK, o.Report(e, &answer, "%d %s the limit %s", n, tasks.Plural(n, "job now has", "jobs now have"), limit)
+}
+
+// addSettings adds the hold, the priority and the limits of an open run, unless they are the defaults.
 func addSettings(b *render.Fields, r *api.RunSummary) {
 	b.Add("Held", render.If(r.Held, "yes"))
 	b.Add("Priority", render.If(r.Priority != 0, fmt.Sprint(r.Priority)))
 	b.Add("At once", render.If(r.AtOnce > 0, fmt.Sprint("at most ", r.AtOnce)))
+	if r.Limits != nil {
+		b.Add("Limits", tasks.FormatLimits(*r.Limits))
+	}
 }

@@ -71,7 +71,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 
 	var first *openJob
 	run, err := m.Client.HandOver(request, req, func(send func(any) error) error {
-		for in, err := range m.inputs(ctx) {
+		for in, err := range m.warnIfInputStaysOpen(m.inputs(ctx)) {
 			if err != nil {
 				return err
 			}
@@ -110,6 +110,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 
 	m.reportOmitted(sent > 0)
 	sender.NoteAccepted(m.Env, &run, o.RunOptions.Reuse)
+	sender.NoteLimits(m.Env, &o.Common, &req.Options, &run)
 	m.WarnOfNamesakes(ctx, &req.Options, &run)
 	if first != nil {
 		m.sayEarlyHint(first)

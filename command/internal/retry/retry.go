@@ -45,7 +45,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Rest = &o.Operands
 	f.Others = map[string]string{
 		"shell": "scagent retry ID -- sh -c LINE",
-		"limit": "submit or map, because a retry keeps its job's limits",
+		"limit": "submit, map or change, because a retry keeps its job's limits",
 	}
 
 	f.Bool(&o.wait, "wait", "wait for the retry to finish, print its output, download its files, and exit as map does")

@@ -35,7 +35,11 @@ func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 
 // PrintSubmitted prints the id of a detached job, and any notes about where the job is stored.
 func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted, savesCheckpoints bool) error {
-	if err := e.Print(o.JSON, run, run.ShownID().String()+"\n"); err != nil {
+	// NoteLimits reports these fields on stderr. They aren't part of the output that scripts read.
+	printed := *run
+	printed.BacklogLimit = tasks.Limit{}
+	printed.LimitsPerHost = false
+	if err := e.Print(o.JSON, &printed, run.ShownID().String()+"\n"); err != nil {
 		return err
 	}
 

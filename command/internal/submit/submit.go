@@ -165,6 +165,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 		jobflags.Warner(s.Env)(w.Text)
 	}
 	sender.NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
+	sender.NoteLimits(s.Env, &o.Common, &req.Options, &run)
 	if !startsLater(&req.Options) {
 		noteFewerWorkers(s.Env, req.Target, &run)
 	}

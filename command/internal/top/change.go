@@ -44,6 +44,9 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 	if c.Priority != nil {
 		parts = append(parts, fmt.Sprint("priority ", *c.Priority))
 	}
+	if c.Limit != (tasks.Limit{}) {
+		parts = append(parts, "limit "+c.Limit.String())
+	}
 
 	allowed := math.MaxInt
 	switch {
