@@ -106,7 +106,7 @@ func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob 
 	return b.master.Named(name, owner)
 }
 
-// ChangeLimit implements jobs.Extensions.
+// ChangeLimit lets the job service change a limit in all jobs of an owner.
 func (b backend) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) {
 	return b.master.ChangeLimit(ctx, owner, limit)
 }

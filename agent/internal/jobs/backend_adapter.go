@@ -25,7 +25,6 @@ type Extensions interface {
 	silenceBackend
 	releaseBackend
 	retentionBackend
-	limitBackend
 }
 
 // Parts of Extensions.
@@ -66,10 +65,12 @@ type (
 		Removal(run tasks.ID) *tasks.Removal
 		Storage() master.Storage
 	}
-	limitBackend interface {
-		ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // see master.Master.ChangeLimit
-	}
 )
+
+// limitBackend is a further optional part of a backend. Extensions is released, and cannot grow.
+type limitBackend interface {
+	ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // see master.Master.ChangeLimit
+}
 
 // fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
 type fullBackend struct {
