@@ -67,6 +67,11 @@ type (
 	}
 )
 
+// limitBackend is a further optional part of a backend. Extensions is released, and cannot grow.
+type limitBackend interface {
+	ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // see master.Master.ChangeLimit
+}
+
 // fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
 type fullBackend struct {
 	Backend
@@ -82,6 +87,7 @@ type fullBackend struct {
 	rejoining rejoiningBackend
 	temp      tempBackend
 	retention retentionBackend
+	limits    limitBackend
 }
 
 func adaptBackend(b Backend) *fullBackend {
@@ -98,6 +104,7 @@ func adaptBackend(b Backend) *fullBackend {
 		rejoining: extension[rejoiningBackend](b, nil),
 		temp:      extension[tempBackend](b, nil),
 		retention: extension[retentionBackend](b, nil),
+		limits:    extension[limitBackend](b, nil),
 	}
 }
 
@@ -146,6 +153,14 @@ func (b *fullBackend) earlierResults() (reusingBackend, error) {
 		return nil, schema.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
 	}
 	return b.reusing, nil
+}
+
+// limitChanger returns the part that changes a limit in all jobs of an owner.
+func (b *fullBackend) limitChanger() (limitBackend, error) {
+	if b.limits == nil {
+		return nil, schema.BadRequest("this agent can't change a limit in all jobs at once; hint: change each job by its ID")
+	}
+	return b.limits, nil
 }
 
 // canRejoin reports whether batches may outlast a restart.

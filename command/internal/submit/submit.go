@@ -166,6 +166,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	}
 	sender.NoteAccepted(s.Env, &run, o.RunOptions.Reuse)
 	s.WarnOfMissedKeepers(ctx, &req.Options, &run)
+	sender.NoteLimits(s.Env, &o.Common, &req.Options, &run)
 	if !startsLater(&req.Options) {
 		noteFewerWorkers(s.Env, req.Target, &run)
 	}
