@@ -8,6 +8,7 @@ import dataclasses
 import functools
 import io
 import pickle
+import random
 import sys
 import types
 from collections.abc import Iterable
@@ -76,6 +77,7 @@ class Pickled(Opaque):
     about: dict[str, Any] = dataclasses.field(default_factory=dict)
 
     name: str = ""  # of a callable
+    has_generator: bool = False  # a callable that contains a random generator
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
@@ -203,7 +205,7 @@ class Codec(Decoder):
         if is_stateless(function):
             return self._freeze_definition(function, is_constant)
 
-        pickled = self.pickle(function)
+        pickled = self._pickle_by(_CallablePickler, function)
         pickled.name = name_of(function)
         return Repeated(function, pickled, is_constant)
 
@@ -250,6 +252,15 @@ def _is_shared_memmap(value: Any) -> bool:
     if type(value).__name__ != "memmap":
         return False
     return getattr(value, "mode", "") in ("r+", "w+") and value.flags.writeable
+
+
+def _is_random_generator(cls: type) -> bool:
+    if issubclass(cls, random.Random):
+        return True
+
+    library = str(cls.__module__).partition(".")[0]
+    is_generator = cls.__name__ in ("Generator", "RandomState")
+    return is_generator and library in ("numpy", "torch")
 
 
 def _has_modules_by_value() -> bool:
@@ -385,6 +396,21 @@ class CallPickler(_Pickler):
         if type(obj) is Definition:
             self._files.update(_files(obj.segments))
             return obj.__reduce__()
+        return super().reducer_override(obj)
+
+
+class _CallablePickler(CallPickler):
+    """Notes whether a callable object contains a random generator."""
+
+    def __init__(
+        self, versions: Versions, into: Pickled, sink: Sink
+    ) -> None:
+        super().__init__(versions, into, sink)
+        self._into = into
+
+    def reducer_override(self, obj: Any) -> Any:
+        if _is_random_generator(type(obj)):
+            self._into.has_generator = True
         return super().reducer_override(obj)
 
 

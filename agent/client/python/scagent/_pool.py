@@ -18,8 +18,10 @@ from multiprocessing.pool import CLOSE, RUN, TERMINATE
 from typing import Any, Callable, NoReturn, Optional, TypeVar
 
 from ._executor import Executor
+from ._identity import frozen_form
 from ._iterables import are_passive
 from ._notices import warn
+from ._pickling import Pickled
 from ._pool_results import (
     AnyCall,
     AsyncResult,
@@ -248,7 +250,18 @@ class Pool:
 
     def _freeze(self, func: object, is_constant: bool) -> object:
         self._executor._codec.settings.refresh()
-        return self._executor._pickle_once(func, is_constant)
+        frozen = self._executor._pickle_once(func, is_constant)
+
+        pickled = frozen_form(frozen)
+        if isinstance(pickled, Pickled) and pickled.has_generator:
+            self._executor._codec.notices.once(
+                "generator",
+                f"{pickled.name} carries a random generator, and each item "
+                "gets its own copy, so all items draw the same numbers"
+                "; hint: pass a seed with each item, and create the generator "
+                "from it",
+            )
+        return frozen
 
     def _calls(
         self,

@@ -8,6 +8,7 @@ import functools
 import os
 import re
 import sys
+import tempfile
 from collections.abc import Container, Iterable
 
 from ._notices import inform, warn
@@ -25,6 +26,14 @@ OF_LIBRARIES = re.compile(
     r"|FORCE_COLOR|PYDEVD_.*|PYTEST_.*|KMP_(DUPLICATE_LIB_OK|INIT_AT_FORK)"
 )
 VALUE_OF_LIBRARY = re.compile(r"^module://|[/\\](site|dist)-packages\b")
+
+# Libraries such as PyTorch and Matplotlib create a directory for their cache
+# in the temporary directory, and record its path. A call may run as another
+# user, who can't write there.
+CACHE_OF_LIBRARY = re.compile(
+    r"(TORCH\w*|TRITON|NUMBA|CUDA|CUPY|JAX|TFHUB|KERAS|OUTLINES|TIKTOKEN)"
+    r"_(\w+_)?(CACHE|CACHE_DIR|CACHE_PATH|EXTENSIONS_DIR)|MPLCONFIGDIR"
+)
 
 _AT_IMPORT = dict(os.environ)
 
@@ -103,7 +112,20 @@ def _may_travel(name: str, value: str) -> bool:
         return False
     if OF_HOST.fullmatch(name) or OF_LIBRARIES.fullmatch(name):
         return False
+    if CACHE_OF_LIBRARY.fullmatch(name) and _is_temporary(value):
+        return False
     return not VALUE_OF_LIBRARY.search(value)
+
+
+def _is_temporary(path: str) -> bool:
+    """Reports whether a path is in this process's temporary directory."""
+    if not os.path.isabs(path):
+        return False
+
+    with contextlib.suppress(OSError):  # there is no usable directory
+        top = os.path.realpath(tempfile.gettempdir())
+        return os.path.realpath(path).startswith(os.path.join(top, ""))
+    return False
 
 
 @functools.cache

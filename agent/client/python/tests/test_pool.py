@@ -235,3 +235,28 @@ class TestLifeCycle(Case):
                     except Exception as error:
                         assert "Hosts can't share a" in str(error), error
         """)
+
+
+class TestGenerators(Case):
+    def test_generator_of_callable_gets_one_warning(self) -> None:
+        output = self.output("""
+            import random
+
+            class Study:
+                def __init__(self, generator):
+                    self.generator = generator
+
+                def draw(self, _):
+                    return (self.generator or random).random()
+
+            if __name__ == "__main__":
+                with scagent.Pool(2, local=True) as pool:
+                    pool.map(Study(None).draw, range(3))
+                    print("with a generator", flush=True)
+                    for _ in range(2):
+                        pool.map(Study(random.Random()).draw, range(3))
+        """)
+
+        before, _, after = output.partition("with a generator")
+        self.assertNotIn("random generator", before)
+        self.assertEqual(after.count("draw carries a random generator"), 1)

@@ -1,10 +1,11 @@
 """Tests which variables the flags of an executor set."""
 
 import os
+import tempfile
 import unittest
 from unittest import mock
 
-from scagent._variables import names_set_by
+from scagent._variables import Variables, names_set_by
 
 
 class NamesTest(unittest.TestCase):
@@ -14,3 +15,20 @@ class NamesTest(unittest.TestCase):
 
         self.assertLessEqual({"OX_LOG", "GLOB"}, names)
         self.assertNotIn("FOX_LOG", names)
+
+
+class ForwardingTest(unittest.TestCase):
+    def test_cache_in_temporary_directory_stays_here(self) -> None:
+        temporary = os.path.join(tempfile.gettempdir(), "cache_1000")
+        values = {
+            "TORCHINDUCTOR_CACHE_DIR": temporary,
+            "MPLCONFIGDIR": temporary,
+            "TRITON_CACHE_DIR": os.path.abspath("/shared/triton"),
+            "MY_RESULTS": temporary,
+        }
+        with mock.patch.dict(os.environ, values), self.assertLogs("scagent"):
+            passed = Variables((), {}).for_project()
+
+        self.assertEqual(
+            passed.keys() & values, {"TRITON_CACHE_DIR", "MY_RESULTS"}
+        )
