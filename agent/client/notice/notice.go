@@ -74,6 +74,8 @@ type Context struct {
 	HasImage bool
 	// HasPath says that the job sets PATH, as with -env PATH.
 	HasPath bool
+	// NeedsGPU says that the job has -need gpu, which rules out images.
+	NeedsGPU bool
 	// IsCall says that a package for Python or Node.js shows the notice.
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.

@@ -53,9 +53,10 @@ type Job struct {
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
-	// HasImage, HasPath and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
+	// HasImage, HasPath, NeedsGPU and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
 	HasImage  bool
 	HasPath   bool
+	NeedsGPU  bool
 	HowToKeep func(name string) string
 	NameOf    func(*api.StreamEvent) string
 
@@ -201,7 +202,7 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 	j.Mu.Lock()
 	j.Printer.End()
 	j.Out.Notices.Finish()
-	j.programs.reportBuilds(j.Out)
+	j.programs.reportBuilds(j.Out, j.NeedsGPU)
 	j.reuse.report(j.Out, j.Reuses)
 	j.Mu.Unlock()
 
@@ -280,7 +281,9 @@ func (j *Job) showNotices(end Ending) {
 		return
 	}
 
-	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath, HowToKeep: j.HowToKeep, OmitsFailures: j.Out.Quiet}
+	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath, NeedsGPU: j.NeedsGPU}
+	known.HowToKeep = j.HowToKeep
+	known.OmitsFailures = j.Out.Quiet
 	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
 		known.Name = j.NameOf(end.StreamEvent)
 	}

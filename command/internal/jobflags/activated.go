@@ -44,7 +44,7 @@ func (o *Job) WarnOfActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line str
 		i := slices.IndexFunc(environments, func(env activatedEnvironment) bool { return env.provides(file) })
 		if i >= 0 {
 			text := fmt.Sprintf("the task won't use %s from your %s", name, environments[i].title)
-			o.informOf(e, message.Warning, text+notice.AdviceOnPath+notice.AdviceOnPrograms())
+			o.informOf(e, message.Warning, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
 			return
 		}
 	}

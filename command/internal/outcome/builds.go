@@ -42,7 +42,7 @@ func (b *Builds) of(program string) map[string][]string {
 }
 
 // Line names the programs with several builds, and the workers of each build. It is "" if there are none.
-func (b *Builds) Line() string {
+func (b *Builds) Line(needsGPU bool) string {
 	var mixed []string
 	for _, program := range b.programs {
 		if byBuild := b.workers[program]; len(byBuild) > 1 {
@@ -53,7 +53,7 @@ func (b *Builds) Line() string {
 	if len(mixed) == 0 {
 		return ""
 	}
-	return "tasks ran different builds of " + strings.Join(mixed, " and of ") + notice.AdviceOnPrograms()
+	return "tasks ran different builds of " + strings.Join(mixed, " and of ") + notice.AdviceFor(needsGPU)
 }
 
 func describeBuilds(byBuild map[string][]string) string {
