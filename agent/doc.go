@@ -19,7 +19,8 @@
 // Start does not wait for other members. [Agent.WatchMembers] follows those that the agent finds, and [Agent.JoinError] says why
 // Config.Join has not succeeded yet.
 //
-// Always end an agent with Stop. It lets running tasks finish until its context ends, hands the rest to other workers, and
+// Always end an agent with Stop, also on SIGTERM, which docker stop and systemctl stop send. The agent catches no signals
+// itself. Stop lets running tasks finish until its context ends, hands the rest to other workers, and
 // leaves the pool. So give it a new context with a timeout, and not one that a signal has already cancelled. Drain, Leave
 // and Close are the single steps of Stop. A stopped agent cannot start again.
 //

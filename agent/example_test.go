@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -149,7 +150,7 @@ func ExampleEvery() {
 
 // A service lets its running tasks finish when it is told to stop.
 func ExampleAgent_Stop() {
-	ctx, interrupt := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, interrupt := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 
 	a, err := agent.New(alone()) // in a program: agent.EmbeddedConfig()
 	if err != nil {
@@ -159,7 +160,7 @@ func ExampleAgent_Stop() {
 		log.Fatal(err)
 	}
 
-	interrupt() // in place of ^C
+	interrupt() // in place of ^C or SIGTERM
 	select {
 	case <-ctx.Done():
 	case <-a.Done(): // scagent leave

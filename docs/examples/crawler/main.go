@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"syscall"
 	"time"
 
 	"golang.org/x/net/html"
@@ -122,7 +123,7 @@ func main() {
 	flag.DurationVar(&l.pause, "pause", time.Second, "`TIME` between two requests to a site")
 	flag.Parse()
 	l.atOnce = max(1, l.atOnce)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	a, err := agent.New(cfg)
 	if err != nil {
@@ -139,7 +140,11 @@ func main() {
 	for _, start := range flag.Args() {
 		sites.Go(func() error { return crawl(ctx, a, start, l, out) })
 	}
-	if err := errors.Join(sites.Wait(), a.Stop(context.Background())); err != nil {
+	err = sites.Wait()
+	if ctx.Err() != nil {
+		err = nil // a signal is no failure, because the next start continues the crawl
+	}
+	if err := errors.Join(err, a.Stop(context.Background())); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -9,6 +9,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -16,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -52,7 +54,7 @@ func main() {
 	if !*work {
 		cfg.Roles = []membership.Role{membership.RoleMaster}
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second ^C ends the program at once
 	a, err := agent.New(cfg)
@@ -68,19 +70,17 @@ func main() {
 	if err := a.Start(ctx); err != nil {
 		log.Fatal(err)
 	}
-	defer a.Close()
 	fmt.Printf("%s is at %s\n", a.Self().Name, a.Self().AddrPort)
 	if *work {
 		<-ctx.Done()
 		// Running tasks finish here. Tasks that wait here move to other workers.
 		drain, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		a.Drain(drain)
-		a.Leave(drain)
+		a.Stop(drain)
 		return
 	}
-	if err := sumSquares(ctx, a, *n); err != nil {
-		a.Close()
+	err = sumSquares(ctx, a, *n)
+	if err := errors.Join(err, a.Stop(context.Background())); err != nil {
 		log.Fatal(err)
 	}
 }

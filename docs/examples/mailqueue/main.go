@@ -16,6 +16,7 @@ import (
 	"net/textproto"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -88,7 +89,7 @@ func main() {
 	flag.IntVar(&cfg.Slots, "concurrency", 10, "send `N` mails at once")
 	listen := flag.String("http", "127.0.0.1:8080", "`ADDR:PORT` to serve HTTP at")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second ^C ends the program at once
 	a, err := agent.New(cfg)

@@ -11,6 +11,8 @@ import (
 	"io"
 	"log"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/membership"
@@ -91,7 +93,7 @@ func (b *build) runInPool(ctx context.Context, cfg agent.Config) error {
 	if err := a.Start(ctx); err != nil {
 		return err
 	}
-	defer a.Stop(ctx)
+	defer a.Stop(context.Background()) // a signal may have cancelled ctx
 
 	// An agent that is alone knows of no keepers.
 	if err := a.AwaitMembers(ctx, 2); err != nil {
@@ -99,6 +101,21 @@ func (b *build) runInPool(ctx context.Context, cfg agent.Config) error {
 	}
 	return b.run(ctx, a.Jobs())
 }
+
+// awaitEnter reports whether the user presses Enter before ctx or the input ends.
+func awaitEnter(ctx context.Context) bool {
+	pressed := make(chan bool, 1)
+	go func() { pressed <- input.Scan() }()
+
+	select {
+	case ok := <-pressed:
+		return ok
+	case <-ctx.Done():
+		return false
+	}
+}
+
+var input = bufio.NewScanner(os.Stdin)
 
 func main() {
 	cfg := agent.EmbeddedConfig()
@@ -109,7 +126,10 @@ func main() {
 		return nil
 	})
 
-	b := &build{terminal: os.Stdout, again: bufio.NewScanner(os.Stdin).Scan}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	b := &build{terminal: os.Stdout, again: func() bool { return awaitEnter(ctx) }}
 	flag.StringVar(&b.dir, "dir", ".", "`DIR` of the project")
 	flag.StringVar(&b.setup, "setup", "npm ci", "shell `LINE` that installs its dependencies")
 	flag.StringVar(&b.out, "out", "dist", "`GLOB` of the results")
@@ -119,7 +139,7 @@ func main() {
 	if len(b.command) == 0 {
 		log.Fatal("the command is missing; want one such as: remotebuild npm run build")
 	}
-	if err := b.runInPool(context.Background(), cfg); err != nil {
+	if err := b.runInPool(ctx, cfg); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"syscall"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/membership"
@@ -91,7 +92,7 @@ func main() {
 	if *size < 1 || *size > 30_000 {
 		log.Fatalf("-size is %d; want 1 to 30000", *size)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	a, err := agent.New(cfg)
 	if err != nil {

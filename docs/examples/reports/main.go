@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -132,7 +133,7 @@ func main() {
 	file := flag.String("sales", "sales.csv", "`FILE` with lines of customer,day,cents")
 	listen := flag.String("http", "127.0.0.1:8080", "`ADDR:PORT` to serve HTTP at")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	a, err := agent.New(cfg)
 	if err != nil {

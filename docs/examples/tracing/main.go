@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"log"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -73,9 +76,10 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter))
-	defer provider.Shutdown(ctx)
+	defer provider.Shutdown(context.Background())
 	tracer := provider.Tracer("example")
 
 	cfg := agent.EmbeddedConfig()
@@ -90,7 +94,7 @@ func main() {
 	if err := errors.Join(a.Use(spans(tracer)), a.Handle(count, readingTime(a)), a.Start(ctx)); err != nil {
 		log.Fatal(err)
 	}
-	defer a.Stop(ctx)
+	defer a.Stop(context.Background())
 	seconds, err := request(ctx, a, tracer, "one trace with three spans")
 	log.Println(seconds, err)
 }
