@@ -5,5 +5,6 @@
 // that attempt. Faults that the Go runtime cannot recover from (concurrent map
 // writes, a full stack, no memory) end the agent. The context of a function ends
 // when the attempt has to stop, but the function cannot be forced to return, and its
-// slot is busy until it does.
+// slot is busy until it does. Panics, and functions that run far beyond their timeout, are also
+// logged on the worker (faultlog.go).
 package function

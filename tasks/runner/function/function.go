@@ -26,6 +26,7 @@ var goodName = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} wou
 type Registry struct {
 	Middleware []tasks.Middleware // the outermost first; constant from the first Run on
 	funcs      sync.Map           // a tasks.Handler for each name
+	faults     faultLog
 }
 
 // NewRegistry returns a Registry with the functions that every agent has.
@@ -104,7 +105,9 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 		}
 	}
 
-	value, err, panicked := call(ctx, a, handler, args, enc)
+	defer r.faults.watchTimeout(a)()
+
+	value, err, panicked := r.call(ctx, a, handler, args, enc)
 	switch {
 	case panicked:
 		return tasks.Outcome{Code: tasks.Panic, Text: err.Error()}
@@ -123,13 +126,14 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 	return tasks.Outcome{}
 }
 
-// call calls h. If h panics, call returns the panic as err, and writes the stack to the attempt's
-// standard error.
-func call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, args []byte, enc tasks.Encoding) (value []byte, err error, panicked bool) {
+// call calls h. If h panics, call returns the panic as err, logs it, and writes the stack to the
+// attempt's standard error.
+func (r *Registry) call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, args []byte, enc tasks.Encoding) (value []byte, err error, panicked bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
 			panicked = true
+			r.faults.panicked(a, p)
 			if a.Stderr != nil {
 				fmt.Fprintf(a.Stderr, "%v\n\n%s", err, debug.Stack()) // fails if nobody reads the output
 			}
