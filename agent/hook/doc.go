@@ -25,6 +25,9 @@
 // (positions.go). After a restart the hook skips the events up to that number, even if the
 // command failed or was killed, and runs for the later ones.
 //
+// Other events that were waiting for a hook are lost. A hook that is closed logs all that wait
+// (dropped.go), because it can't know whether the agent will be back within ten seconds.
+//
 // A hook is identified by its pattern and command, so reordering hooks changes nothing, and an
 // edited hook is a new one. A sender that restarts counts as a new sender. The agent's own events,
 // including those about members and tasks, are never received twice and are not recorded.

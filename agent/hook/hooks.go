@@ -28,7 +28,8 @@ const DefaultTimeout = 30 * time.Second
 // Source is a subscription to the agent's events. Only one goroutine uses it.
 type Source interface {
 	// Next waits for the next event, which is an api.EventMissed in place of lost events.
-	// After an error there are no more events.
+	// After an error there are no more events. Events that are already queued should be returned
+	// even if the context has ended, so that Hooks.Close can log them.
 	Next(context.Context) (api.Event, error)
 	Close()
 }
@@ -171,8 +172,8 @@ func (h *Hooks) Start() {
 	}
 }
 
-// Close stops the running commands, as after a timeout, and waits for them. It may be called
-// twice.
+// Close stops the running commands, as after a timeout, and waits for them. It logs the events
+// that were still waiting. It may be called twice.
 func (h *Hooks) Close() {
 	h.mu.Lock()
 	h.cancel()

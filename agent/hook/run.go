@@ -63,6 +63,11 @@ type runner struct {
 // follow runs the command for events until Close.
 func (r *runner) follow(events Source) {
 	defer events.Close()
+
+	dropped := droppedEvents{r: r}
+	defer dropped.logTotal()
+
+	// After Close, a Source still returns the events in its queue, which are then only logged.
 	for {
 		e, err := events.Next(r.h.ctx)
 		if err != nil {
@@ -88,14 +93,25 @@ func (r *runner) follow(events Source) {
 			continue
 		}
 
-		if !wake.Put(r.h.ctx, r.h.events, struct{}{}) {
-			return
+		if !r.runInTurn(&e, origin) {
+			dropped.add(&e)
 		}
-		if r.h.ctx.Err() == nil { // Put may have succeeded nevertheless
-			r.run(r.h.ctx, &e, origin, nil) // run logs its error
-		}
-		<-r.h.events
 	}
+}
+
+// runInTurn runs the command once fewer than Config.MaxRunning are running. It returns false if
+// the hooks are closed first.
+func (r *runner) runInTurn(e *api.Event, origin feed.Origin) bool {
+	if !wake.Put(r.h.ctx, r.h.events, struct{}{}) {
+		return false
+	}
+	defer func() { <-r.h.events }()
+
+	if r.h.ctx.Err() != nil { // Put may have succeeded nevertheless
+		return false
+	}
+	r.run(r.h.ctx, e, origin, nil) // run logs its error
+	return true
 }
 
 // run runs the command once, and logs its output and why it failed. If the hook answers a

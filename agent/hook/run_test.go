@@ -388,7 +388,7 @@ func TestCloseStopsCommands(t *testing.T) {
 	if s := f.Stats(); s.Runs != 2 || s.Failed != 0 {
 		t.Errorf("Stats = %+v, want 2 runs and no failure", s)
 	}
-	f.wantCount("[WARN]", 0)
+	f.wantCount("[WARN]", f.count("dropped a waiting event"))
 	f.Close()
 	f.Start() // has no effect
 }
