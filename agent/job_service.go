@@ -42,11 +42,19 @@ func withJobs[T any](ctx context.Context, q *queue, do func(context.Context) (T,
 	case err == nil:
 		return result, nil
 	case ctx.Err() != nil:
-		return result, context.Cause(ctx)
+		return result, q.explainTimeout(context.Cause(ctx))
 	case q.ctx.Err() != nil:
 		return result, ErrClosed
 	}
 	return result, api.ErrorOf(err)
+}
+
+// explainTimeout tells a caller whose deadline has passed if the search for a copy of the state directory is the likely reason.
+func (q *queue) explainTimeout(err error) error {
+	if !errors.Is(err, context.DeadlineExceeded) || q.running() != nil {
+		return err
+	}
+	return q.master.ExplainDelay(err)
 }
 
 // overviewOf returns a job with its newest results, wherever it is kept.

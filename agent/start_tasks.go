@@ -215,6 +215,7 @@ func (a *Agent) reconnect(ctx context.Context, node string) {
 // openMaster creates the master. An agent without the role has one too, which gets no tasks.
 func (a *Agent) openMaster(context.Context) (err error) {
 	a.queue.health = a.health
+	a.copies.wasMoved = !a.cfg.Temporary && a.copies.moved()
 
 	mc := a.masterConfig()
 	if mc.Journal != nil {
@@ -241,6 +242,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Logger = a.cfg.Logger
 	mc.History = a.history
 	mc.DeferNew = true
+	mc.MayBeCopy = a.copies.wasMoved
 	mc.Jobs = otherJobs{a}
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}

@@ -41,9 +41,9 @@ import (
 var ErrCopied = errors.New("the state directory was copied from another host, so it now has a new identity; hint: start the agent again")
 
 // An agent whose state directory comes from another host searches the pool for that host. Until then
-// it does not run the tasks in the directory, and accepts no others. Only tests change the variables.
+// it does not run the tasks in the directory, and stores no others. Only tests change the variables.
 var (
-	searchTimeAlone  = 10 * time.Second // search time without other members
+	searchTimeAlone  = 10 * time.Second // longest search time without other members, see searchTime
 	searchTimeInPool = 3 * time.Second  // search time after the first other member was found
 )
 
@@ -59,6 +59,8 @@ type copies struct {
 	self  doctor.Process
 	pki   bool // the identity is that of a certificate
 	conns *reach.Connector
+
+	wasMoved bool // the state directory came from another host, as of this start
 
 	known map[netip.AddrPort]bool // addresses of nodes that need no further check; only check uses them
 
@@ -113,6 +115,24 @@ func (c *copies) searchOriginal(ctx context.Context, alone time.Duration) error 
 			return ctx.Err()
 		}
 	}
+}
+
+// searchTime returns how long to search for the original as long as no other member is found. It is
+// shorter only where waiting could not reveal more.
+func (a *Agent) searchTime() time.Duration {
+	isNetworkDown := a.pool.Self().AddrPort.Addr().IsLoopback() && !a.hasFixedAddress()
+
+	switch {
+	case a.pool.HasContacts(): // they may be slow to answer, or not reachable yet
+		return searchTimeAlone
+	case !a.cfg.Multicast: // there is nobody to ask
+		return 0
+	case isNetworkDown: // a cloned machine may still be booting
+		return searchTimeAlone
+	}
+
+	// The beacon asks three times in its first second, and members answer within half a second.
+	return searchTimeInPool
 }
 
 // watch returns when this node must take a new identity, or when ctx ends.
@@ -239,9 +259,9 @@ func (a *Agent) startQueue(ctx context.Context) error {
 		}
 	}
 
-	moved := a.copies.moved()
+	moved := a.copies.wasMoved
 	if moved {
-		a.logger.Info("agent: the state directory came from another host, so its tasks wait until the pool has been searched for that host",
+		a.logger.Info("agent: the state directory came from another host or container, so jobs wait until the pool has been searched for that host",
 			"dir", a.home.StateDir)
 		if err := a.copies.searchOriginal(ctx, searchTimeAtStart); err != nil {
 			a.pool.Leave(ctx)
@@ -256,7 +276,7 @@ func (a *Agent) startQueue(ctx context.Context) error {
 
 	a.wg.Go(func() {
 		if moved {
-			if err := a.copies.searchOriginal(a.ctx, searchTimeAlone); err == nil {
+			if err := a.copies.searchOriginal(a.ctx, a.searchTime()-searchTimeAtStart); err == nil {
 				run()
 			}
 		}

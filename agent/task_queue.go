@@ -80,7 +80,9 @@ func (q *queue) Submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 	if err := refuseLimits(&s.Options); err != nil {
 		return nil, err
 	}
-	return q.submit(ctx, s)
+
+	run, err := q.submit(ctx, s)
+	return run, q.explainTimeout(err)
 }
 
 // refuseLimits returns an error if a submission that always stays with this agent has limits. Another agent may count them.

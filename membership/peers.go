@@ -269,3 +269,11 @@ func (p *Pool) rejoin(n int) {
 		p.log.Info("membership: found absent members", "answered", found, "members", p.numAlive()+1)
 	}
 }
+
+// HasContacts reports whether this node has seeds, or remembers other members, also from an earlier
+// start. Without contacts it can find a pool only by multicast.
+func (p *Pool) HasContacts() bool {
+	p.peers.mu.Lock()
+	defer p.peers.mu.Unlock()
+	return len(p.peers.byID) > 0 || len(*p.seeds.Load()) > 0
+}

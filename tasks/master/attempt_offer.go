@@ -115,6 +115,9 @@ func (t *task) offer() {
 			return
 		}
 	}
+	if t.isQuarantined() { // a further attempt can't be blocked, so it stays assigned until Resume
+		return
+	}
 
 	t.attempt++
 	if t.open == nil {

@@ -57,6 +57,9 @@ func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []str
 
 	a := addition{spec: spec, needs: needs, index: index, class: c}
 	err = b.m.stepwise(ctx, func() (*pause, error) {
+		if m := b.m; b.durable && m.quarantine != nil && !m.closed { // the journal of a copy is set aside
+			return m.pauseLocked(&m.roster.changed, forever), nil
+		}
 		if err := b.admitLocked(t, spec); err != nil {
 			return nil, err
 		}

@@ -516,6 +516,7 @@ func (m *Master) Resume() {
 	m.resumed = true
 	m.resumedAt = time.Now()
 
+	m.endQuarantineLocked()
 	m.limitInquiriesLocked()
 	for _, l := range m.early {
 		if l.Err() == nil { // otherwise Down was called, or is about to be

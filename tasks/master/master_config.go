@@ -107,6 +107,10 @@ type Config struct {
 	// its queue away until then, and they must not be in it.
 	DeferNew bool
 
+	// MayBeCopy says that another host may be running the same journal, until Resume is called. Meanwhile, tasks
+	// that aren't stored can run on this node's own worker, even with DeferNew.
+	MayBeCopy bool
+
 	// History records the events of all tasks for a checker. It may be nil.
 	History *history.Log
 

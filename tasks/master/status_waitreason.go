@@ -88,6 +88,8 @@ func (t *task) queuedReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return disk
 	case t.run.awaitsSetupRetryLocked():
 		return &tasks.Wait{Code: tasks.WaitRetryDelay}
+	case m.quarantine != nil:
+		return m.quarantine.reason(t)
 	case m.suspendedFor != "":
 		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.suspendedFor}
 	case t.Bound != nil:

@@ -26,6 +26,11 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	isEarly := m.defersNewLocked()
+	if m.quarantine != nil && !m.isDurable(&s.Options) {
+		isEarly = false
+		m.linkOwnWorkerLocked()
+	}
+
 	question := m.questionFor(s, search.isDryRun)
 	anyOneWillDo := s.Target.One() && s.Options.Expect <= 1 && !s.Options.ExpectAll && question == nil
 	if !isEarly && anyOneWillDo && c.Matched() {
@@ -49,7 +54,7 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	if isEarly {
-		err = wording.NoMatch("the agent is still checking whether another host uses a copy of its state directory")
+		err = wording.NoMatch(quarantineText)
 	} else if later, accepted := unmatchedSelection(s); accepted && err != nil && !sel.allDeclined {
 		search.selection = later
 		return nil, nil

@@ -24,6 +24,9 @@ func (t *task) block(b blocker) { t.move(destination{phase: life.Blocked, blocke
 
 // blockerBeforeOffer returns a reason why t, which has no open attempt, must not be sent to its worker now, or nil.
 func (t *task) blockerBeforeOffer() blocker {
+	if t.isQuarantined() {
+		return t.run.m.quarantine
+	}
 	if q := t.run.inquiryLocked(); q != nil {
 		return q
 	}

@@ -119,9 +119,9 @@ func agentEnded(cause error) bool {
 }
 
 // dial connects to w, or moves its tasks elsewhere if that fails. Before Resume it
-// does nothing.
+// usually does nothing, see mayLinkLocked.
 func (w *worker) dial() {
-	if w.isIdle() && w.m.resumed && !w.m.closed {
+	if w.isIdle() && w.m.mayLinkLocked(w.ID) && !w.m.closed {
 		w.watchAway(time.Now())
 		w.connect(0, time.Now().Add(dialTimeout), func(error) bool { return false })
 	}
@@ -210,7 +210,7 @@ func (m *Master) Up(l *wire.Link) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	if !m.resumed {
+	if !m.mayLinkLocked(l.Peer().Node) {
 		m.early = append(m.early, l)
 	} else if !m.closed {
 		m.upLocked(l)

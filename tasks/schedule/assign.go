@@ -195,7 +195,9 @@ func (s *Scheduler) isOpenFor(w *Worker, c *Class) bool {
 	return w.Listed && (!w.Draining || w.hasCallerOf(c)) && !s.paused(w)
 }
 
-func (s *Scheduler) paused(w *Worker) bool { return s.Suspended || s.now.Before(w.PausedUntil) }
+func (s *Scheduler) paused(w *Worker) bool {
+	return s.Suspended || s.Only != "" && w.ID != s.Only || s.now.Before(w.PausedUntil)
+}
 
 // mayRun reports whether w may run t, apart from its room.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {

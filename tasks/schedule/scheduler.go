@@ -14,6 +14,7 @@ import (
 type Scheduler struct {
 	Random    *rand.Rand // chooses among workers with equal load
 	Suspended bool       // no worker gets tasks; the caller calls Wake for all workers after a change
+	Only      string     // if set, the id of the only worker that gets tasks; changed as Suspended is
 
 	// FilesOf returns the files of a task, the same value each time, or nil. Hints has their holders. Both may be nil together.
 	FilesOf func(*Task) *Files
