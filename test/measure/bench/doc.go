@@ -13,5 +13,5 @@
 //
 // All other connections are on loopback. Bench writes only to temporary directories, except that agents
 // of root have their sockets in /run/scagent. The rows of files need rsync, scp and sshd. The row "image"
-// needs podman, runc and a static /bin/busybox.
+// needs podman, runc and a static /bin/busybox. The rows K1 to K3 need Debian's postgresql-15.
 package main

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 )
 
 func rows() []row {
@@ -15,7 +16,7 @@ func rows() []row {
 		joinRow(16), joinRow(64), lossRow(16), lossRow(64), idleRow(16), scriptRow(), memoryRow(), memberRow(10_000 - 1),
 		sharedDirectoryRow(), imageStartRow(),
 	}
-	return append(oneHost, networkRows()...)
+	return slices.Concat(oneHost, jobRows(), networkRows())
 }
 
 // pair is a client with the servers that it needs. All runs of a row use the same pair.
