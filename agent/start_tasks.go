@@ -77,6 +77,7 @@ func (a *Agent) openJournal(context.Context) (err error) {
 	// Each node id has its own journal, because Config.PKI can give the agent another id.
 	cfg := journal.DefaultConfig()
 	cfg.Dir = filepath.Join(a.home.Path("journal"), a.id.ID)
+	cfg.SubmissionKind = master.SubmissionKind
 	cfg.Node = a.id.ID
 	cfg.Logger = a.cfg.Logger
 

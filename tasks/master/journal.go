@@ -14,6 +14,9 @@ type Journal interface {
 	journal.Reader
 }
 
+// SubmissionKind is the kind of the record that a submitter waits for, see journal.Config.
+const SubmissionKind = record.KindRun
+
 // noJournal is the empty Journal of a master without one.
 type noJournal struct{}
 

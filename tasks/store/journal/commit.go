@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -28,12 +29,14 @@ func (w *writer) commit(limit int64) {
 		return
 	}
 
+	began := time.Now()
 	if err := w.store(calls); err != nil {
 		w.todo = slices.Concat(calls, w.todo)
 		w.fail(err)
 		return
 	}
 
+	w.lingering.noteStored(calls, began)
 	for _, c := range calls {
 		c.done(nil)
 	}

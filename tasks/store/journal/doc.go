@@ -5,7 +5,8 @@
 // # Storage
 //
 // The records are in a database of go.etcd.io/bbolt, a B+ tree of pages in one file. One
-// goroutine writes. It puts all pending calls into one transaction. bbolt syncs the new pages of a
+// goroutine writes. It puts all pending calls into one transaction, and may wait
+// a moment for a submission to join them (linger.go). bbolt syncs the new pages of a
 // transaction first, and then the page that refers to them. Values longer than Config.FileBytes
 // have files of their own, which are named by their hash. A value file is synced before the record
 // that names it. Equal values share a file, which is removed with the last record that names it.

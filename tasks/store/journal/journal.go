@@ -66,6 +66,11 @@ type Config struct {
 	// FileBytes is the length above which a value gets a file of its own. Default: 64 KiB.
 	FileBytes int
 
+	// SubmissionKind marks a call of Try as the submission of a job, if its first record has this
+	// kind. While submissions come back to back, other records wait briefly to share their syncs.
+	// Default: 0, and no record waits.
+	SubmissionKind Kind
+
 	// Logger receives the messages of the journal. Default: they are discarded.
 	Logger *log.Logger
 
@@ -168,7 +173,7 @@ func open(cfg Config) (*Journal, error) {
 		wake:   make(chan struct{}, 1),
 		ended:  make(chan struct{}),
 	}
-	j.writer = writer{Journal: j, head: c.head, files: c.files}
+	j.writer = writer{Journal: j, head: c.head, files: c.files, lingering: lingering{kind: cfg.SubmissionKind}}
 	j.writer.measure()
 	releasePages(db)
 	return j, nil

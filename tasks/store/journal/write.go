@@ -17,7 +17,8 @@ const retryInterval = time.Second
 type call struct {
 	records []Record
 	done    func(error)
-	must    bool // a call of Write, which must not be rejected for lack of space
+	must    bool      // a call of Write, which must not be rejected for lack of space
+	triedAt time.Time // when Try was called
 }
 
 // Write stores records that must not be lost. It never blocks. The records stay in memory until they
@@ -33,7 +34,9 @@ func (j *Journal) Write(done func(error), rs ...Record) {
 }
 
 // WriteLater is Write for records that can share the syncs of the next call. They wait for that, for Flush or for Close.
-func (j *Journal) WriteLater(done func(error), rs ...Record) { j.add(call{rs, done, true}) }
+func (j *Journal) WriteLater(done func(error), rs ...Record) {
+	j.add(call{records: rs, done: done, must: true})
+}
 
 // Flush starts to store the records of WriteLater. It never blocks.
 func (j *Journal) Flush() { j.signal() }
@@ -41,7 +44,7 @@ func (j *Journal) Flush() { j.signal() }
 // Try is Write for records that may be rejected: if there is no space for them now, the journal
 // discards them and calls done with ErrFull.
 func (j *Journal) Try(done func(error), rs ...Record) {
-	j.add(call{rs, done, false})
+	j.add(call{records: rs, done: done, triedAt: time.Now()})
 	j.Flush()
 }
 
@@ -73,6 +76,8 @@ type writer struct {
 	spare int64       // bytes of free pages in the database
 	bytes int64       // bytes of all its pages
 	todo  []call      // taken from the queue, in order
+
+	lingering lingering
 
 	failed    error     // ErrFailed: the writer has given up
 	full      error     // ErrFull: the last write failed for lack of space
@@ -122,23 +127,30 @@ func (w *writer) lacksSpace() bool { return w.failed == nil && (w.full != nil ||
 
 // receive moves the queue to todo. It blocks until there is something to do.
 func (w *writer) receive() (closing bool) {
+	received := false
 	for {
 		w.mu.Lock()
-		received := len(w.queue) > 0
+		received = received || len(w.queue) > 0
 		w.todo = append(w.todo, w.queue...)
 		clear(w.queue)
 		w.queue = w.queue[:0]
 		closing = w.closing
 		w.mu.Unlock()
 
-		if received || closing {
-			return closing
-		}
-
 		var timeout <-chan time.Time
-		if w.lacksSpace() {
+		switch {
+		case closing:
+			return true
+		case received:
+			left := w.lingering.timeLeft(w.todo)
+			if left <= 0 {
+				return false
+			}
+			timeout = time.After(left)
+		case w.lacksSpace():
 			timeout = time.After(time.Until(w.nextCheck))
 		}
+
 		select {
 		case <-w.wake:
 		case <-timeout:
