@@ -77,6 +77,7 @@ func (a *Agent) openJournal(context.Context) (err error) {
 	// Each node id has its own journal, because Config.PKI can give the agent another id.
 	cfg := journal.DefaultConfig()
 	cfg.Dir = filepath.Join(a.home.Path("journal"), a.id.ID)
+	cfg.SubmissionKind = master.SubmissionKind
 	cfg.Node = a.id.ID
 	cfg.Logger = a.cfg.Logger
 
@@ -215,6 +216,7 @@ func (a *Agent) reconnect(ctx context.Context, node string) {
 // openMaster creates the master. An agent without the role has one too, which gets no tasks.
 func (a *Agent) openMaster(context.Context) (err error) {
 	a.queue.health = a.health
+	a.copies.wasMoved = !a.cfg.Temporary && a.copies.moved()
 
 	mc := a.masterConfig()
 	if mc.Journal != nil {
@@ -241,6 +243,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.Logger = a.cfg.Logger
 	mc.History = a.history
 	mc.DeferNew = true
+	mc.MayBeCopy = a.copies.wasMoved
 	mc.Jobs = otherJobs{a}
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
