@@ -2,9 +2,8 @@ package caches
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/fleet"
+	"github.com/scagent/scagent/agent/internal/membercall"
 )
 
 const (
@@ -81,30 +81,20 @@ func (s *Service) request(ctx context.Context, host schema.Member, clears bool) 
 	ctx, stop := s.Conns.WhilePresent(ctx, host.ID)
 	defer stop()
 
-	method := http.MethodGet
+	call := membercall.Call{Method: http.MethodGet, Node: host.ID, Path: Path, Header: http.Header{}, MaxAnswerBytes: maxAnswerBytes}
+	call.Header.Set(server.AskerHeader, s.Conns.ID)
 	if clears {
-		method = http.MethodDelete
+		call.Method = http.MethodDelete
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+host.ID+Path, nil)
-	if err != nil {
-		return cache, err
-	}
-	req.Header.Set(server.AskerHeader, s.Conns.ID)
-	req.Close = true
 
-	res, err := s.Conns.Client.Do(req)
-	if err != nil {
+	switch err = call.Do(ctx, s.Conns.Client, &cache); {
+	case errors.As(err, new(*membercall.UnreachedError)):
 		s.Log.Debug("agent: request for a cache failed", "id", host.ID, "err", err)
 		return cache, fleet.ErrAbsent
-	}
-	defer res.Body.Close()
-
-	switch res.StatusCode {
-	case http.StatusOK:
-		err = json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&cache)
-		return cache, err
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
+	case membercall.LacksRoute(err):
 		return cache, fleet.ErrOld
+	case errors.As(err, new(*membercall.StatusError)):
+		return cache, fmt.Errorf("%w; hint: find the cause with: scagent doctor", err)
 	}
-	return cache, fmt.Errorf("its agent responded with %s; hint: find the cause with: scagent doctor", res.Status)
+	return cache, err
 }

@@ -3,13 +3,13 @@ package caches
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -32,8 +32,7 @@ type Service struct {
 
 // ServeHTTP answers another member. The route has checked its right to submit.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+	if membercall.RefuseBrowser(w, r) {
 		return
 	}
 
@@ -44,8 +43,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.Log.Info("agent: cache cleared", logs.Quoted("by", cmp.Or(sender.Name, r.RemoteAddr)), "bytes", cache.Removed.Bytes)
 	}
 
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(cache) // an error means that the client is gone
+	membercall.Answer(w, cache)
 }
 
 // local describes the cache of this host, without the host's id and name.

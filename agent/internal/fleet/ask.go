@@ -1,18 +1,16 @@
 package fleet
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 )
 
 const (
@@ -87,31 +85,17 @@ func (s *Service) ask(ctx context.Context, host schema.Member, change schema.Hos
 	ctx, stop := s.Conns.WhilePresent(ctx, host.ID)
 	defer stop()
 
-	body, err := json.Marshal(change)
-	if err != nil {
-		return outcome, fmt.Errorf("encode the change: %w", err)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host.ID+Path, bytes.NewReader(body))
-	if err != nil {
-		return outcome, fmt.Errorf("prepare the request: %w", err)
-	}
-	req.Close = true
+	call := membercall.Call{Method: http.MethodPost, Node: host.ID, Path: Path, Body: change, MaxAnswerBytes: maxAnswerBytes}
 
-	res, err := s.Conns.Client.Do(req)
-	if err != nil {
-		s.Log.Debug("agent: request to change a host failed", "id", host.ID, "err", err)
-		return outcome, ErrAbsent
-	}
-	defer res.Body.Close()
-
-	switch res.StatusCode {
-	case http.StatusOK:
-		if json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&outcome) != nil {
-			return schema.HostOutcome{}, ErrAbsent
-		}
+	var rejected *membercall.StatusError
+	switch err = call.Do(ctx, s.Conns.Client, &outcome); {
+	case err == nil:
 		return outcome, nil
-	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusBadRequest:
+	case !errors.As(err, &rejected):
+		s.Log.Debug("agent: request to change a host failed", "id", host.ID, "err", err)
+		return schema.HostOutcome{}, ErrAbsent
+	case membercall.LacksRoute(err), rejected.Code == http.StatusBadRequest:
 		return outcome, ErrOld
 	}
-	return outcome, fmt.Errorf("its agent responded with %s; hint: find the cause with: scagent doctor", res.Status)
+	return outcome, fmt.Errorf("%w; hint: find the cause with: scagent doctor", err)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -61,8 +62,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	sender, _ := s.Conns.Sender(r) // a node that has just joined may be unknown
 	outcome := s.changeHere(r.Context(), cmp.Or(sender.Name, s.Conns.Proven(r)), change)
 
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(outcome) // an error means that the client is gone
+	membercall.Answer(w, outcome)
 }
 
 // changeHere logs who asks for a change, and makes it unless this host refuses.

@@ -2,13 +2,12 @@
 package mounts
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -30,8 +29,7 @@ func (check Check) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func answer[Question any](w http.ResponseWriter, r *http.Request, validate func(Question) error, check func(Question) tasks.Mismatch) {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+	if membercall.RefuseBrowser(w, r) {
 		return
 	}
 
@@ -45,39 +43,19 @@ func answer[Question any](w http.ResponseWriter, r *http.Request, validate func(
 		return
 	}
 
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(check(question)) // an error means that the client is gone
+	membercall.Answer(w, check(question))
 }
 
 // Ask returns the result of another node's Check. The hosts of client are node ids.
 func Ask(ctx context.Context, client *http.Client, node string, mounts []tasks.Mount) (tasks.Mismatch, error) {
-	return ask(ctx, client, "http://"+node+Path, mounts)
+	return ask(ctx, client, node, Path, mounts)
 }
 
-func ask(ctx context.Context, client *http.Client, url string, question any) (tasks.Mismatch, error) {
-	body, err := json.Marshal(question)
-	if err != nil {
-		return tasks.Mismatch{}, err
-	}
-
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return tasks.Mismatch{}, err
-	}
-	req.Close = true
-
-	res, err := client.Do(req)
-	if err != nil {
-		return tasks.Mismatch{}, err
-	}
-	defer res.Body.Close()
-
-	if res.StatusCode != http.StatusOK {
-		return tasks.Mismatch{}, fmt.Errorf("the worker responded with %s", res.Status)
-	}
+func ask(ctx context.Context, client *http.Client, node, path string, question any) (tasks.Mismatch, error) {
+	call := membercall.Call{Method: http.MethodPost, Node: node, Path: path, Body: question, MaxAnswerBytes: maxAnswerBytes}
 
 	var why tasks.Mismatch
-	if err := json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&why); err != nil || !why.Found() {
+	if err := call.Do(ctx, client, &why); err != nil || !why.Found() {
 		return tasks.Mismatch{}, err
 	}
 	return tasks.Mismatch{Code: tasks.MismatchNoMount, Needs: shortLine(why.Needs), Detail: shortLine(why.Detail)}, nil

@@ -36,5 +36,5 @@ func (check CheckProject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // AskProject returns the result of another node's CheckProject.
 func AskProject(ctx context.Context, client *http.Client, node string, q Project) (tasks.Mismatch, error) {
-	return ask(ctx, client, "http://"+node+ProjectPath, q)
+	return ask(ctx, client, node, ProjectPath, q)
 }

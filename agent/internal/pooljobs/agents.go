@@ -2,9 +2,7 @@ package pooljobs
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
@@ -13,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -22,10 +21,7 @@ const (
 	maxAnswerBytes = 16 << 20
 )
 
-var (
-	errSilent = errors.New("the agent does not answer")
-	errOld    = errors.New("the agent lacks the route")
-)
+var errSilent = errors.New("the agent does not answer")
 
 // OfPool asks each agent that can have jobs. A failed one counts as silent, because its tasks may still hold slots.
 func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
@@ -62,7 +58,7 @@ func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
 
 func addAnswer(all *schema.PoolJobs, agent string, jobs []schema.PoolJob, err error) {
 	switch {
-	case errors.Is(err, errOld):
+	case membercall.LacksRoute(err):
 		all.TooOld = append(all.TooOld, agent)
 	case err != nil:
 		all.Silent = append(all.Silent, agent)
@@ -87,28 +83,8 @@ func (s *Service) ofAgent(ctx context.Context, m membership.Member) ([]schema.Po
 
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	return s.request(ctx, m.ID)
-}
-
-func (s *Service) request(ctx context.Context, node string) (jobs []schema.PoolJob, _ error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+node+Path, nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true // an idle connection would occupy a place at a relay
-
-	res, err := s.Conns.Client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-
-	switch res.StatusCode {
-	case http.StatusOK:
-		err = json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&jobs)
-		return jobs, err
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return nil, errOld
-	}
-	return nil, errSilent
+	var jobs []schema.PoolJob
+	call := membercall.Call{Method: http.MethodGet, Node: m.ID, Path: Path, MaxAnswerBytes: maxAnswerBytes}
+	err := call.Do(ctx, s.Conns.Client, &jobs)
+	return jobs, err
 }

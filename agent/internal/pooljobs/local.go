@@ -3,12 +3,12 @@ package pooljobs
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -29,13 +29,11 @@ type Service struct {
 
 // ServeHTTP answers another member. The route has checked its right to submit.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+	if membercall.RefuseBrowser(w, r) {
 		return
 	}
 
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(s.local(s.IsPool)) // an error means that the client is gone
+	membercall.Answer(w, s.local(s.IsPool))
 }
 
 // local returns the jobs of this node. mayList says that the reader can list them by other means too.

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -32,8 +33,7 @@ type Service struct {
 
 // ServeHTTP answers another member. The route has checked its right to submit.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+	if membercall.RefuseBrowser(w, r) {
 		return
 	}
 
@@ -43,8 +43,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(s.local(r.Context(), ids)) // an error means that the client is gone
+	membercall.Answer(w, s.local(r.Context(), ids))
 }
 
 // local measures the given tasks on this host. It leaves out tasks without a process here.

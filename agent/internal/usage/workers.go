@@ -1,18 +1,15 @@
 package usage
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -22,8 +19,6 @@ const (
 	// answerTimeout is short, because scagent status is also the command that explains a silent worker.
 	answerTimeout = 2 * time.Second
 )
-
-var errOldWorker = errors.New("the worker lacks the route")
 
 // jobIDs maps the ids under which a worker runs tasks to their ids in the job. These differ in a retry.
 type jobIDs map[tasks.ID]tasks.ID
@@ -86,40 +81,14 @@ func (s *Service) ofWorker(ctx context.Context, node string, ids []tasks.ID) []s
 		return s.local(ctx, ids)
 	}
 
-	list, err := s.request(ctx, node, ids)
-	switch {
-	case errors.Is(err, errOldWorker):
+	var list []schema.TaskUsage
+	call := membercall.Call{Method: http.MethodPost, Node: node, Path: Path, Body: ids, MaxAnswerBytes: maxBodyBytes}
+
+	switch err := call.Do(ctx, s.Client, &list); {
+	case membercall.LacksRoute(err):
 		return unmeasured(ids, schema.UnmeasuredOldWorker)
 	case err != nil:
 		return unmeasured(ids, schema.UnmeasuredNoAnswer)
 	}
 	return list
-}
-
-func (s *Service) request(ctx context.Context, node string, ids []tasks.ID) (list []schema.TaskUsage, _ error) {
-	body, err := json.Marshal(ids)
-	if err != nil {
-		return nil, err
-	}
-
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+Path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true // an idle connection would occupy a place at a relay
-
-	res, err := s.Client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-
-	switch res.StatusCode {
-	case http.StatusOK:
-		err = json.NewDecoder(io.LimitReader(res.Body, maxBodyBytes)).Decode(&list)
-		return list, err
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return nil, errOldWorker
-	}
-	return nil, errors.New(res.Status)
 }
