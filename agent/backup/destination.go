@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // CheckDestination returns an error unless dir is missing or empty, and outside the state directory.
@@ -35,9 +36,8 @@ func isInside(dir, top string) bool {
 		return parent != dir && isInside(parent, top)
 	}
 
-	top, _ = tree.RealPath(top) // without it, Rel fails
-	below, err := filepath.Rel(top, resolved)
-	return err == nil && filepath.IsLocal(below)
+	top, _ = tree.RealPath(top) // empty after an error, and nothing is within that
+	return filename.WithinOnHost(resolved, top)
 }
 
 // Unpack writes an archive of WriteTar to a directory that has passed CheckDestination. Until all files are on the disk, the

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // pathFinder finds and makes the directories for one task's results, by the rule in place.go.
@@ -120,7 +121,7 @@ func (p *pathFinder) followReturned(dir directory, link destination) (directory,
 		return dir, err
 	}
 
-	contains := func(bound string) bool { return isWithin(bound, target.real) }
+	contains := func(bound string) bool { return filename.WithinOnHost(target.real, bound) }
 	if !contains(top.real) && !slices.ContainsFunc(dir.linked, contains) {
 		return dir, returnedLinkError(link.path, "it points outside the output directory")
 	}
@@ -148,12 +149,12 @@ func (p *pathFinder) follow(dir directory, link destination) (directory, error) 
 	if err != nil {
 		return dir, err
 	}
-	if link.confined > 0 && !isWithin(dir.named, target) {
+	if link.confined > 0 && !filename.WithinOnHost(target, dir.named) {
 		return dir, fmt.Errorf("%s: %w", link.path, ErrLinkNotFollowed)
 	}
 
 	dir.real = target
-	if link.returned > 0 || isWithin(p.top, link.path) {
+	if link.returned > 0 || filename.WithinOnHost(link.path, p.top) {
 		dir.linked = append(slices.Clip(dir.linked), target)
 	}
 	return dir, nil

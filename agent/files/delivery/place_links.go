@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // returnedMark is the fraction of a second in the time of each symbolic link that a task has returned. A link has no
@@ -51,7 +52,7 @@ func (d *outputs) moveLink(f *arrival) error {
 		reaches = resolveDirectory(reaches)
 	}
 
-	contains := func(bound string) bool { return isWithin(bound, reaches) }
+	contains := func(bound string) bool { return filename.WithinOnHost(reaches, bound) }
 	if !tree.LeadsInside(f.Name, f.Target) || !slices.ContainsFunc(d.linkBounds(dir), contains) {
 		return fmt.Errorf("%s: it's a symbolic link to %.200q, which is outside the results; hint: have the task copy the file instead",
 			f.to.path, f.Target)
@@ -92,10 +93,4 @@ func (d *outputs) linkBounds(dir directory) (bounds []string) {
 		add(filepath.Dir(p.Here), filepath.Base(p.Here))
 	}
 	return append(bounds, dir.linked...)
-}
-
-// isWithin reports whether name is dir or below it. It does not look at files.
-func isWithin(dir, name string) bool {
-	below, err := filepath.Rel(dir, name)
-	return err == nil && filepath.IsLocal(below)
 }

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 func hasOutputs(t *tasks.Task) bool { return len(t.Outputs)+len(t.OutputsAlways) > 0 }
@@ -27,7 +27,7 @@ func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
 		dir, _ := transfer.SplitPattern(path.Clean(pattern))
 		dir = path.Clean(dir)
 
-		isListed := slices.ContainsFunc(dirs, func(other transfer.InputFile) bool { return isWithin(other.Name, dir) })
+		isListed := slices.ContainsFunc(dirs, func(other transfer.InputFile) bool { return filename.Within(other.Name, dir) })
 		if dir != "." && !isListed && !b.getsDir(t, dir) {
 			dirs = append(dirs, transfer.InputFile{Name: dir})
 		}
@@ -35,16 +35,14 @@ func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
 	return dirs
 }
 
-func isWithin(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
-
 // getsDir reports whether the inputs of a task make a directory in the work directory.
 func (b *Builder) getsDir(t *tasks.Task, dir string) bool {
-	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return isWithin(in.Name, dir) }) {
+	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return filename.Within(in.Name, dir) }) {
 		return true
 	}
 
 	return slices.ContainsFunc(b.sharedFiles(), func(in transfer.InputFile) bool {
-		if isWithin(in.Name, dir) {
+		if filename.Within(in.Name, dir) {
 			return true
 		}
 

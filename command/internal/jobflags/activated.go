@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
@@ -80,7 +81,7 @@ func activatedEnvironments(getenv func(string) string) (list []activatedEnvironm
 // provides reports whether a program belongs to the environment. It doesn't follow links, because a
 // virtualenv's python is a link to the system's.
 func (env activatedEnvironment) provides(file string) bool {
-	if !isInside(env.dir, file) {
+	if !filename.WithinOnHost(file, env.dir) {
 		return false
 	}
 	if !env.onlyPython {

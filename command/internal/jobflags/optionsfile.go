@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/flagfile"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -46,7 +47,7 @@ func (file *optionsFile) isInConfigDir() bool {
 
 	dir, _ := filepath.Split(file.path)
 	dir, err = tree.RealPath(cmp.Or(dir, "."))
-	return err == nil && isInside(configDir, dir)
+	return err == nil && filename.WithinOnHost(dir, configDir)
 }
 
 // OptionsFlag defines -options.

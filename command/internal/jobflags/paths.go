@@ -32,9 +32,3 @@ func Exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
 }
-
-// isInside reports whether path is dir or lies below it. It doesn't follow symbolic links.
-func isInside(dir, path string) bool {
-	below, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(below)
-}

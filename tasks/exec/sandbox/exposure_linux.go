@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // CheckExposure returns an error if a mount of source, a path without links, would show a part of the private files
@@ -51,7 +53,7 @@ type subtree struct {
 }
 
 func (s subtree) overlaps(other subtree) bool {
-	return s.device == other.device && (isWithin(s.path, other.path) || isWithin(other.path, s.path))
+	return s.device == other.device && (filename.Within(s.path, other.path) || filename.Within(other.path, s.path))
 }
 
 // mountTable has the mounts of this process.
@@ -72,9 +74,9 @@ func (t mountTable) subtrees(path string) []subtree {
 	for _, m := range t {
 		s := subtree{fileSystem: m.FSType, device: [2]int{m.Major, m.Minor}, path: m.Root}
 		switch {
-		case isWithin(m.Mountpoint, path):
+		case filename.Within(m.Mountpoint, path):
 			found = append(found, s)
-		case isWithin(path, m.Mountpoint):
+		case filename.Within(path, m.Mountpoint):
 			s.path = filepath.Join(m.Root, strings.TrimPrefix(path, m.Mountpoint))
 			found = append(found, s)
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // detachedDir is a mount of a HostDir that is attached nowhere yet.
@@ -121,7 +123,7 @@ func (o *order) makeMountPoint(target string) (string, error) {
 
 	for name := range strings.SplitSeq(target, "/") {
 		at = followToDir(filepath.Join(at, name))
-		if slices.ContainsFunc(ownTrees, func(tree string) bool { return isWithin(at, tree) }) {
+		if slices.ContainsFunc(ownTrees, func(tree string) bool { return filename.Within(at, tree) }) {
 			return "", reserved()
 		}
 

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // Project shows a directory of the Box at further paths.
@@ -45,7 +46,7 @@ func CheckProjectPath(at string, inImage bool) error {
 		return errors.New("it is not a path of Linux")
 	}
 
-	contains := func(tree string) bool { return isWithin(at, tree) }
+	contains := func(tree string) bool { return filename.Within(at, tree) }
 	isOfUser := slices.ContainsFunc(userTrees, contains) && !slices.Contains(userTrees, at)
 	isInTree := slices.ContainsFunc(systemTrees, contains) && !isOfUser
 	isInTaskDir := inImage && contains(TaskDir)
@@ -53,9 +54,4 @@ func CheckProjectPath(at string, inImage bool) error {
 		return fmt.Errorf("%.200s belongs to the system", at)
 	}
 	return nil
-}
-
-// isWithin reports whether path is dir or below it. Both are clean.
-func isWithin(path, dir string) bool {
-	return dir == "/" || strings.HasPrefix(path+"/", dir+"/")
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // ProbeProject shows an empty directory below dir at the paths of p, for u. It returns nil if that works.
@@ -120,7 +122,7 @@ type location struct {
 func (l location) path() string { return path.Join(l.dir, path.Join(l.missing...)) }
 
 func (l location) overlaps(other string) bool {
-	return isWithin(l.path(), other) || isWithin(other, l.path())
+	return filename.Within(l.path(), other) || filename.Within(other, l.path())
 }
 
 func (o *order) locate(name string) location {

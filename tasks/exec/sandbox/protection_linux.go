@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // The versions of Landlock.
@@ -106,7 +108,7 @@ func (p *Protection) writablePaths(closed []string) (paths []string) {
 	}
 
 	for _, dir := range closed {
-		if slices.ContainsFunc(p.Dirs, func(protected string) bool { return isWithin(dir, protected) }) {
+		if slices.ContainsFunc(p.Dirs, func(protected string) bool { return filename.Within(dir, protected) }) {
 			continue
 		}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/account"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
@@ -57,7 +58,7 @@ func (d *Dir) isInHostHome(t *tasks.Task, path string) bool {
 	if strings.HasPrefix(path, "../") {
 		path = filepath.Join(t.Project.Path, t.Project.Start, path)
 	}
-	return isBelow(path, d.cfg.hostHome())
+	return filename.WithinOnHost(path, d.cfg.hostHome())
 }
 
 // noteProgramInHome records that a failed task used a program from the real home, because such a program
@@ -77,7 +78,7 @@ func (d *Dir) noteProgramInHome(out *tasks.Outcome, t *tasks.Task, s *process.Sp
 	home := d.cfg.hostHome()
 	for _, name := range names {
 		path := findProgram(name, s.Env)
-		if home != "" && isBelow(path, home) && !d.contains(t, path) {
+		if home != "" && filename.WithinOnHost(path, home) && !d.contains(t, path) {
 			cause := out.Cause.OrZero()
 			cause.ProgramInHome = filepath.Base(name)
 			out.Cause = &cause
@@ -92,10 +93,8 @@ func (d *Dir) contains(t *tasks.Task, path string) bool {
 	if t.Project != nil {
 		dirs = append(dirs, t.Project.Paths()...)
 	}
-	return slices.ContainsFunc(dirs, func(dir string) bool { return isBelow(path, dir) })
+	return slices.ContainsFunc(dirs, func(dir string) bool { return filename.WithinOnHost(path, dir) })
 }
-
-func isBelow(path, dir string) bool { return strings.HasPrefix(path, dir+string(filepath.Separator)) }
 
 // findProgram returns the first file with a name in the PATH of env, or the name itself.
 func findProgram(name string, env []string) string {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // SystemDirs have the programs of a Linux system, and what these read.
@@ -124,7 +126,7 @@ func (c *choice) isTooWide(dir string) bool {
 	if slices.Contains(c.System, dir) { // a scan skips a home in it
 		return false
 	}
-	return dir == "/" || c.home != "" && isWithin(filepath.Join(c.home, ".local"), dir)
+	return dir == "/" || c.home != "" && filename.Within(filepath.Join(c.home, ".local"), dir)
 }
 
 func (c *choice) include(path string) error {
@@ -159,7 +161,7 @@ func (c *choice) exclude(path string) {
 			continue
 		}
 
-		isLeftOut := func(p string) bool { return isWithin(p, excluded) && !c.asked[p] }
+		isLeftOut := func(p string) bool { return filename.Within(p, excluded) && !c.asked[p] }
 		maps.DeleteFunc(c.roots, func(p string, _ reach) bool { return isLeftOut(p) })
 		maps.DeleteFunc(c.singles, func(p string, _ bool) bool { return isLeftOut(p) })
 		c.skipped[excluded] = true
@@ -235,7 +237,7 @@ func (c *choice) trace(path string) string {
 
 // isVolatile reports whether the sandbox of a worker supplies a path.
 func isVolatile(path string) bool {
-	return isWithin(path, "/proc") || isWithin(path, "/sys") || isWithin(path, "/dev")
+	return filename.Within(path, "/proc") || filename.Within(path, "/sys") || filename.Within(path, "/dev")
 }
 
 // realPath returns a path without symbolic links, or "" if it does not exist.
@@ -245,11 +247,6 @@ func realPath(path string) string {
 	}
 	real, _ := filepath.EvalSymlinks(path)
 	return real
-}
-
-// isWithin reports whether path is dir or below it. Both are clean, and dir may be empty.
-func isWithin(path, dir string) bool {
-	return dir == "/" || dir != "" && strings.HasPrefix(path+"/", dir+"/")
 }
 
 func isDir(path string) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -104,7 +105,7 @@ func (c *choice) addLibrary(dir string) {
 
 // addSharedLibraries takes those in a directory, and the libraries to which its links lead.
 func (c *choice) addSharedLibraries(dir string) {
-	if isWithin(dir, c.project) {
+	if filename.Within(dir, c.project) {
 		return
 	}
 
@@ -114,7 +115,7 @@ func (c *choice) addSharedLibraries(dir string) {
 		}
 
 		c.addRoot(dir, sharedLibraries)
-		if target := c.trace(path); isSharedLibrary(target) && !isWithin(target, c.project) {
+		if target := c.trace(path); isSharedLibrary(target) && !filename.Within(target, c.project) {
 			c.singles[target] = true
 		}
 	}
@@ -124,7 +125,7 @@ func isSharedLibrary(path string) bool { return sharedSuffix.MatchString(path) }
 
 func (c *choice) addSearchPath(variable string, r reach) {
 	for _, dir := range filepath.SplitList(c.Env[variable]) {
-		if dir = c.trace(dir); !isWithin(dir, c.project) && !isWithin(c.project, dir) {
+		if dir = c.trace(dir); !filename.Within(dir, c.project) && !filename.Within(c.project, dir) {
 			c.addRoot(dir, r)
 		}
 	}
@@ -155,7 +156,7 @@ func (c *choice) addProgramDir(dir string) {
 		return
 	}
 
-	if taken := c.addInstallationOf(dir); !taken && !isWithin(dir, c.project) {
+	if taken := c.addInstallationOf(dir); !taken && !filename.Within(dir, c.project) {
 		c.addRoot(dir, programFiles)
 	}
 	c.examinePrograms(dir)
@@ -181,7 +182,7 @@ func (c *choice) addInstallationOf(dir string) bool {
 
 // isSourceTree reports whether a directory only looks like an installation. Sources have bin and lib too, beside the user's work.
 func (c *choice) isSourceTree(dir string) bool {
-	mayHaveWork := exists(dir, ".git") || isWithin(c.workDir, dir)
+	mayHaveWork := exists(dir, ".git") || filename.Within(c.workDir, dir)
 	if !mayHaveWork {
 		return false
 	}
@@ -217,7 +218,7 @@ func (c *choice) addProgram(path string) {
 
 // travelsAlready reports whether a file is taken alone, with the project, or by the scan of a root.
 func (c *choice) travelsAlready(path string) bool {
-	return c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0
+	return c.singles[path] || filename.Within(path, c.project) || c.reachAbove(path) != 0
 }
 
 func (c *choice) addInterpreterOf(script string) {
@@ -253,7 +254,7 @@ func (c *choice) mayBeInstallation(dir string) bool {
 		return false
 	}
 
-	isOfProject := isWithin(c.project, dir) || isWithin(dir, c.project) && !isEnvironment(dir)
+	isOfProject := filename.Within(c.project, dir) || filename.Within(dir, c.project) && !isEnvironment(dir)
 	return !isOfProject && isDir(dir)
 }
 
@@ -332,7 +333,7 @@ func (c *choice) examinePrograms(dir string) {
 	}
 	c.examined[dir] = true
 
-	isOfDistribution := c.reachAbove(dir) == publicFiles && !isWithin(dir, "/usr/local")
+	isOfDistribution := c.reachAbove(dir) == publicFiles && !filename.Within(dir, "/usr/local")
 	entries, _ := os.ReadDir(dir) // an error: the user cannot list these programs either
 
 	for _, e := range entries {

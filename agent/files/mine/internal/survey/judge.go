@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -99,29 +100,29 @@ func (j *Judge) isMixedSetting(path string) bool {
 	if !slices.Contains(mixedNames, filepath.Base(path)) {
 		return false
 	}
-	if !isWithin(path, j.choice.home) || j.isNever(path) {
+	if !filename.Within(path, j.choice.home) || j.isNever(path) {
 		return false
 	}
 	return realPath(path) != ""
 }
 
 func (j *Judge) isWide(path string) bool {
-	return path == filepath.Dir(path) || slices.ContainsFunc(j.wide, func(dir string) bool { return isWithin(dir, path) })
+	return path == filepath.Dir(path) || slices.ContainsFunc(j.wide, func(dir string) bool { return filename.Within(dir, path) })
 }
 
 // NamesListed reports whether the user is told of a directory that a task has listed.
 func (j *Judge) NamesListed(dir string) bool {
-	isWideInHome := j.isWide(dir) && isWithin(dir, j.choice.home) && !j.isNever(dir)
+	isWideInHome := j.isWide(dir) && filename.Within(dir, j.choice.home) && !j.isNever(dir)
 	return isWideInHome || j.Of(dir) != Unmentioned
 }
 
 func (j *Judge) isNever(path string) bool {
 	// The home directory itself may lie in such a place.
-	return slices.ContainsFunc(j.never, func(dir string) bool { return isWithin(path, dir) && !isWithin(j.choice.home, dir) })
+	return slices.ContainsFunc(j.never, func(dir string) bool { return filename.Within(path, dir) && !filename.Within(j.choice.home, dir) })
 }
 
 func (j *Judge) mustStay(path string) bool {
-	isOfRunningHost := isVolatile(path) && !isWithin(path, j.choice.home)
+	isOfRunningHost := isVolatile(path) && !filename.Within(path, j.choice.home)
 	if j.isWide(path) || isOfRunningHost || j.isNever(path) {
 		return true
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // credentialNames are files and directories that may have passwords or keys, wherever they are.
@@ -54,7 +56,7 @@ func (c *choice) isOfAgent(path string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(slices.Concat(c.Private, c.agentDirs()), func(dir string) bool { return isWithin(path, realPath(dir)) })
+	return slices.ContainsFunc(slices.Concat(c.Private, c.agentDirs()), func(dir string) bool { return filename.Within(path, realPath(dir)) })
 }
 
 // stateMark is the key in the state directory of an agent.
@@ -79,7 +81,7 @@ func isPublic(mode fs.FileMode) bool {
 // addPublicFile takes a regular file that is no credential, if every user may read it. The home directory itself may be closed.
 func (c *choice) addPublicFile(path string) {
 	real := realPath(path)
-	if info, err := os.Lstat(real); err != nil || !info.Mode().IsRegular() || isWithin(real, "/run") || isWithin(real, "/tmp") {
+	if info, err := os.Lstat(real); err != nil || !info.Mode().IsRegular() || filename.Within(real, "/run") || filename.Within(real, "/tmp") {
 		return
 	}
 

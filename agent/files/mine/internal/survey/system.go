@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/delivery/local"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // systemDirOf returns the directory of the system that has a path, or "".
 func (c *choice) systemDirOf(path string) string {
-	at := slices.IndexFunc(c.system, func(dir string) bool { return isWithin(path, dir) })
-	if at < 0 || isWithin(path, c.home) && isWithin(c.home, c.system[at]) {
+	at := slices.IndexFunc(c.system, func(dir string) bool { return filename.Within(path, dir) })
+	if at < 0 || filename.Within(path, c.home) && filename.Within(c.home, c.system[at]) {
 		return ""
 	}
 	return c.system[at]
@@ -39,7 +40,7 @@ func (s *Survey) WasSystemSoftware(path string, mode fs.FileMode) bool {
 	}
 
 	name := "/" + filepath.Base(top) + strings.TrimPrefix(path, top)
-	isOfDistribution := !isWithin(name, "/opt") && !isWithin(name, "/usr/local")
+	isOfDistribution := !filename.Within(name, "/opt") && !filename.Within(name, "/usr/local")
 	isExecutable := mode&0o111 != 0
 	isLibrary := isSharedLibrary(name) || isInLibraryDir(name)
 
@@ -56,7 +57,7 @@ func (c *choice) isInDirOfUser(path, top string) bool {
 	first, err := os.Lstat(c.system[0])
 	ownsSystem := err == nil && local.IsMine(first)
 
-	for dir := filepath.Dir(path); dir != "/" && isWithin(dir, top); dir = filepath.Dir(dir) {
+	for dir := filepath.Dir(path); dir != "/" && filename.Within(dir, top); dir = filepath.Dir(dir) {
 		info, err := os.Lstat(dir)
 		if err != nil {
 			continue

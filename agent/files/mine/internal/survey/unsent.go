@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // A program that lacks a variable never looks for the path in it, so no worker can report that path. The evidence is here: the
@@ -59,7 +61,7 @@ func (s *Survey) unsentPathVariables() (names []string) {
 	judge := NewJudge(func(name string) string { return c.Env[name] }, slices.Concat(c.Exclude, c.Private))
 	isAdvisable := func(path string) bool {
 		real := realPath(path)
-		return real != "" && isWithin(real, c.home) && judge.Of(filepath.Clean(path)) == Advisable
+		return real != "" && filename.Within(real, c.home) && judge.Of(filepath.Clean(path)) == Advisable
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {

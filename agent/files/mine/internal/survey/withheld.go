@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
@@ -15,7 +16,7 @@ import (
 func (c *choice) withhold(part *Part) {
 	for top, r := range c.roots {
 		dir := part.Root.find(top)
-		if r != allFiles || dir == nil || !isWithin(top, part.Path) || c.isAsked(top) || !isOpen(top) {
+		if r != allFiles || dir == nil || !filename.Within(top, part.Path) || c.isAsked(top) || !isOpen(top) {
 			continue
 		}
 
@@ -40,7 +41,7 @@ func isOpen(top string) bool {
 // isAsked reports whether Wish.Include has a path, or a directory above it.
 func (c *choice) isAsked(path string) bool {
 	for asked := range c.asked {
-		if isWithin(path, asked) {
+		if filename.Within(path, asked) {
 			return true
 		}
 	}
