@@ -84,6 +84,6 @@ func (s *poolSearch) warn() {
 		why = strings.Join(s.a.cfg.Join, ", ") + " hasn't answered"
 	}
 
-	warnAloud(s.a.cfg.Logger, fmt.Sprintf("agent: storing jobs with a key, limit or schedule on this host, because %s "+
+	warnAloud(s.a.cfg.Logger, fmt.Sprintf("agent: keys, limits and schedules apply only to this host for now, because %s "+
 		"(if the pool has keepers, such jobs may run twice or exceed their limits)", why))
 }

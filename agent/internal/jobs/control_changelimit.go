@@ -47,6 +47,10 @@ func (o *Owners) changeLimit(ctx context.Context, owner ownership.Identity, limi
 	if o == nil {
 		return 0, nil
 	}
+
+	if o.AwaitSearch != nil { // otherwise an agent that has just started would miss the keepers' jobs
+		o.AwaitSearch(ctx, deadlineOf(ctx))
+	}
 	if _, err := o.awaitPool(ctx); err != nil {
 		return 0, &schema.Error{Code: schema.CodeNoMajority, Message: fmt.Sprintf("the limit wasn't changed: %v", err), Status: http.StatusServiceUnavailable}
 	}

@@ -67,6 +67,25 @@ func TestNewReplicasShareScheduleAndKeys(t *testing.T) {
 	}, agentlab.WithAdd)
 }
 
+func TestChangeOfLimitRightAfterStartReachesKeepers(t *testing.T) {
+	t.Parallel()
+	agentlab.InKeptPool(t, 3, func(t *testing.T, p *agentlab.KeptPool) {
+		p.Keep("n3")
+		p.Delay(50 * time.Millisecond)
+
+		// Without a state directory, a restarted agent remembers no keepers.
+		p.Kill(2)
+		p.Restart(t, 2)
+		began := time.Now()
+		if _, err := p.Agent(2).Jobs().ChangeLimit(t.Context(), tasks.Limit{Name: "api", N: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if time.Since(began) == 0 {
+			t.Error("ChangeLimit returned without asking another host")
+		}
+	}, agentlab.WithAdd)
+}
+
 func TestWaitForFirstSearch(t *testing.T) {
 	t.Parallel()
 
@@ -108,7 +127,7 @@ func TestWaitForFirstSearch(t *testing.T) {
 				if took := time.Since(began); err != nil || took < c.least || took > c.most {
 					t.Errorf("Enqueue = %v after %v, want success after %v to %v", err, took, c.least, c.most)
 				}
-				if warned := logged.contains("storing jobs with a key"); warned != c.warns {
+				if warned := logged.contains("apply only to this host"); warned != c.warns {
 					t.Errorf("the agent warned: %t, want %t", warned, c.warns)
 				}
 			})
