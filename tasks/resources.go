@@ -62,6 +62,8 @@ func ParseResources(text string) (r Resources, err error) {
 			return nil, errors.New("expected NAME=N with a name of lowercase letters, digits and _, such as gpu=1")
 		case name == Memory && (err != nil || !isValidMemory(n)):
 			return nil, errors.New("expected at least 1MiB of memory, such as memory=8GB or memory=512MiB")
+		case name == GPU && err != nil && strings.ContainsAny(amount, "./"):
+			return nil, errors.New("expected a whole number of GPUs; hint: to run four tasks on one card, start its agent with -resource gpu=4, and give each task -need gpu=1")
 		case name != Memory && (err != nil || n > maxUnits):
 			return nil, fmt.Errorf("expected %s=N with a number from 0 to %d", name, maxUnits)
 		}

@@ -53,3 +53,11 @@ func TestWithSlotFillsCopyOfTask(t *testing.T) {
 		t.Error("WithSlot reports a change of a task without {%}")
 	}
 }
+
+func TestFractionOfGPUPointsToSharing(t *testing.T) {
+	for _, text := range []string{"gpu=0.25", "gpu=1/4"} {
+		if _, err := ParseResources(text); err == nil || !strings.Contains(err.Error(), "-resource gpu=4") {
+			t.Errorf("ParseResources(%q) = %v, want a hint about -resource", text, err)
+		}
+	}
+}

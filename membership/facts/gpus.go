@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"io/fs"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ type GPU struct {
 	// Variable and Value select it for a program.
 	Variable, Value string
 
+	card    string // see GPUs.Cards; empty: the same as Value
 	path    string // of its description; empty if no driver describes it
 	power   string // the file with its power state, if a read of path can wake it
 	builtIn bool   // it is part of the processor
@@ -19,12 +21,13 @@ type GPU struct {
 }
 
 // GPUs has the GPUs that a process may give to the programs that it starts. A GPU's number is its index in Offered.
+// After Resize, Offered may list a card several times.
 type GPUs struct {
 	Offered []GPU
 
 	root              fs.FS
 	inherited         map[string]string // the Selectors that the process has
-	spare             []GPU             // offered only after Resize, such as built-in graphics beside a card
+	spare             []GPU             // offered only after Resize, because they may belong to other Slurm jobs
 	hasNVIDIA, hasAMD bool              // also GPUs that are not offered count
 }
 
@@ -49,27 +52,34 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 		}
 	}
 
-	// Slurm lists the GPUs of an allocation. Without a list, they may belong to other jobs.
-	if inSlurm(lookupEnv) && !s.isBounded() {
-		s.spare = slices.Concat(cards, builtIn)
-		return s
+	if len(cards) == 0 {
+		cards = builtIn
 	}
 
-	if len(cards) == 0 {
-		s.Offered = builtIn
+	// Slurm lists the GPUs of an allocation. Without a list, they may belong to other jobs.
+	if inSlurm(lookupEnv) && !s.isBounded() {
+		s.spare = cards
 		return s
 	}
 
 	s.Offered = cards
-	s.spare = builtIn
 	return s
 }
 
-// Resize offers n GPUs, for a user who knows better than the drivers. Further GPUs are first the built-in ones, and
-// then GPUs that CUDA_VISIBLE_DEVICES selects. The inherited variables still apply, so the result may be less than n.
+// Resize offers n GPUs. If n is more than the cards that were found, they are repeated in turn, so that tasks share them.
+//
+// If no card was found, the user knows better than the drivers, and the GPUs are those that CUDA_VISIBLE_DEVICES
+// selects. The inherited variables still apply, so the result may then be less than n.
+//
 // Resize may be called once, before the other methods.
 func (s *GPUs) Resize(n int) {
-	s.Offered = append(s.Offered, s.spare...)
+	if cards := slices.Concat(s.Offered, s.spare); len(cards) > 0 {
+		s.Offered = make([]GPU, n)
+		for i := range s.Offered {
+			s.Offered[i] = cards[i%len(cards)]
+		}
+		return
+	}
 
 	for len(s.Offered) < n {
 		value, ok := s.nextUndescribed()
@@ -79,18 +89,11 @@ func (s *GPUs) Resize(n int) {
 		s.Offered = append(s.Offered, GPU{Variable: CUDADevices, Value: value})
 		s.hasNVIDIA = true
 	}
-
-	s.Offered = s.Offered[:min(len(s.Offered), n)]
 }
 
 // nextUndescribed returns the value of CUDA_VISIBLE_DEVICES for the GPU after those that are offered.
 func (s *GPUs) nextUndescribed() (value string, ok bool) {
-	next := 0
-	for _, g := range s.Offered {
-		if g.Variable == CUDADevices {
-			next++
-		}
-	}
+	next := len(s.Offered)
 
 	list, bounded := s.inherited[CUDADevices]
 	if !bounded {
@@ -105,13 +108,32 @@ func (s *GPUs) nextUndescribed() (value string, ok bool) {
 	return entries[next], true
 }
 
+// Cards returns the name of the card behind each offered GPU. GPUs that share a card have the same name.
+//
+// The name is usually the card's number on the host, such as "0". On a host with cards of both vendors, AMD's are named
+// like "amd0". A MIG instance is named by its UUID.
+func (s *GPUs) Cards() []string {
+	names := make([]string, len(s.Offered))
+	for n := range s.Offered {
+		g := &s.Offered[n]
+		names[n] = cmp.Or(g.card, g.Value)
+		if g.Variable == ROCmDevices && s.hasNVIDIA {
+			names[n] = "amd" + names[n]
+		}
+	}
+	return names
+}
+
 // Working checks the offered GPUs, and returns the numbers of those that have not failed. It must not be called
 // concurrently with itself.
 func (s *GPUs) Working() (numbers []int) {
-	for n := range s.Offered {
-		g := &s.Offered[n]
-		g.check(s.root)
-		if !g.failed {
+	checked := map[string]*GPU{} // by card, so that the GPUs of a card fail together
+	for n, card := range s.Cards() {
+		if checked[card] == nil {
+			checked[card] = &s.Offered[n]
+			checked[card].check(s.root)
+		}
+		if !checked[card].failed {
 			numbers = append(numbers, n)
 		}
 	}

@@ -177,15 +177,17 @@ func TestResizeStaysWithinInheritedVariables(t *testing.T) {
 	}{
 		{threeNVIDIA, "", 0, ""},
 		{threeNVIDIA, "", 1, "CUDA=GPU-aa"},
-		{oneNVIDIA, "", 2, "CUDA=GPU-aa CUDA=1"},
+		{oneNVIDIA, "", 2, "CUDA=GPU-aa CUDA=GPU-aa"},
+		{threeNVIDIA, "", 4, "CUDA=GPU-aa CUDA=GPU-bb CUDA=GPU-cc CUDA=GPU-aa"},
 		{oneNVIDIA.with(amd(smallRyzen)), "", 1, "CUDA=GPU-aa"},
-		{oneNVIDIA.with(amd(smallRyzen)), "", 2, "CUDA=GPU-aa ROCR=0"},
+		{oneNVIDIA.with(amd(smallRyzen)), "", 2, "CUDA=GPU-aa CUDA=GPU-aa"},
+		{amd(laptopRyzen), "", 2, "ROCR=0 ROCR=0"},
 		{nil, "ORDER=PCI_BUS_ID", 2, "CUDA=0 CUDA=1"},
 		{nil, "CUDA=2,3", 4, "CUDA=2 CUDA=3"},
 		{nil, "CUDA=", 1, ""},
-		{threeNVIDIA, "CUDA=2", 3, "CUDA=2"},
-		{threeAMD, "CUDA=2", 3, "ROCR=2"},
-		{threeAMD, "ROCR=2", 3, "ROCR=2"},
+		{threeNVIDIA, "CUDA=2", 3, "CUDA=2 CUDA=2 CUDA=2"},
+		{threeAMD, "CUDA=2", 3, "ROCR=2 ROCR=2 ROCR=2"},
+		{threeAMD, "ROCR=2", 3, "ROCR=2 ROCR=2 ROCR=2"},
 	} {
 		s := find(bareHost.with(c.host).files(), c.env)
 		s.Resize(c.n)
@@ -264,5 +266,23 @@ func TestCheckDoesNotWakeSleepingGPU(t *testing.T) {
 		if reads := root.opened[cardFile(0)]; reads != step.reads || working != step.working {
 			t.Errorf("%+v: %d reads, %d GPUs work", step, reads, working)
 		}
+	}
+}
+
+func TestRepeatedCardIsSeenOnceAndFailsAsAWhole(t *testing.T) {
+	files := bareHost.with(oneNVIDIA, amd(instinct)).files()
+	s := find(files, "")
+	s.Resize(4)
+
+	if got, want := s.Cards(), []string{"0", "amd0", "0", "amd0"}; !slices.Equal(got, want) {
+		t.Errorf("Cards = %q, want %q", got, want)
+	}
+	if got, want := s.EnvOf([]int{0, 1, 2, 3}), variables("CUDA=GPU-aa ROCR=0 HIP=0"); !maps.Equal(got, want) {
+		t.Errorf("EnvOf all = %v, want %v", got, want)
+	}
+
+	delete(files, cardFile(0))
+	if got := s.Working(); !slices.Equal(got, []int{1, 3}) {
+		t.Errorf("Working = %v, want only the GPUs of the remaining card", got)
 	}
 }

@@ -33,6 +33,7 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 		g := GPU{
 			Variable: CUDADevices,
 			Value:    strconv.Itoa(len(gpus)),
+			card:     strconv.Itoa(len(gpus)),
 			path:     name,
 			power:    path.Join("sys/bus/pci/devices", busAddress, "power/runtime_status"),
 		}

@@ -159,7 +159,9 @@ func (s *GPUs) EnvOf(numbers []int) map[string]string {
 	values := map[string][]string{}
 	for _, n := range numbers {
 		g := &s.Offered[n]
-		values[g.Variable] = append(values[g.Variable], g.Value)
+		if !slices.Contains(values[g.Variable], g.Value) { // several numbers may share a card
+			values[g.Variable] = append(values[g.Variable], g.Value)
+		}
 	}
 
 	// The list of a vendor is empty if the program has none of its GPUs.

@@ -122,12 +122,12 @@ func TestAgentStaysWithinInheritedGPUs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := agenttest.New(t, 1, withHold, func(_ int, cfg *agent.Config) { cfg.Resources = tasks.Resources{tasks.GPU: 2} })
 		synctest.Wait() // until the master knows its own worker
-		if got := resourcesOf(c.Agent(1), "n1"); got[tasks.GPU] != 1 {
-			t.Errorf("n1 has %v, want one GPU", got)
+		if got := resourcesOf(c.Agent(1), "n1"); got[tasks.GPU] != 2 {
+			t.Errorf("n1 has %v, want two units of one card", got)
 		}
 
-		got := variablesOf(t, c.Agent(1), holding("gpu=1", tasks.Any()), holding("", tasks.Any()))
-		want := []string{"map[CUDA_VISIBLE_DEVICES:1 SCAGENT_RESOURCE_GPU:0]", "map[CUDA_VISIBLE_DEVICES:1]"}
+		got := variablesOf(t, c.Agent(1), holding("gpu=2", tasks.Any()), holding("", tasks.Any()))
+		want := []string{"map[CUDA_VISIBLE_DEVICES:1 SCAGENT_RESOURCE_GPU:0,1]", "map[CUDA_VISIBLE_DEVICES:1]"}
 		if !slices.Equal(got, want) {
 			t.Errorf("the tasks had %q, want %q", got, want)
 		}
