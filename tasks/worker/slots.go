@@ -159,10 +159,12 @@ func (w *Worker) nextLocked() *attempt {
 	return nil
 }
 
-// reportBusyLocked calls Config.Busy if the number of slots in use has changed.
+// reportBusyLocked calls Config.Busy if the number of slots or GPUs in use has changed.
 func (w *Worker) reportBusyLocked() {
-	if w.busy != w.reported {
+	gpus := w.resources.used[tasks.GPU]
+	if w.busy != w.reported || gpus != w.reportedGPUs {
 		w.reported = w.busy
+		w.reportedGPUs = gpus
 		w.cfg.Busy(w.busy)
 	}
 }

@@ -16,6 +16,7 @@ type resources struct {
 	have, used tasks.Resources
 	gpus       []int                         // the numbers of the GPUs; the units of other resources are numbered from 0
 	gpuEnv     func([]int) map[string]string // Config.GPUEnv
+	cards      cards
 	taken      map[unitKey]bool
 }
 
@@ -103,7 +104,12 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 			continue
 		}
 
-		units := r.freeUnits(name)[:amount]
+		units := r.freeUnits(name)
+		if name == tasks.GPU {
+			units = r.cards.take(units, int(amount))
+		}
+		units = units[:amount]
+
 		for _, n := range units {
 			r.assign(s, unitKey{name, n})
 			lists[variable] = append(lists[variable], strconv.Itoa(n))
@@ -153,6 +159,9 @@ func (r *resources) release(a *attempt) {
 	r.used.Add(a.needs, -1)
 	for _, k := range a.share.units {
 		delete(r.taken, k)
+		if k.name == tasks.GPU {
+			r.cards.release(k.number)
+		}
 	}
 	a.share.units = nil
 }

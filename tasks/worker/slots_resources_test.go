@@ -37,6 +37,7 @@ func withResources(t *testing.T, slots int, test func(*testing.T, *rig, *holding
 	h := &holding{attempts: map[uint32]*tasks.Attempt{}, ends: map[uint32]context.CancelFunc{}}
 	configure := func(c *Config) {
 		c.Runners[tasks.Command] = h
+		c.GPUCards = []string{"a", "b"}
 		c.GPUEnv = func(numbers []int) map[string]string { return map[string]string{"V": []string{"a", "b"}[numbers[0]]} }
 	}
 	inRig(t, slots, configure, func(t *testing.T, r *rig) {

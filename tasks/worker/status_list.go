@@ -18,6 +18,7 @@ type Listed struct {
 	Command  string // see tasks.Task.Line
 	Kind     tasks.Kind
 	Slots    int
+	GPUs     string // its cards from Config.GPUCards, separated by commas
 	Began    time.Time
 	Stopping bool
 
@@ -46,6 +47,7 @@ func (w *Worker) List() []Listed {
 		}
 		l.NoMemoryLimit = w.noMemoryLimit(a)
 		l.Run = a.run
+		l.GPUs = w.resources.cards.heldBy(a.share)
 		if p := a.preparation; p != nil && p.waitReason != nil {
 			waitReasons[len(list)] = p.waitReason
 		}

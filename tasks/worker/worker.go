@@ -61,6 +61,9 @@ type Config struct {
 	// GPUs with these numbers, and must not block. Default: no variables.
 	Env    map[string]string
 	GPUEnv func(numbers []int) map[string]string
+	// GPUCards names the card behind each GPU, by the GPU's number. GPUs with the same name share a card, and the worker
+	// spreads attempts over the cards. Default: each GPU is a separate card.
+	GPUCards []string
 	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
 	MaxGrace time.Duration
 	// NoExec says that nobody may enter a task, so that tasks.Task.KeepFailed has no use.
@@ -153,7 +156,7 @@ type Config struct {
 	// Unable is called when an attempt could not be started for a reason that may affect all
 	// attempts. It must not block. Default: none.
 	Unable func()
-	// Busy is called with the number of slots in use when it changes. It must not block.
+	// Busy is called with the number of slots in use when that number or BusyGPUs changes. It must not block.
 	Busy func(slots int)
 
 	// Received is called for each attempt that starts, with the link to its master, which is
@@ -223,18 +226,19 @@ type Worker struct {
 
 	// mu guards the fields below and those of every attempt. It is not held while a runner
 	// runs or output is written. Link methods that are called with mu held do not block.
-	mu          sync.Mutex
-	attempts    map[wire.Key]*attempt
-	queue       queue
-	returning   []*attempt // postponed attempts that are ready; they get the next slots
-	outbox      outbox
-	stats       counters
-	busy        int // slots in use
-	lent        lentSlots
-	holders     int // attempts that have their slots, also those that need none
-	resources   resources
-	descriptors descriptorLedger
-	reported    int // the last argument of Config.Busy
+	mu           sync.Mutex
+	attempts     map[wire.Key]*attempt
+	queue        queue
+	returning    []*attempt // postponed attempts that are ready; they get the next slots
+	outbox       outbox
+	stats        counters
+	busy         int // slots in use
+	lent         lentSlots
+	holders      int // attempts that have their slots, also those that need none
+	resources    resources
+	descriptors  descriptorLedger
+	reported     int   // the last argument of Config.Busy
+	reportedGPUs int64 // BusyGPUs at that call
 
 	setupFeeds map[feedKey]*setupFeed // those for which attempts wait
 
@@ -269,6 +273,7 @@ func New(cfg Config) (*Worker, error) {
 	w.resources.used = tasks.Resources{}
 	w.resources.taken = map[unitKey]bool{}
 	w.resources.gpuEnv = cfg.GPUEnv
+	w.resources.cards = newCards(cfg.GPUCards)
 	w.stats = counters{ran: map[Ending]*histogram.Times{}, rejected: map[tasks.Code]uint64{}}
 
 	w.spools = &spoolDir{path: cfg.SpoolDir, maxBytes: cfg.MaxSpoolBytes, freeBytes: cfg.FreeBytes, log: cfg.log(), removals: &w.wg}
