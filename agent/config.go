@@ -95,7 +95,7 @@ type Config struct {
 	// a path that the task may not read is left out. Default: none.
 	TaskEnv []string
 	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
-	// GPUs that are found, which gpu: 0 hides.
+	// GPUs that are found, which gpu: 0 hides. With more GPUs than cards, tasks share the cards.
 	Resources tasks.Resources
 	// CacheBytes limits the caches that keep inputs, results, setups, images and repositories for
 	// later tasks. They drop the least recently used entries first. Entries in use do not count.

@@ -37,8 +37,18 @@ const resourcesInterval = 15 * time.Second
 // watchResources announces changes of the host until the agent ends.
 func (a *Agent) watchResources() {
 	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
-		if err := a.document.change(a.resources.Describe); err != nil {
-			a.logger.Warn("agent: can't announce a change of this host", "err", err)
-		}
+		a.announceResources()
+	}
+}
+
+// watchGPUs reads the memory of the GPUs, at the same times as watchResources checks them.
+func (a *Agent) watchGPUs() {
+	tick := func() <-chan time.Time { return a.conns.Beat(resourcesInterval) }
+	a.resources.WatchGPUs(a.ctx, tick, a.announceResources)
+}
+
+func (a *Agent) announceResources() {
+	if err := a.document.change(a.resources.Describe); err != nil {
+		a.logger.Warn("agent: can't announce a change of this host", "err", err)
 	}
 }

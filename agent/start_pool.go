@@ -177,6 +177,7 @@ func (a *Agent) askTracker(ctx context.Context, url string) ([]string, error) {
 func (a *Agent) watchWorker() {
 	a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
 	a.wg.Go(a.watchResources)
+	a.wg.Go(a.watchGPUs)
 
 	if a.cfg.Guest {
 		a.watchAsGuest()

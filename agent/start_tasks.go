@@ -156,6 +156,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.NoExec = a.cfg.Policy.CheckExec() != nil
 	cfg.Env = a.gpus.EnvWithoutGPUs(a.cfg.Policy.HideGPUs)
 	cfg.GPUEnv = a.gpus.EnvOf
+	cfg.GPUCards = a.gpus.Cards()
 	cfg.SharesSignals = facts.InSlurm()
 
 	// The records of attempts.

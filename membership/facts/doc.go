@@ -3,7 +3,7 @@
 // Collect returns the facts that every node publishes in the pool. Tasks select workers by them, with queries
 // such as facts.os == "linux" and facts.cpus >= 8. Interpreters returns the installed script interpreters, so
 // that file tasks are sent only to workers that can run them. FindGPUs returns the GPUs that the agent
-// may give to tasks, and the variables that select them.
+// may give to tasks, and the variables that select them. GPUs.Read asks nvidia-smi for their model and memory.
 //
 // Facts should fit into gossip metadata, so they are few and short: below 300 bytes of JSON on an ordinary
 // machine. Facts that cannot be determined are omitted; the query language treats missing fields as unknown.

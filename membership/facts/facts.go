@@ -26,6 +26,10 @@ type Facts struct {
 	Distribution string `json:"distribution,omitempty"` // such as debian
 	Release      string `json:"release,omitempty"`      // of the distribution, such as 12 or 24.04
 	FreeDisk     uint64 `json:"free_disk,omitempty"`    // in bytes, where tasks run; the agent sets it
+
+	// The offered GPU with the least memory, from GPUReading. The agent sets these.
+	GPUModel  string `json:"gpu_model,omitempty"`  // such as NVIDIA GeForce RTX 4090, at most 64 bytes
+	GPUMemory uint64 `json:"gpu_memory,omitempty"` // in bytes
 }
 
 // Collect determines the facts. Those that fail, for example because ctx ends, keep their zero values.

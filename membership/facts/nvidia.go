@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -16,7 +17,12 @@ var (
 
 // nvidiaGPUs returns the GPUs of NVIDIA that have a device, in the order of the bus.
 func nvidiaGPUs(root fs.FS) (gpus []GPU) {
-	names, _ := fs.Glob(root, "proc/driver/nvidia/gpus/*/information") // fails only for a bad pattern
+	names := nvidiaDescriptions(root)
+
+	// Reading a description wakes the card. A host's only card, as in a laptop, needs no UUID, because it is number 0.
+	if len(names) == 1 && anyNVIDIASleeps(root) && mayUseDevice(root, "dev/nvidia0") {
+		return []GPU{{Variable: CUDADevices, Value: "0", path: names[0], power: powerFile(names[0])}}
+	}
 
 	for _, name := range names {
 		description, err := fs.ReadFile(root, name)
@@ -29,13 +35,12 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 			continue
 		}
 
-		busAddress := path.Base(path.Dir(name))
 		g := GPU{
 			Variable: CUDADevices,
 			Value:    strconv.Itoa(len(gpus)),
 			card:     strconv.Itoa(len(gpus)),
 			path:     name,
-			power:    path.Join("sys/bus/pci/devices", busAddress, "power/runtime_status"),
+			power:    powerFile(name),
 		}
 		if uuid := nvidiaUUID().FindSubmatch(description); uuid != nil { // the driver knows it from the first use on
 			g.Value = string(uuid[1])
@@ -43,4 +48,24 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 		gpus = append(gpus, g)
 	}
 	return gpus
+}
+
+// nvidiaDescriptions returns the files in which NVIDIA's driver describes the cards of the host.
+func nvidiaDescriptions(root fs.FS) []string {
+	names, _ := fs.Glob(root, "proc/driver/nvidia/gpus/*/information") // fails only for a bad pattern
+	return names
+}
+
+// powerFile returns the file with the power state of the card that has this description.
+func powerFile(description string) string {
+	busAddress := path.Base(path.Dir(description))
+	return path.Join("sys/bus/pci/devices", busAddress, "power/runtime_status")
+}
+
+// anyNVIDIASleeps reports whether an NVIDIA card of the host is asleep, whether or not it is offered.
+func anyNVIDIASleeps(root fs.FS) bool {
+	return slices.ContainsFunc(nvidiaDescriptions(root), func(name string) bool {
+		g := GPU{power: powerFile(name)}
+		return g.sleeps(root)
+	})
 }

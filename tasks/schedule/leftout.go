@@ -2,14 +2,27 @@ package schedule
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// laterFacts are the facts that workers without resources do not report.
-var laterFacts = []string{"distribution", "release", "free_disk"}
+// laterFacts are the facts that older workers don't report. Each function reports whether a worker could have the fact
+// after an upgrade.
+var laterFacts = map[string]func(*Worker) bool{
+	"distribution": predatesResources,
+	"release":      predatesResources,
+	"free_disk":    predatesResources,
+	"gpu_model":    hasUndescribedGPUs,
+	"gpu_memory":   hasUndescribedGPUs,
+}
+
+func predatesResources(w *Worker) bool { return w.Info.Resources == nil }
+
+func hasUndescribedGPUs(w *Worker) bool {
+	mayHaveGPUs := predatesResources(w) || w.Info.Resources[tasks.GPU] > 0
+	return mayHaveGPUs && !w.Release().Has(release.GPUDetails)
+}
 
 // Release returns the release of w, as far as its document shows it.
 func (w *Worker) Release() release.Number { return release.Of(release.Worker(&w.Info)) }
@@ -49,12 +62,8 @@ func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 // unreportedFact returns the fact that the query of c needs to judge w, if w is too old to report it. Otherwise it
 // returns "".
 func (c *Class) unreportedFact(w *Worker) string {
-	if w.Info.Resources != nil {
-		return ""
-	}
-
 	fact := c.where.MissingFact(&w.node)
-	if !slices.Contains(laterFacts, fact) {
+	if isTooOld := laterFacts[fact]; isTooOld == nil || !isTooOld(w) {
 		return ""
 	}
 	return fact

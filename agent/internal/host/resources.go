@@ -3,6 +3,7 @@ package host
 import (
 	"encoding/json"
 	"maps"
+	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -12,12 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Resources finds what a worker has beside its slots. Its methods must not be called concurrently.
+// Resources finds what a worker has beside its slots. Describe must not be called concurrently with itself.
 type Resources struct {
 	cfg    *Config
 	facts  facts.Facts
 	worker *worker.Worker // nil without the role
 	gpus   *facts.GPUs    // nil without the role
+
+	smallestGPU atomic.Pointer[facts.GPUReading] // set by WatchGPUs; nil while unknown
 }
 
 // NewResources returns the resources of a host. w and gpus are nil in an agent without the role worker.
@@ -28,6 +31,10 @@ func NewResources(cfg *Config, host facts.Facts, w *worker.Worker, gpus *facts.G
 // Describe sets the facts and resources in a document, and gives the resources to the worker.
 func (r *Resources) Describe(d *membership.Document) {
 	r.updateFreeDisk()
+	if gpu := r.smallestGPU.Load(); gpu != nil {
+		r.facts.GPUModel = gpu.Model
+		r.facts.GPUMemory = gpu.MemoryBytes
+	}
 	d.Facts, _ = json.Marshal(r.facts) // cannot fail for these fields
 
 	if r.worker == nil {

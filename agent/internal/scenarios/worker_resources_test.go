@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ import (
 // twoGPUs describes two GPUs of NVIDIA for the agents of a test, and returns the file of the first.
 func twoGPUs(t *testing.T) (first string) {
 	clearGPUVariables(t)
+	imitateSMI(t, func() (string, error) { return "", exec.ErrNotFound })
 
 	root := t.TempDir()
 	for _, uuid := range []string{"bb", "aa"} {

@@ -356,6 +356,7 @@ var (
 // Release 11.
 var (
 	LimitChanges = add(&Feature{Since: Eleven, Name: "change -limit", Request: []string{"limit"}})
+	GPUDetails   = add(&Feature{Since: Eleven, Name: "the model, memory and use of GPUs"})
 )
 
 func hasZoneRule(when *tasks.Start) bool {

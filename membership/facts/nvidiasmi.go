@@ -1,0 +1,154 @@
+package facts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// NvidiaSMI runs the program nvidia-smi and returns its standard output. It kills the program when ctx ends, but may
+// block for longer, because a process that is stuck in the driver can't be killed.
+func NvidiaSMI(ctx context.Context, args ...string) ([]byte, error) {
+	return exec.CommandContext(ctx, "nvidia-smi", args...).Output()
+}
+
+// smiArgs make nvidia-smi print a row for each card that the process may open, in the order of the bus:
+//
+//	GPU-5fd4f087-86f3-1a43-9c3e-0b1d2c3e4f50, 24564, 507, [N/A], NVIDIA GeForce RTX 4090
+//
+// Memory is in MiB. The name comes last, because it could contain a comma.
+var smiArgs = []string{"--query-gpu=uuid,memory.total,memory.used,mig.mode.current,name", "--format=csv,noheader,nounits"}
+
+// smiCard is a row of nvidia-smi. Unknown amounts are 0.
+type smiCard struct {
+	uuid, model           string
+	totalBytes, usedBytes uint64
+}
+
+// parseSMI reads the output for smiArgs. It skips other lines, such as warnings.
+func parseSMI(output string) ([]smiCard, error) {
+	var cards []smiCard
+	for line := range strings.Lines(output) {
+		f := strings.SplitN(strings.TrimSpace(line), ", ", 5)
+		if len(f) < 5 {
+			continue
+		}
+
+		card := smiCard{uuid: f[0], model: clean(f[4])}
+		if f[3] != "Enabled" { // with MIG, a task gets only a part of the card's memory
+			card.totalBytes = parseMiB(f[1])
+			card.usedBytes = parseMiB(f[2])
+		}
+		cards = append(cards, card)
+	}
+
+	if len(cards) == 0 {
+		return nil, errors.New("it lists no cards")
+	}
+	return cards, nil
+}
+
+// parseMiB converts MiB to bytes. It returns 0 for values such as "[N/A]" and "[Insufficient Permissions]".
+func parseMiB(field string) uint64 {
+	n, err := strconv.ParseUint(field, 10, 32)
+	if err != nil {
+		return 0
+	}
+	return n << 20
+}
+
+// usedStep is the precision of GPUReading.UsedBytes. An idle card reports a few MiB, which shouldn't affect the order.
+const usedStep = 256 << 20
+
+// GPUReading is what Read has found out about the offered cards.
+type GPUReading struct {
+	// Model and MemoryBytes describe the card with the least memory. They are zero if the memory of any card is unknown.
+	Model       string
+	MemoryBytes uint64
+
+	// UsedBytes is roughly the memory in use, by the names from GPUs.Cards. It omits cards that are asleep or unknown.
+	UsedBytes map[string]uint64
+
+	// Final means that reading again is of no use, because the only card has been read. Leaving it alone lets it fall asleep.
+	Final bool
+}
+
+// Read asks nvidia-smi about the offered cards. run is like NvidiaSMI. Read may be called concurrently with Working.
+//
+// nvidia-smi wakes every card of the host, so Read doesn't run it while any card is asleep.
+func (s *GPUs) Read(ctx context.Context, run func(context.Context, ...string) ([]byte, error)) (GPUReading, error) {
+	names := s.Cards()
+	if !s.offersNVIDIA() {
+		return GPUReading{Final: true}, nil
+	}
+
+	reading := GPUReading{UsedBytes: map[string]uint64{}}
+	if anyNVIDIASleeps(s.root) {
+		for n, name := range names {
+			if !s.Offered[n].sleeps(s.root) {
+				reading.UsedBytes[name] = usedStep // something keeps it awake, so prefer the sleeping cards
+			}
+		}
+		return reading, nil
+	}
+
+	output, err := run(ctx, smiArgs...)
+	if err != nil {
+		return GPUReading{}, fmt.Errorf("run nvidia-smi: %w", err)
+	}
+	listed, err := parseSMI(string(output))
+	if err != nil {
+		return GPUReading{}, fmt.Errorf("read the output of nvidia-smi: %w", err)
+	}
+
+	var possible []smiCard
+	for n, name := range names {
+		candidates := s.candidates(&s.Offered[n], listed)
+		if len(candidates) == 1 {
+			reading.UsedBytes[name] = candidates[0].usedBytes / usedStep * usedStep
+		}
+		possible = append(possible, candidates...)
+	}
+
+	smallest := slices.MinFunc(possible, func(a, b smiCard) int { return cmp.Compare(a.totalBytes, b.totalBytes) })
+	if smallest.totalBytes > 0 {
+		reading.Model = smallest.model
+		reading.MemoryBytes = smallest.totalBytes
+	}
+	reading.Final = len(slices.Compact(names)) == 1
+	return reading, nil
+}
+
+// offersNVIDIA reports whether NVIDIA's driver lists cards, and an offered GPU may be one of them.
+func (s *GPUs) offersNVIDIA() bool {
+	for n := range s.Offered {
+		if s.Offered[n].Variable == CUDADevices {
+			return len(nvidiaDescriptions(s.root)) > 0
+		}
+	}
+	return false
+}
+
+// candidates returns the listed cards that g may be. If nvidia-smi doesn't list g, that is one card with unknown memory.
+func (s *GPUs) candidates(g *GPU, listed []smiCard) []smiCard {
+	at, err := strconv.Atoi(g.Value)
+	isNumbered := err == nil
+	if !isNumbered {
+		at = slices.IndexFunc(listed, func(c smiCard) bool { return strings.HasPrefix(c.uuid, g.Value) })
+	}
+	if g.Variable != CUDADevices || at < 0 || at >= len(listed) {
+		return []smiCard{{}}
+	}
+
+	// By default CUDA numbers the fastest card first, so among different models a number can mean any card.
+	isMixed := slices.ContainsFunc(listed, func(c smiCard) bool { return c.model != listed[0].model })
+	if isNumbered && isMixed && s.inherited[cudaOrder] != "PCI_BUS_ID" {
+		return listed
+	}
+	return listed[at : at+1]
+}
