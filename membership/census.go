@@ -22,6 +22,7 @@ import (
 //	8     XOR of the tags of their names in gossip
 //	...   the figures of the sender, see figures.go; may be missing with all that follows
 //	4     XOR of the versions of their metadata, see versionOf; may be missing
+//	...   the busy GPUs of the sender, see figures.go; may be missing
 type census struct {
 	names    nameSum
 	versions uint32 // 0: unknown
@@ -53,6 +54,7 @@ func (c census) hasOtherVersions(other census) bool {
 // cover fields that are added later. It omits the figures, which change too often for two nodes to agree.
 func versionOf(name string, m meta) uint32 {
 	m.busy = 0
+	m.busyGPUs = 0
 	m.load = Load{}
 	m.figuresVersion = 0
 	m.packed = nil // the digest stands for it
@@ -120,11 +122,12 @@ func (t *tally) current() (census, time.Time) {
 }
 
 // encode returns the payload of an ack.
-func (c census) encode(sender [8]byte, figures []byte) []byte {
+func (c census) encode(sender [8]byte, f figures) []byte {
 	b := binary.BigEndian.AppendUint32(sender[:], uint32(c.names.count))
 	b = binary.BigEndian.AppendUint64(b, c.names.sum)
-	b = append(b, figures...)
-	return binary.BigEndian.AppendUint32(b, c.versions)
+	b = f.appendUpToLoad(b)
+	b = binary.BigEndian.AppendUint32(b, c.versions)
+	return appendBusyGPUs(b, f.busyGPUs)
 }
 
 // decodeCensus is the reverse of encode. Older releases send no versions, or no payload at all.

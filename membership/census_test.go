@@ -11,7 +11,7 @@ import (
 func TestCensusIsCompatibleWithRelease4(t *testing.T) {
 	sent := census{names: nameSum{count: 3, sum: 77}, versions: 99}
 	load := figures{version: 300, busy: 2}
-	ack := sent.encode([8]byte{1}, load.encode())
+	ack := sent.encode([8]byte{1}, load)
 
 	if got, _, _ := decodeCensus(ack); got != sent {
 		t.Errorf("decodeCensus = %v, want %v", got, sent)

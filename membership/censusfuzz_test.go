@@ -7,7 +7,7 @@ import (
 
 // FuzzCensus checks that the payload of an ack has a bounded count, and survives a round trip.
 func FuzzCensus(f *testing.F) {
-	load := figures{version: 1, busy: 3}.encode()
+	load := figures{version: 1, busy: 3}
 	f.Add(census{versions: 7}.encode([8]byte{1}, load))
 	f.Add(bytes.Repeat([]byte{0xff}, censusBytes))
 

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/membership/packet"
 )
 
-// The figures of a node are its busy slots and its load. They change by the second, so gossip about them would cost
+// The figures of a node are its busy slots and GPUs, and its load. They change by the second, so gossip about them would cost
 // each member traffic in proportion to the size of the pool. They travel in three ways:
 //
 //   - in the answer to a member that asks for them, see survey.go
@@ -25,11 +25,14 @@ import (
 //	varint  load average of the host, in hundredths
 //	varint  free memory of the host, in MiB
 //	varint  CPU use by work other than tasks, in hundredths of all CPUs
-//	...     in an answer: fields of later versions; ignored
+//	4       in a census: its versions; in an answer: 0, or missing with all that follows
+//	varint  busy GPUs; missing: 0
+//	...     fields of later versions; ignored
 type figures struct {
-	version uint64 // grows with each change; 0: the node neither asks nor answers
-	busy    int
-	load    Load
+	version  uint64 // grows with each change; 0: the node neither asks nor answers
+	busy     int
+	busyGPUs int
+	load     Load
 }
 
 // smallPool is the largest number of members that gossip their figures. At this size gossip costs a member about
@@ -44,15 +47,47 @@ const announcementsPerSecond = 16
 // an agent is a member for a second, and sees only the figures that were announced before it joined.
 const olderMemory = 10 * time.Minute
 
+// censusVersionsBytes is the size of the census's versions, which lie between the load and the busy GPUs.
+const censusVersionsBytes = 4
+
+// encode returns the figures for an answer.
 func (f figures) encode() []byte {
-	b := binary.AppendUvarint(nil, f.version)
+	b := f.appendUpToLoad(nil)
+	if f.busyGPUs > 0 {
+		b = append(b, make([]byte, censusVersionsBytes)...)
+	}
+	return appendBusyGPUs(b, f.busyGPUs)
+}
+
+func (f figures) appendUpToLoad(b []byte) []byte {
+	b = binary.AppendUvarint(b, f.version)
 	b = binary.AppendUvarint(b, uint64(f.busy))
 	return appendLoad(b, f.load)
+}
+
+// appendBusyGPUs appends n unless it is 0, so that hosts without GPUs send nothing more.
+func appendBusyGPUs(b []byte, n int) []byte {
+	if n == 0 {
+		return b
+	}
+	return binary.AppendUvarint(b, uint64(n))
+}
+
+// readBusyGPUs returns the number at the start of b, or 0 if it is missing or invalid.
+func readBusyGPUs(b []byte) int {
+	n, _ := binary.Uvarint(b)
+	if n > maxSlots {
+		return 0
+	}
+	return int(n)
 }
 
 func decodeFigures(b []byte) (f figures, ok bool) {
 	r := &packet.Reader{Rest: b}
 	f = readFigures(r)
+	if len(r.Rest) > censusVersionsBytes {
+		f.busyGPUs = readBusyGPUs(r.Rest[censusVersionsBytes:])
+	}
 	return f, !r.Bad && f.version > 0
 }
 
@@ -79,7 +114,7 @@ func readLoad(r *packet.Reader) Load {
 
 // figures returns the figures in the metadata.
 func (m *meta) figures() figures {
-	return figures{version: m.figuresVersion, busy: m.busy, load: m.load}
+	return figures{version: m.figuresVersion, busy: m.busy, busyGPUs: m.busyGPUs, load: m.load}
 }
 
 // figures returns the newest figures of a process.
@@ -121,10 +156,10 @@ func (p *Pool) receiveFigures(name string, b []byte) {
 }
 
 // reportFigures returns this node's figures for an answer or an ack.
-func (p *Pool) reportFigures() []byte {
+func (p *Pool) reportFigures() figures {
 	f := p.local.about.Load().figures()
 	p.local.reportedVersion.Store(f.version)
-	return f.encode()
+	return f
 }
 
 // isSmall reports whether the pool has at most smallPool members.
@@ -137,6 +172,11 @@ func (p *Pool) SetLoad(l Load) { p.changeFigures(func(m *meta) { m.load = l }) }
 // carries only values that last half a second, at most about once a second.
 func (p *Pool) SetBusy(slots int) {
 	p.changeFigures(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
+}
+
+// SetBusyGPUs sets how many of this node's GPUs are in use. Like SetBusy, it may be called for every change.
+func (p *Pool) SetBusyGPUs(n int) {
+	p.changeFigures(func(m *meta) { m.busyGPUs = max(0, min(n, maxSlots)) })
 }
 
 func (p *Pool) changeFigures(edit func(*meta)) {
@@ -165,7 +205,7 @@ func (p *Pool) gossipFigures() {
 func (p *Pool) figuresAreDue() bool {
 	last := p.local.announced.Load()
 	now := p.local.about.Load().figures()
-	changed := now.busy != last.busy || now.load != last.load
+	changed := now.busy != last.busy || now.busyGPUs != last.busyGPUs || now.load != last.load
 	// The figures may have returned to the announced ones, after a member got others directly.
 	superseded := p.local.reportedVersion.Load() > last.version
 

@@ -253,3 +253,28 @@ func FuzzDecodeFigures(f *testing.F) {
 		}
 	})
 }
+
+func TestBusyGPUsArriveInAnswersAcksAndMetadata(t *testing.T) {
+	f := figures{version: 3, busy: 1, busyGPUs: 2}
+	sent := census{versions: 0x01020304}
+	ack := sent.encode([8]byte{1}, f)
+	for name, b := range map[string][]byte{"answer": f.encode(), "ack": ack[censusBytes:]} {
+		if got, ok := decodeFigures(b); !ok || got != f {
+			t.Errorf("figures of the %s = %+v, %v, want %+v", name, got, ok, f)
+		}
+	}
+	if got, _, _ := decodeCensus(ack); got != sent {
+		t.Errorf("census of the ack = %+v, want %+v", got, sent)
+	}
+
+	idle := *goldenMetas()["digest.hex"]
+	idle.figuresVersion = 3
+	busy := idle
+	busy.busyGPUs = 2
+	if got, err := decodeMeta(busy.encode()); err != nil || got.busyGPUs != 2 {
+		t.Errorf("decodeMeta = %+v, %v, want 2 busy GPUs", got, err)
+	}
+	if versionOf("n", busy) != versionOf("n", idle) {
+		t.Error("the checksum of the metadata covers the busy GPUs, which older releases don't read")
+	}
+}

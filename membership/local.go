@@ -92,6 +92,7 @@ func (l *local) update(edit func(*meta)) bool {
 
 	return m.available != was.available ||
 		m.busy != was.busy ||
+		m.busyGPUs != was.busyGPUs ||
 		m.slots != was.slots ||
 		m.reason != was.reason ||
 		m.load != was.load ||

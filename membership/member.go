@@ -59,6 +59,7 @@ type Member struct {
 	Reason    string // why the node cannot run tasks, in one word; empty if it did not announce a reason
 	Slots     int
 	Busy      int    // slots in use; about a second old in a small pool and after Pool.AskFigures
+	BusyGPUs  int    // GPUs in use, as recent as Busy; older releases always report 0
 	Version   string // of scagent, at most 32 bytes
 	Load      Load
 

@@ -37,6 +37,7 @@ import (
 //	varint+n the document if it is small enough, after its length: deflated with the dictionary in
 //	         dictionary.go; 0 or missing: fetch the document by its digest
 //	varint   version of the busy slots and the load, see figures.go; missing: the node cannot ask or answer
+//	varint   busy GPUs, under the same version; missing: 0
 //	...      fields of later versions; ignored
 const (
 	metaFormat = 2
@@ -71,7 +72,8 @@ type meta struct {
 	reason string // see Member.Reason
 	load   Load
 
-	figuresVersion uint64 // of busy and load
+	busyGPUs       int
+	figuresVersion uint64 // of busy, busyGPUs and load
 
 	endpoints []netip.AddrPort // replaced, never changed
 	relays    [][8]byte        // tags of nodes; replaced, never changed
@@ -105,21 +107,22 @@ func (m *meta) encode() []byte {
 		b = append(b, tag[:]...)
 	}
 
-	var version []byte
+	var tail []byte
 	if m.figuresVersion > 0 {
-		version = binary.AppendUvarint(nil, m.figuresVersion)
+		tail = binary.AppendUvarint(nil, m.figuresVersion)
+		tail = appendBusyGPUs(tail, m.busyGPUs)
 	}
 
 	// The length of the document needs at most 2 bytes.
 	n := len(m.packed)
 	switch {
-	case n > 0 && len(b)+2+n+len(version) <= memberlist.MetaMaxSize:
+	case n > 0 && len(b)+2+n+len(tail) <= memberlist.MetaMaxSize:
 		b = binary.AppendUvarint(b, uint64(n))
 		b = append(b, m.packed...)
-	case version != nil:
+	case tail != nil:
 		b = append(b, 0)
 	}
-	b = append(b, version...)
+	b = append(b, tail...)
 	return b
 }
 
@@ -176,6 +179,9 @@ func decodeMeta(b []byte) (*meta, error) {
 	}
 	if len(r.Rest) > 0 {
 		m.figuresVersion = r.Number(math.MaxInt64)
+	}
+	if m.figuresVersion > 0 {
+		m.busyGPUs = readBusyGPUs(r.Rest)
 	}
 
 	if r.Bad {

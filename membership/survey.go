@@ -145,7 +145,7 @@ func (p *Pool) awaitAnswers() {
 // node that has just joined knows the workers before they know it.
 func (p *Pool) answerSurvey(name string) {
 	id, boot, _ := guard.SplitName(name) // decodeUserMessage has checked it
-	p.sendMessage(&Member{ID: id, Boot: boot}, p.newMessage(mailFigures, p.reportFigures()))
+	p.sendMessage(&Member{ID: id, Boot: boot}, p.newMessage(mailFigures, p.reportFigures().encode()))
 }
 
 // begin notes the workers that a survey asks.

@@ -84,7 +84,7 @@ func (d *delegate) AckPayload() []byte {
 	// A small pool ignores the figures, but release 4 counts other bytes in their place as bad input. These are
 	// short, and never newer than those in the metadata.
 	if p.isSmall() {
-		return own.encode(tag, figures{version: 1}.encode())
+		return own.encode(tag, figures{version: 1})
 	}
 	return own.encode(tag, p.reportFigures())
 }

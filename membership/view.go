@@ -175,6 +175,7 @@ func equalMembers(a, b *Member) bool {
 		a.Load == b.Load &&
 		a.Slots == b.Slots &&
 		a.Busy == b.Busy &&
+		a.BusyGPUs == b.BusyGPUs &&
 		a.Version == b.Version &&
 		a.DocumentKnown == b.DocumentKnown &&
 		a.digest == b.digest &&
@@ -294,6 +295,7 @@ func (p *Pool) memberOf(proc *process) *Member {
 
 	f := proc.figures()
 	m.Busy = f.busy
+	m.BusyGPUs = f.busyGPUs
 	m.Load = f.load
 
 	if d := p.docs.get(proc.meta); d != nil {
@@ -334,6 +336,7 @@ func (m *Member) setMeta(about *meta) {
 	m.Reason = about.reason
 	m.Slots = about.slots
 	m.Busy = about.busy
+	m.BusyGPUs = about.busyGPUs
 	m.Load = about.load
 	m.answers = about.figuresVersion > 0
 

@@ -16,7 +16,7 @@ const (
 	MemberJoined ChangeKind = "joined"
 
 	// MemberChanged reports a change of a present member, such as its data, its availability, or a suspicion.
-	// Changes of Busy and Load alone are not reported.
+	// Changes of Busy, BusyGPUs and Load alone are not reported.
 	MemberChanged ChangeKind = "changed"
 
 	// MemberLeft reports a member that has announced its leave, or was removed.
@@ -200,6 +200,7 @@ func differsForReader(a, b *Member) bool {
 
 	sameFigures := *b
 	sameFigures.Busy = a.Busy
+	sameFigures.BusyGPUs = a.BusyGPUs
 	sameFigures.Load = a.Load
 	return !equalMembers(a, &sameFigures)
 }

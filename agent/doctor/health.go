@@ -214,11 +214,12 @@ func (h *Health) NoteBusy(int) {
 	h.turned.Send()
 }
 
-// WatchBusy tells the pool how many slots are in use when that has changed, at most once per
+// WatchBusy tells the pool how many slots and GPUs are in use when that has changed, at most once per
 // busyInterval, because small tasks change it many thousand times a second.
 func (h *Health) WatchBusy(ctx context.Context) {
 	for wake.Wait(ctx, h.busy) {
 		h.Pool.SetBusy(int(h.Worker.Load().Busy))
+		h.Pool.SetBusyGPUs(h.Worker.BusyGPUs())
 		wake.Wait(ctx, time.After(busyInterval))
 	}
 }
