@@ -38,6 +38,7 @@ func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
 		Command:   l.Command,
 		Kind:      l.Kind,
 		Slots:     l.Slots,
+		GPUs:      l.GPUs,
 		StartedAt: l.Began.UTC(),
 		Stopping:  l.Stopping,
 		Waiting:   l.Waiting,

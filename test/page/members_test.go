@@ -25,3 +25,12 @@ func TestHostsShowRolesAndData(t *testing.T) {
 	p.sees(".members .row:has(.dot.done)", "helps members join")
 	p.fitsPhone()
 }
+
+func TestHostsShowGPUsInUse(t *testing.T) {
+	c := newCluster(t)
+	c.start("m", "-resource", "gpu=2", "-bind", c.join, "-http", c.http)
+
+	p := c.open()
+	p.must(p.b.Look(1280, 660, "light"))
+	p.sees(".members .data", "0/2 GPUs busy")
+}

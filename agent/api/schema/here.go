@@ -24,6 +24,9 @@ type HostTask struct {
 	CPUPercent  *float64 `json:"cpu_percent,omitempty"`  // at the moment; 100 is one processor
 	CPUSeconds  *float64 `json:"cpu_seconds,omitempty"`  // since the start
 	MemoryBytes *int64   `json:"memory_bytes,omitempty"` // the sum of their resident memory
+
+	// GPUs lists the cards that the task has reserved, separated by commas, such as "0,1".
+	GPUs string `json:"gpus,omitempty"`
 }
 
 // AvailableRequest is the body of PUT /v1/available. Older agents reject all fields but Available.

@@ -107,6 +107,10 @@ type Member struct {
 
 	// Temporary is true for an agent that ends with the command or program that started it.
 	Temporary bool `json:"temporary,omitempty"`
+
+	// BusyGPUs is how many of the GPUs in Resources tasks have reserved. It is nil if the member has no GPUs, or if an
+	// older release doesn't report the number.
+	BusyGPUs *int `json:"busy_gpus,omitempty"`
 }
 
 // IsFinishedCommand reports whether m was the temporary agent of a command, and has left. Tables omit such members.

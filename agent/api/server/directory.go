@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Directory shows the members of a pool to clients. Its fields are constant.
@@ -53,6 +54,11 @@ func (d *Directory) Member(m *membership.Member) schema.Member {
 	if len(m.Document.Resources) > 0 {
 		out.Resources = maps.Clone(m.Document.Resources)
 		delete(out.Resources, tasks.Beside)
+	}
+
+	if out.Resources[tasks.GPU] > 0 && release.Number(m.Document.Release).Has(release.GPUDetails) {
+		busy := m.BusyGPUs
+		out.BusyGPUs = &busy
 	}
 
 	if relays := d.Pool.RelaysOf(m.ID); m.Relayed && len(relays) > 0 {

@@ -19,7 +19,7 @@ async function refresh() {
 	if (had || tasks.length) changed('members');
 }
 
-const figures = (t) => [t.stopping && 'stopping', took(seconds(t.started_at)),
+const figures = (t) => [t.stopping && 'stopping', took(seconds(t.started_at)), t.gpus && `GPU ${t.gpus}`,
 	t.cpu_percent >= 0 && `${t.cpu_percent} % CPU · ${bytes(t.memory_bytes)}`].filter(Boolean).join(' · ');
 
 const item = (t) => el('li', el('p.line', { title: t.command }, t.name || t.command), el('p.note', `${t.owner ?? `from ${t.from}`} · ${figures(t)}`));

@@ -31,6 +31,7 @@ function about(member, queued) {
 		fields([
 			['State', el('span', { className: m.level }, m.note, m.reason && ` (${reasons[m.reason] ?? 'run scagent doctor on that host'})`)],
 			['Slots', m.slots && `${m.busy} of ${m.slots} busy`],
+			['GPUs', m.resources?.gpu && [`${m.busy_gpus ?? '?'} of ${m.resources.gpu} busy`, f.gpu_model, f.gpu_memory && bytes(f.gpu_memory)].filter(Boolean).join(', ')],
 			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(f.load)}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
 		]),
 		list('Your agent’s tasks here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),

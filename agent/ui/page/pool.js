@@ -88,7 +88,8 @@ function memory(m) {
 
 function render(m) {
 	const { load, cpus } = m.facts ?? {};
-	const resources = Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-')).map((entry) => entry.join('='));
+	const resources = Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-'))
+		.map(([name, n]) => name === 'gpu' && m.busy_gpus >= 0 ? `${m.busy_gpus}/${n} GPUs busy` : `${name}=${n}`);
 	const text = (kind, t) => el(`span.${kind}`, { title: t }, t);
 	return [
 		el('label.pick', (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),

@@ -215,7 +215,8 @@ func (o *membersOptions) format(members []api.Member, width int) string {
 	return formatMembers(members, width)
 }
 
-// formatMembers returns a table, and a line below it for each problem that needs a sentence.
+// formatMembers returns a table, and a line below it for each problem that needs a sentence. width is 0
+// unless the output is a terminal.
 func formatMembers(members []api.Member, width int) string {
 	t := render.Table{{"NAME", "ADDRESS", "ROLES", "STATUS", "SLOTS", "AVAILABLE", "DATA"}}
 	notes := ""
@@ -249,7 +250,24 @@ func formatMembers(members []api.Member, width int) string {
 			note("has " + m.Resources.Rounded())
 		}
 	}
+
+	if width > 0 { // scripts rely on the columns
+		addGPUs(t, members)
+	}
 	return t.Within(width) + notes
+}
+
+// addGPUs inserts a column with the GPUs in use after SLOTS, if any member has GPUs.
+func addGPUs(t render.Table, members []api.Member) {
+	if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Resources[tasks.GPU] > 0 }) {
+		return
+	}
+
+	at := slices.Index(t[0], "SLOTS") + 1
+	t[0] = slices.Insert(t[0], at, "GPUS")
+	for i := range members {
+		t[i+1] = slices.Insert(t[i+1], at, cmp.Or(render.GPUs(&members[i]), "-"))
+	}
 }
 
 // shortJSON returns JSON for a cell of a table, or nothing if it has no content.

@@ -22,3 +22,22 @@ func TestMembersShowsResources(t *testing.T) {
 		t.Errorf("members -resources prints\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestMembersShowsGPUsInUseOnlyOnTerminal(t *testing.T) {
+	one := 1
+	members := []api.Member{
+		{Name: "new", Resources: tasks.Resources{tasks.GPU: 2}, BusyGPUs: &one},
+		{Name: "old", Resources: tasks.Resources{tasks.GPU: 4}},
+		{Name: "cpu"},
+	}
+
+	terminal := formatMembers(members, 100)
+	for _, want := range []string{"SLOTS  GPUS", " 1/2 ", " ?/4 "} {
+		if !strings.Contains(terminal, want) {
+			t.Errorf("the table lacks %q:\n%s", want, terminal)
+		}
+	}
+	if others := formatMembers(members, 0) + formatMembers(members[2:], 100); strings.Contains(others, "GPUS") {
+		t.Errorf("a pipe or a pool without GPUs gets the column:\n%s", others)
+	}
+}

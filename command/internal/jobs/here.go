@@ -35,10 +35,11 @@ func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	if len(list) == 0 {
 		e.Status("no tasks are running on this host")
 	}
-	return e.WriteTable(hereTable(list, time.Now()).Within(e.Columns()))
+	return e.WriteTable(hereTable(list, time.Now(), e.Terminal).Within(e.Columns()))
 }
 
-func hereTable(list []api.HostTask, now time.Time) render.Table {
+// hereTable returns a row for each task. On a terminal it also shows their cards, if any task has one.
+func hereTable(list []api.HostTask, now time.Time, terminal bool) render.Table {
 	table := render.Table{{"OWNER", "FROM", "NAME", "STATE", "AGE", "CPU", "MEMORY"}}
 	for i := range list {
 		t := &list[i]
@@ -47,6 +48,13 @@ func hereTable(list []api.HostTask, now time.Time) render.Table {
 		table = append(table, []string{
 			cmp.Or(t.Owner, "-"), t.From, cmp.Or(t.Name, t.Command, string(t.Kind)), state, ageText(now.Sub(t.StartedAt)), cpu, memory,
 		})
+	}
+
+	if terminal && slices.ContainsFunc(list, func(t api.HostTask) bool { return t.GPUs != "" }) {
+		table[0] = append(table[0], "GPU")
+		for i := range list {
+			table[i+1] = append(table[i+1], cmp.Or(list[i].GPUs, "-"))
+		}
 	}
 	return table
 }

@@ -164,6 +164,7 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 	}
 	columns := l.addOwners(columnsOf(p, g.width), window, rows, g.width)
 	columns = addUsage(columns, window, rows)
+	columns = l.addGPUs(columns, window, rows)
 	fitColumns(columns, rows)
 
 	style := styleTitle

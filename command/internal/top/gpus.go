@@ -1,0 +1,32 @@
+package top
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// gpuColumn is the position of the GPUs in the members' pane, after the slots.
+const gpuColumn = 3
+
+// addGPUs adds a column with the GPUs in use to the cells of the visible members, if any member has GPUs.
+func (l *list) addGPUs(columns []column, window []row, cells [][]string) []column {
+	if !slices.ContainsFunc(l.unfiltered, func(r row) bool { return gpusOf(r) != "" }) {
+		return columns
+	}
+
+	for i, r := range window {
+		cells[i] = slices.Insert(cells[i], gpuColumn, cmp.Or(gpusOf(r), "-"))
+	}
+	return slices.Insert(columns, gpuColumn, column{"GPUS", 9, true})
+}
+
+// gpusOf returns the cell for a member that has GPUs and hasn't left, and "" for any other row.
+func gpusOf(r row) string {
+	k, isMember := r.(*member)
+	if !isMember || k.rank == rankGone {
+		return ""
+	}
+	return render.GPUs(&k.Member)
+}
