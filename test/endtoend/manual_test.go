@@ -83,8 +83,10 @@ func TestManualExamplesOnPagesWorkAsTyped(t *testing.T) {
 			continue
 		}
 
+		page := trainingSection.ReplaceAllString(readManualPage(t, path), "") // it has its own test
+
 		var blocks [][]string
-		for _, match := range shellBlock.FindAllStringSubmatch(readManualPage(t, path), -1) {
+		for _, match := range shellBlock.FindAllStringSubmatch(page, -1) {
 			var lines []string
 			for _, line := range exampleLines(match[1]) {
 				if hasNeeds(line) {

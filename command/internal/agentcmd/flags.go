@@ -54,7 +54,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Words(&o.roles, "role", "`ROLE,…`: give this agent these roles; the choices are worker, master and tracker (default: worker,master)", RoleNames...)
 	f.Text(&o.Cluster, "cluster", "use the cluster `NAME`, and ignore agents in other clusters")
 	f.Add(&o.data, "data", "`KEY=VALUE | JSON | @FILE`: set this host's data, the labels that -where can select by (repeatable)")
-	f.Add(cmdflag.ResourcesValue{To: &o.Resources}, "resource", "`NAME=N`: offer N units of a resource that tasks can request with -need, such as matlab=5. Memory and GPUs are detected automatically; gpu=0 hides the GPUs (repeatable)")
+	f.Add(cmdflag.ResourcesValue{To: &o.Resources}, "resource", "`NAME=N`: offer N units of a resource that tasks can request with -need, such as matlab=5. Memory and GPUs are detected automatically; gpu=0 hides the GPUs, and gpu=4 lets four tasks share one card (repeatable)")
 	f.Int(&o.Slots, "slots", "run up to `N` tasks at once (default: the number of CPUs)")
 	f.Bool(&o.Guest, "guest", "yield to the person using this host: tasks run at the lowest priority, and no new ones start while the host is on battery or busy with other programs")
 	f.List(&o.config, "config", "`FILE|DIR`: read options from this JSON file, or from the JSON files in this directory, see: scagent help config (repeatable; default: /etc/scagent/config.json for root and ~/.config/scagent/config.json for other users, if the file exists)")
