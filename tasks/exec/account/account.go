@@ -1,7 +1,8 @@
-// Package account finds users and groups by name or numeric id. It is no part of the stable API.
+// Package account finds users and groups by name or numeric id. It is one of scagent's building
+// blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// A static binary can read only /etc/passwd and /etc/group. For accounts from elsewhere, such as LDAP
-// or SSSD, this package runs the programs getent and id.
+// A static binary can read only /etc/passwd and /etc/group. For accounts from elsewhere, such as
+// LDAP or SSSD, this package runs the programs getent and id.
 package account
 
 import (
@@ -24,8 +25,8 @@ var nsswitch = "/etc/nsswitch.conf"
 // timeout bounds the wait for a directory service.
 const timeout = 10 * time.Second
 
-// Indexes of the fields of an entry. That of a user is name:password:uid:gid:about:home:shell, and that
-// of a group is name:password:gid:members.
+// Field positions in the output of getent. A user entry is name:password:uid:gid:about:home:shell,
+// and a group entry is name:password:gid:members.
 const (
 	fieldName      = 0
 	fieldID        = 2
@@ -37,7 +38,7 @@ const (
 	minGroupFields = 3
 )
 
-// User returns the user with a name or a numeric id.
+// User looks up a user by name or numeric id.
 func User(name string) (*user.User, error) {
 	if u := find(name, user.Lookup, user.LookupId); u != nil {
 		return u, nil
@@ -56,7 +57,7 @@ func User(name string) (*user.User, error) {
 	}, nil
 }
 
-// Group returns the group with a name or a numeric id.
+// Group looks up a group by name or numeric id.
 func Group(name string) (*user.Group, error) {
 	if g := find(name, user.LookupGroup, user.LookupGroupId); g != nil {
 		return g, nil
@@ -103,8 +104,9 @@ func GroupIDs(u *user.User) (gids []uint32, err error) {
 	return gids, err
 }
 
-// groupsInFiles reports whether all groups come from the files that a static binary reads, according
-// to nsswitch.conf. The source systemd does not count, since it adds groups only to users of its own.
+// groupsInFiles reports whether conf, the text of nsswitch.conf, takes groups only from the files
+// that a static binary can read. The source systemd is ignored, because it adds groups only to its
+// own users.
 func groupsInFiles(conf string) bool {
 	for line := range strings.Lines(conf) {
 		line, _, _ = strings.Cut(line, "#")
@@ -127,8 +129,8 @@ func isNumber(s string) bool {
 	return err == nil
 }
 
-// entry returns the fields of an entry in one of the system's databases, or nil if there is no entry
-// with at least n fields.
+// entry looks up key in a system database with getent, and returns the fields of the entry. It
+// returns nil if there is no entry with at least n fields.
 func entry(database, key string, n int) []string {
 	if key == "" || strings.HasPrefix(key, "-") || strings.ContainsAny(key, ":\n") {
 		return nil

@@ -12,21 +12,23 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// MaxTextBytes bounds the text of an outcome.
+// MaxTextBytes is the maximum length of Outcome.Text for a call.
 const MaxTextBytes = 8 << 10
 
-// watchDelay is how long a call runs before either side looks for a stop.
+// watchDelay is how long a call runs before the agent and the child start watching for a request to
+// stop it.
 const watchDelay = 5 * time.Millisecond
 
-// Call is one call for an attempt.
+// Call describes one call that a child process makes on behalf of an attempt.
 type Call struct {
-	Attempt *tasks.Attempt // gets the standard error
-	Stdout  io.Writer      // gets one Write for each Write in the process; nil discards
+	Attempt *tasks.Attempt // receives the call's standard error
+	Stdout  io.Writer      // receives one Write per Write in the child; nil discards the output
 	Input   []byte
-	Grace   time.Duration // how long the process may take to answer a stop
+	Grace   time.Duration // how long the child may take to answer after it is asked to stop
 }
 
-// Call makes a call in a process of the program. It returns when nothing of the call runs any more.
+// Call runs call in one of g's processes, starting one if none is idle. It returns only when the
+// call has completely finished or its process has exited.
 func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 	if ctx.Err() != nil {
 		return process.Failure(ctx, ctx.Err())
@@ -55,15 +57,15 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 	case errors.As(err, new(violation)):
 		return g.violated(err)
 	case process.Exhausted(c.err):
-		return process.Failure(ctx, c.err) // Busy
+		return process.Failure(ctx, c.err) // reported as tasks.Busy
 	case c.err != nil:
-		return process.Failure(ctx, fmt.Errorf("start %s: %v", g.Name, c.err)) // Internal: the task has not named the file
+		return process.Failure(ctx, fmt.Errorf("start %s: %v", g.Name, c.err)) // Internal, since the task didn't choose the file
 	case c.exit.Stopped != 0 && c.ready:
 		return tasks.Outcome{Code: tasks.Cancelled, Text: errKill.Error()}
 	}
 
 	out := g.Crashed(&Crash{Exit: c.exit, Output: string(output), Ready: c.ready})
-	if out.Code != tasks.Failed { // its text is the whole reason
+	if out.Code != tasks.Failed { // with Failed, the outcome's text already gives the whole reason
 		write(call.Attempt.Stderr, output)
 	}
 	return out
@@ -94,7 +96,8 @@ func write(w io.Writer, b []byte) {
 	}
 }
 
-// call returns the result of a call. When it returns, the process can be called again, is spent, or has exited.
+// call sends a call to the process and waits for its result. Afterwards the process is either ready
+// for another call, marked as spent (interpreters only), or has exited.
 func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	c.calls++
 
@@ -135,12 +138,13 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 
 	r, err = c.await(call)
 	if err == io.EOF && c.warm != nil {
-		<-c.exited // a named pipe ends before the exit, and a kill would hide the status
+		<-c.exited // a named pipe closes before the exit, and a kill would hide the exit status
 	}
 	return r, err
 }
 
-// reusableAfter reports whether the process may be called again after a result, which is nil if the call had none.
+// reusableAfter reports whether the process may take another call after returning r. r is nil if
+// the call ended without a result.
 func (c *proc) reusableAfter(r *Result) bool {
 	if r == nil || r.Spent || r.Code == tasks.Panic {
 		return false
@@ -148,7 +152,7 @@ func (c *proc) reusableAfter(r *Result) bool {
 	return c.calls != c.program.MaxCalls
 }
 
-// await passes the output of a call on, and returns its result.
+// await forwards the output of a call until its result frame comes, and returns the result.
 func (c *proc) await(call *Call) (*Result, error) {
 	for {
 		kind, body, err := receive(c.answers, c.program.MaxFrameBytes)

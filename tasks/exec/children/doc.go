@@ -1,39 +1,43 @@
-// Package children makes calls in child processes, which are reused and can be killed. JavaScript (package js/child)
-// and shipped programs (package shipped) run in them. The agent uses a Pool, and the child calls Serve. It is no part
-// of the stable API.
+// Package children runs calls in child processes, which are reused between calls and can be killed.
+// JavaScript (package js/child) and shipped programs (package shipped) run this way. The agent uses
+// a Pool, and the child calls Serve. It is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 //
 // # The life of a process
 //
-// A process makes one call at a time. A call goes to the idle process of its program that was used last, or else starts
-// one. So only the number of calls bounds the number of processes. A process ends after an idle minute, after a call that
-// panics, and when the agent ends: it then reads the end of its standard input.
+// A process handles one call at a time. A call takes the most recently used idle process of its
+// Program, or starts a new one, so the number of processes is limited only by the number of
+// concurrent calls. A process ends after a minute of idleness or after a call that panics. It also
+// exits when the agent ends, because its standard input then reaches EOF.
 //
-// # The end of a call
+// # Stopping a call
 //
-// When the context of a call ends, so does its context in the process. A process that has not answered after the grace
-// period is killed. It is killed without that period after a tasks.StopKill, when Attempt.Kill is closed, and by Close.
+// When the context of a call ends, the handler's context in the child is cancelled too. A process
+// that hasn't answered by the end of the grace period is killed. There is no grace period after a
+// tasks.StopKill, when Attempt.Kill is closed, or in Pool.Close.
 //
-// Call writes output as it arrives. If such a Write blocks, the pipe fills up, and the process waits. It can be killed
-// meanwhile, but Call returns only after the Write.
+// Call writes output as it receives it. If one of these writes blocks, the pipe fills up and the
+// child waits. The child can still be killed, but Call doesn't return until the write does.
 //
 // # Frames
 //
-// The standard input and output of a process are pipes. The process prints readyLine, and from then on both pipes carry
-// frames: a kind u8, a length u32, and that many bytes. A shipped program may have another version of scagent than the
-// agent, so the kinds keep their numbers and their contents.
+// The agent and the child exchange frames over the child's standard input and output, which are
+// pipes. The format is described in frame.go.
 //
-// The agent does not trust the process. It checks the length of a frame before it allocates memory, accepts only the
-// results that a call can have, and kills a process that sends anything else.
+// The agent doesn't trust the child. It checks the length of a frame before allocating memory,
+// accepts only results that are valid for a call, and kills a child that sends anything else.
 //
 // # Interpreters
 //
-// Python and Node.js run code that prints and reads as a command does, so their frames have pipes of their own, see Warm.
-// A stopped call ends such a process with the signals of a command. Idle ones may hold much memory or a GPU, so
-// their number is bounded, and Evict ends them on demand.
+// Python and Node.js code uses the standard streams as a command does, so these interpreters get
+// separate pipes for their frames (see Warm). Stopping a call ends the interpreter, with the same
+// signals that stop a command. An idle interpreter may occupy a lot of memory or a GPU, so the Pool
+// limits how many it keeps, and Evict ends them on demand.
 //
 // # Speed
 //
-// A small call spends most of its time on waking threads. So one goroutine on each side sends, receives and runs it, and
-// another one watches for a stop only after watchDelay. Pipes wake a process less often than a socket, which also
-// signals each time that it has become writable.
+// A small call spends most of its time waking threads. Each side therefore sends, receives and runs
+// a call on a single goroutine, and starts a second one to watch for a stop only after watchDelay.
+// Pipes wake a process less often than a socket, which also signals each time that it becomes
+// writable.
 package children

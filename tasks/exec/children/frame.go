@@ -11,32 +11,38 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// readyLine ends what a process prints before it serves calls, for example in its init functions.
+// readyLine is what a child prints when it is ready to serve calls. Anything before it is ordinary
+// output, for example from init functions.
 const readyLine = "scagent: this process serves calls\n"
 
-// The kinds of frames, with their contents.
+// The kinds of frames. Once the child has printed readyLine, both pipes carry only frames: a kind
+// (u8), a length (u32, big-endian), and a body of that many bytes.
+//
+// A shipped program may be built with a different version of scagent than the agent, so the numbers
+// and the bodies must not change.
 const (
-	callFrame   = 1 // of the agent: the input of a call
-	stopFrame   = 2 // of the agent: the tasks.StopReason for the last call, in one byte
-	stdoutFrame = 3 // of the process: output
-	stderrFrame = 4 // of the process: output
-	resultFrame = 5 // of the process: a Result, see Result.encode
-	usageFrame  = 6 // of an interpreter, before a result: a usage
+	callFrame   = 1 // agent to child: the input of a call
+	stopFrame   = 2 // agent to child: stop the latest call; one byte, the tasks.StopReason
+	stdoutFrame = 3 // child to agent: standard output
+	stderrFrame = 4 // child to agent: standard error
+	resultFrame = 5 // child to agent: a Result, as written by Result.encode
+	usageFrame  = 6 // interpreter to agent, before a result: its CPU time and memory (type usage)
 )
 
 const headBytes = 5
 
-// Result is the end of a call.
+// Result is what a child sends back when a call has finished.
 type Result struct {
 	Code     tasks.Code
-	Final    bool // see tasks.NoRetry
+	Final    bool // the task must not be retried, as with tasks.NoRetry
 	Text     string
 	Value    []byte
 	Encoding tasks.Encoding
 	Spent    bool // the process must not be called again
 }
 
-// The offsets in the body of a resultFrame. Text follows the head after its length, and Value is the rest.
+// Byte offsets in the body of a resultFrame. These four bytes are followed by the length of Text,
+// then Text itself. The rest of the body is Value.
 const (
 	codeOffset      = 0
 	encodingOffset  = 1
@@ -45,7 +51,8 @@ const (
 	resultHeadBytes = 4
 )
 
-// encode returns the body of a resultFrame. With tasks.Pack, its two ends would take 6 µs.
+// encode returns the body of a resultFrame. It doesn't use tasks.Pack, with which encoding and
+// decoding would take 6 µs.
 func (r *Result) encode() []byte {
 	head := []byte{
 		codeOffset:     byte(r.Code),

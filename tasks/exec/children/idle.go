@@ -2,18 +2,20 @@ package children
 
 import "slices"
 
-// The number of idle interpreters is bounded by the most that were busy at once. Two jobs can then alternate in all slots.
+// A Pool keeps up to idlePerBusy times as many idle interpreters as were ever busy at once, and may
+// always keep minIdleLimit. This lets two jobs take turns in all slots without restarting their
+// interpreters.
 const (
 	idlePerBusy  = 2
 	minIdleLimit = 4
 )
 
-// warmSet has the interpreters of a Pool. Pool.mu guards it.
+// warmSet tracks the interpreters of a Pool. Pool.mu guards it.
 type warmSet struct {
-	idle     []*Warm // the one that was used last is at the end
+	idle     []*Warm // most recently used last
 	busy     int
 	mostBusy int
-	noIdle   bool // see AllowIdle
+	noIdle   bool // set by AllowIdle(false)
 }
 
 // add counts a process that has become busy.
@@ -22,12 +24,14 @@ func (s *warmSet) add() {
 	s.mostBusy = max(s.mostBusy, s.busy)
 }
 
-// Take returns the idle interpreter with this key that was used last, or nil.
+// Take claims the most recently used idle interpreter with the given key. It returns nil if there
+// is none.
 func (p *Pool) Take(key string) *Warm {
 	return p.TakeBest(key, func(*Warm) int64 { return 0 })
 }
 
-// TakeBest is Take among the interpreters with the highest score. score must not block.
+// TakeBest claims the idle interpreter with the given key that has the highest score, preferring
+// the most recently used in a tie. It returns nil if there is none. score must not block.
 func (p *Pool) TakeBest(key string, score func(*Warm) int64) (best *Warm) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,7 +54,8 @@ func (p *Pool) TakeBest(key string, score func(*Warm) int64) (best *Warm) {
 	return best
 }
 
-// Keep makes the process idle. It ends the process if that is not possible.
+// Keep returns the interpreter to the Pool for later calls. If it can't be reused, or the Pool
+// doesn't allow idle interpreters, Keep ends it instead.
 func (w *Warm) Keep() {
 	if kept := w.pool.keep(w); !kept {
 		w.End()
@@ -77,7 +82,8 @@ func (p *Pool) keep(w *Warm) bool {
 	return true
 }
 
-// AllowIdle(false) ends the idle interpreters, and each busy one after its call, until AllowIdle(true). It does not wait.
+// AllowIdle sets whether the Pool keeps idle interpreters. Passing false ends the idle ones,
+// without waiting for them, and makes each busy one end after its call.
 func (p *Pool) AllowIdle(allowed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,8 +92,8 @@ func (p *Pool) AllowIdle(allowed bool) {
 	p.evictLocked(func(*Warm) bool { return !allowed })
 }
 
-// Evict ends the idle interpreters that selects returns true for, and waits until their Homes are closed. selects gets the
-// one that was used last first, and must not block.
+// Evict ends each idle interpreter for which selects returns true, and waits until its Home is
+// closed. selects is called for the most recently used interpreter first, and must not block.
 func (p *Pool) Evict(selects func(*Warm) bool) {
 	p.mu.Lock()
 	evicted := p.evictLocked(selects)

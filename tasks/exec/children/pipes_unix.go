@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// openFramePipes makes the pipes. The caller closes them, even after an error.
+// openFramePipes creates the two pipes for an interpreter's frames. The caller must close them,
+// even after an error.
 func openFramePipes() (framePipes, error) {
 	theirIn, in, errIn := os.Pipe()
 	out, theirOut, errOut := os.Pipe()
@@ -48,8 +49,8 @@ func readNow(pipe *os.File, b []byte) (n int, err error) {
 	return n, nil
 }
 
-// whenReadable calls read, which uses readNow, whenever the pipe has data. It returns after an error of read, or when the
-// pipe is closed.
+// whenReadable calls read whenever the pipe has data, until read fails or the pipe is closed. read
+// must not block, so it should use readNow.
 func whenReadable(pipe *os.File, read func() (int, error)) {
 	raw, err := pipe.SyscallConn()
 	if err != nil {

@@ -11,12 +11,14 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// pollInterval is the time between two looks at a pipe. Windows cannot wait for data in a pipe without reading it.
+// pollInterval is how often a pipe is polled. Windows cannot wait for data in a pipe without
+// reading it.
 const pollInterval = 10 * time.Millisecond
 
 var peekNamedPipe = windows.NewLazySystemDLL("kernel32.dll").NewProc("PeekNamedPipe")
 
-// openFramePipes makes named pipes, because Node.js cannot use an inherited handle. The caller closes them, even after an error.
+// openFramePipes creates the two pipes for an interpreter's frames. They are named pipes, because
+// Node.js cannot use an inherited handle. The caller must close them, even after an error.
 func openFramePipes() (framePipes, error) {
 	prefix := `\\.\pipe\scagent-` + rand.Text()
 	names := []string{prefix + "-calls", prefix + "-answers"}
@@ -75,7 +77,8 @@ func readNow(pipe *os.File, b []byte) (int, error) {
 	return pipe.Read(b)
 }
 
-// whenReadable calls read, which uses readNow, until it fails.
+// whenReadable polls the pipe by calling read until it fails. read must not block, so it should use
+// readNow.
 func whenReadable(_ *os.File, read func() (int, error)) {
 	for {
 		n, err := read()

@@ -14,42 +14,46 @@ import (
 // MaxIdle is how long a process waits for its next call. Only tests change it.
 var MaxIdle = time.Minute
 
-// Program describes processes that are interchangeable. It belongs to one Pool, and its fields are constant.
+// Program describes how to start a set of interchangeable child processes. It may be used with only
+// one Pool, and its fields must not change.
 type Program struct {
-	Name          string       // of a process, in errors
-	Spec          process.Spec // without streams
-	MaxFrameBytes uint32       // bounds the frames of a process
+	Name          string       // what error messages call the process
+	Spec          process.Spec // how to start it; the Pool supplies the streams
+	MaxFrameBytes uint32       // the largest frame body that a process may send
 	MaxCalls      int          // a process is replaced after this many calls; 0: never
-	// Spare keeps one process more than are in use, from the first call on. A call then does not wait for a start.
+	// Spare keeps one extra process running from the first call on, so that a call doesn't have to
+	// wait for a process to start.
 	Spare bool
-	// OwnTimeout says that the input of a call has its deadline. The process then gets no stop for a timeout.
+	// OwnTimeout means that the call's input includes its deadline, so the Pool sends the process
+	// no stop frame on a timeout.
 	OwnTimeout   bool
-	StartTimeout time.Duration // a process is killed unless it is ready after this time; 0: never
+	StartTimeout time.Duration // how long a process may take to become ready before it is killed; 0: no limit
 
-	// Output returns the writer for what a new process prints. The attempt is the reason for its start. It may be nil.
+	// Output, if not nil, returns the writer that receives what a new process prints. Its argument
+	// is the attempt that caused the process to start.
 	Output func(*tasks.Attempt) io.Writer
 	// Check returns an error for a result that a process must not send.
 	Check func(*Result) error
 	// Crashed returns the outcome of a call whose process has ended by itself, or was not ready in time.
 	Crashed func(*Crash) tasks.Outcome
 
-	idle []*proc // the one that was used last is at the end; Pool.mu guards it
+	idle []*proc // most recently used last; guarded by Pool.mu
 }
 
-// Crash is the end of a process during a call.
+// Crash describes a process that ended in the middle of a call.
 type Crash struct {
 	process.Exit
 	Output string // the beginning of what it has printed since its last result
-	Ready  bool   // it had called Serve
+	Ready  bool   // the process had already called Serve
 }
 
 // Pool manages the processes of programs. It is safe for concurrent use.
 type Pool struct {
-	ctx    context.Context // ends with Close, which kills all processes
+	ctx    context.Context // cancelled by Close, which kills all processes
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // one for each process
 
-	mu   sync.Mutex // Close ends ctx under it, so that nothing starts afterwards
+	mu   sync.Mutex // Close holds it while cancelling ctx, so that nothing starts afterwards
 	warm warmSet
 }
 
@@ -91,7 +95,8 @@ func (p *Pool) get(g *Program, a *tasks.Attempt) (c *proc, err error) {
 	return c, nil
 }
 
-// put makes a process idle, unless it was killed.
+// put returns a process to the idle list after a call. If the process was killed, put closes it
+// instead.
 func (p *Pool) put(c *proc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,24 +16,24 @@ import (
 // maxOutputBytes is how much of what a process prints during a call is kept for the case that it crashes.
 const maxOutputBytes = 32 << 10
 
-// proc is a process of a program.
+// proc is one child process of a Program.
 type proc struct {
 	// These fields are constant.
 	program *Program
-	warm    *Warm              // nil: a Go program
+	warm    *Warm              // the interpreter that owns the process; nil for a Go program
 	killed  context.CancelFunc // closes Spec.Kill
 	ctx     context.Context    // ends when the process is killed, or has exited
 	cancel  context.CancelCauseFunc
 	in, out *os.File      // the agent's ends of the pipes for frames
-	printed io.Writer     // see Program.Output
-	expiry  *time.Timer   // ends the process if it is idle then
+	printed io.Writer     // receives what the process prints; from Program.Output
+	expiry  *time.Timer   // ends the process once it has been idle for MaxIdle
 	exited  chan struct{} // closed when exit and err are set
 
 	exit process.Exit
-	err  error // it was never started
+	err  error // why the process could not be started
 
 	// Only the current call uses these fields.
-	answers *bufio.Reader // of out
+	answers *bufio.Reader // reads from out
 	ready   bool
 	calls   int
 
@@ -56,7 +56,7 @@ func (p *Pool) startLocked(g *Program, a *tasks.Attempt) (*proc, error) {
 	}
 
 	spec := g.Spec
-	spec.Env = append([]string{}, spec.Env...) // windows takes nil for the agent's environment
+	spec.Env = append([]string{}, spec.Env...) // on Windows, nil would mean the agent's environment
 	spec.Dir = "/"
 	spec.Stdin = theirIn
 	spec.Stdout = theirOut
@@ -93,7 +93,7 @@ func (p *Pool) runLocked(c *proc, spec *process.Spec, theirs ...*os.File) {
 		p.retire(c)
 		closeAll(theirs...)
 
-		deadline := time.Now().Add(time.Second) // a descendant that was not found may still have the pipes
+		deadline := time.Now().Add(time.Second) // an escaped descendant may still hold the pipes open
 		c.in.SetDeadline(deadline)
 		c.out.SetDeadline(deadline)
 		close(c.exited)
@@ -133,7 +133,7 @@ func (c *proc) awaitReady() error {
 			return nil
 		}
 
-		if string(line) != "\n" { // Serve ends the line before readyLine
+		if string(line) != "\n" { // Serve prints a newline before readyLine
 			c.Write(line)
 		}
 		if err != nil && err != bufio.ErrBufferFull {

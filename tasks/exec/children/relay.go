@@ -8,31 +8,34 @@ import (
 
 const (
 	relayBufferBytes = 32 << 10
-	// maxPipeBytes is the most that an unprivileged process can make a pipe hold.
+	// maxPipeBytes is the largest capacity that an unprivileged process can give a pipe.
 	maxPipeBytes = 1 << 20
 )
 
-// relay passes a stream of an interpreter on to the current call. Output between calls is dropped.
+// relay forwards an interpreter's standard output or error to the current call. Output between
+// calls is dropped.
 //
-// A process writes the output of a call before its result. So the output is complete when the result has arrived and the
-// pipe is empty, and the stream needs no mark at the end of a call.
+// An interpreter writes the output of a call before it sends the result. The output is therefore
+// complete once the result has been received and the pipe is empty, so the stream needs no
+// end-of-call marker.
 type relay struct {
 	pipe    *os.File
-	limit   int64 // bytes of each call; 0: no limit
+	limit   int64 // the most bytes forwarded per call; 0: no limit
 	started sync.Once
 	reader  sync.WaitGroup
 
-	mu      sync.Mutex // is held from a read to the end of its write
+	mu      sync.Mutex // held from each read until its bytes have been written
 	buffer  []byte
-	to      io.Writer // nil: no call runs
-	written int64     // by the process during this call
+	to      io.Writer // the current call's writer; nil between calls
+	written int64     // bytes that the process has written during this call
 }
 
 func newRelay(pipe *os.File, limit int64) *relay {
 	return &relay{pipe: pipe, limit: limit, buffer: make([]byte, relayBufferBytes)}
 }
 
-// attach begins a call. The first call also gets the output since the start of the process.
+// attach starts forwarding output to a new call's writer. The first call also receives everything
+// printed since the process started.
 func (r *relay) attach(to io.Writer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -51,12 +54,13 @@ func (r *relay) follow() {
 	})
 }
 
-// detach ends a call, and returns the number of bytes that it has written.
+// detach forwards the output that is still in the pipe, and then disconnects the call's writer. It
+// returns the number of bytes that the process wrote during the call.
 func (r *relay) detach() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	for left := maxPipeBytes; left > 0; { // a thread of the process may write for ever
+	for left := maxPipeBytes; left > 0; { // bounded, because a thread of the process may keep writing
 		n, _ := r.passLocked()
 		if n == 0 {
 			break
@@ -68,7 +72,8 @@ func (r *relay) detach() int64 {
 	return r.written
 }
 
-// passLocked passes on one piece of the output that is in the pipe now, and returns its length.
+// passLocked forwards one buffer of the output that is already in the pipe, and returns the number
+// of bytes read.
 func (r *relay) passLocked() (int, error) {
 	n, err := readNow(r.pipe, r.buffer)
 

@@ -11,14 +11,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Handler makes a call in a child process. The cause of ctx is a *tasks.StopError. The writers stay valid after the call.
+// Handler runs one call inside a child process. If the call is stopped, the cause of ctx is a
+// *tasks.StopError. The writers stay valid after the call.
 type Handler func(ctx context.Context, input []byte, stdout, stderr io.Writer) Result
 
-// Serve makes the calls of the agent, given the standard input and output of the process. It never returns, and ends the
-// process when the agent has ended, even in the middle of a call.
+// Serve runs in the child, and calls h for each call that the agent sends. in and out are the
+// child's standard input and output. Serve never returns: it exits the process when the agent has
+// ended, even in the middle of a call.
 func Serve(in, out *os.File, h Handler) {
 	s := &server{in: bufio.NewReader(in), out: out, handle: h, stop: func(error) {}}
-	out.WriteString("\n" + readyLine) // after an error the first read fails too
+	out.WriteString("\n" + readyLine) // if this fails, so does the first read
 	go s.read()
 	select {}
 }
@@ -30,10 +32,11 @@ type server struct {
 
 	// The goroutine that reads uses these fields.
 	in   *bufio.Reader
-	stop context.CancelCauseFunc // of the last call
+	stop context.CancelCauseFunc // cancels the latest call
 }
 
-// read reads frames and makes the calls. During a long call another goroutine continues to read, and this one ends.
+// read receives frames and runs the calls. If a call takes longer than watchDelay, a new goroutine
+// takes over the reading, and this one exits after the call.
 func (s *server) read() {
 	for {
 		kind, body, err := receive(s.in, math.MaxInt32)
@@ -60,7 +63,7 @@ func (s *server) read() {
 // call makes a call, and sends its result.
 func (s *server) call(ctx context.Context, input []byte) {
 	r := Result{Code: tasks.Panic, Text: "panic: the function ended its goroutine"}
-	defer func() { send(s.out, resultFrame, r.encode()) }() // after an error the next read fails too
+	defer func() { send(s.out, resultFrame, r.encode()) }() // if this fails, so does the next read
 	r = s.handle(ctx, input, stream{s.out, stdoutFrame}, stream{s.out, stderrFrame})
 }
 

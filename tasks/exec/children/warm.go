@@ -14,15 +14,19 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// Warm is the process of an interpreter. Its standard output and error belong to the current call. Its last two
-// arguments name the pipes for frames, first the one that it reads: descriptors on Unix, and paths on Windows. The
-// descriptors of Spec.ExtraFiles precede them.
+// Warm is an interpreter process that stays running between calls. Its standard output and error go
+// to the current call, so frames use two separate pipes.
+//
+// The last two arguments of the process identify these pipes, beginning with the one that it reads.
+// They are descriptor numbers on Unix, and paths on Windows. The descriptor numbers of
+// Spec.ExtraFiles come just before them.
 //
 // The caller of Start or Take owns the process until it calls Keep or End.
 type Warm struct {
-	// Key is equal for processes that are interchangeable.
+	// Key identifies interchangeable interpreters. Take returns only one with the requested key.
 	Key string
-	// Home is the caller's state for the process. It is closed after the exit, unless it is nil.
+	// Home is any state that the caller keeps for the process. If it is not nil, it is closed after
+	// the process exits.
 	Home interface{ Close() }
 	// BeforeEnd is called before the Pool ends the process, which may have exited already. It may be nil.
 	BeforeEnd func()
@@ -31,25 +35,27 @@ type Warm struct {
 	proc           *proc
 	stdout, stderr *relay
 	usage          usage
-	isSpent        bool           // it makes no further call, but runs until End
-	ended          sync.WaitGroup // counts the end after an eviction
+	isSpent        bool           // it takes no more calls, but keeps running until End
+	ended          sync.WaitGroup // waits for an evicted process to end
 }
 
-// usage is the body of a usageFrame: numbers of 64 bits, counted from the start of the process.
+// usage is the body of a usageFrame. It has three 64-bit numbers, which cover the time since the
+// process started.
 type usage [3]int64
 
-// The indexes of a usage.
+// Indexes into a usage.
 const (
 	userMicroseconds = iota
 	systemMicroseconds
 	peakMemoryBytes
 )
 
-// FirstExtraFile is the descriptor of the first of Spec.ExtraFiles in an interpreter. The pipes for frames have the two before it.
+// FirstExtraFile is the descriptor at which an interpreter finds the first of Spec.ExtraFiles. The
+// two descriptors before it are the pipes for frames.
 const FirstExtraFile = process.FirstExtraFile + 2
 
-// Start starts an interpreter, and does not wait for it. The Spec of g has its directory and its standard input. Its
-// ExtraFiles are closed after the exit.
+// Start starts an interpreter without waiting for it to be ready. g.Spec supplies its directory and
+// standard input. The files in g.Spec.ExtraFiles are closed after the process exits.
 func (p *Pool) Start(g *Program) (*Warm, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,7 +75,7 @@ func (p *Pool) Start(g *Program) (*Warm, error) {
 	spec.ExtraFiles = slices.Concat(frames.theirs, spec.ExtraFiles)
 	spec.Stdout = theirStdout
 	spec.Stderr = theirStderr
-	if u := spec.User; u != nil { // only the owner can open /dev/stdout; after an error the descriptors still work
+	if u := spec.User; u != nil { // only the owner can open /dev/stdout; if Chown fails, the descriptors still work
 		theirStdout.Chown(int(u.UID), int(u.GID))
 		theirStderr.Chown(int(u.UID), int(u.GID))
 	}
@@ -96,11 +102,12 @@ func descriptorsOf(extra []*os.File) (names []string) {
 // framePipes carry the frames of an interpreter.
 type framePipes struct {
 	in, out *os.File   // the agent's ends
-	theirs  []*os.File // for Spec.ExtraFiles
-	names   []string   // for its arguments
+	theirs  []*os.File // the child's ends, to add to Spec.ExtraFiles
+	names   []string   // the arguments that tell the child where its ends are
 }
 
-// Call makes a call. It returns when the process has answered or exited, and the output of the call is written.
+// Call runs one call in the interpreter. It returns once the process has answered or exited, and
+// all of the call's output has been written.
 func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.Outcome {
 	before := w.usage
 	w.stdout.attach(a.Stdout)
@@ -123,7 +130,7 @@ func (w *Warm) Call(ctx context.Context, a *tasks.Attempt, input []byte) tasks.O
 	return out
 }
 
-// outcome returns the outcome of a call that had the result r, or else the error.
+// outcome converts the result of a call, or the error that it failed with, into an Outcome.
 func (w *Warm) outcome(ctx context.Context, r *Result, err error) tasks.Outcome {
 	c := w.proc
 	switch {
@@ -141,7 +148,8 @@ func (w *Warm) outcome(ctx context.Context, r *Result, err error) tasks.Outcome 
 	return c.program.Crashed(&Crash{Exit: c.exit, Ready: c.ready})
 }
 
-// stopBySignal stops the process as a command is stopped, and waits for its exit. ctx has ended.
+// stopBySignal stops the interpreter with the signals that stop a command, and waits for it to
+// exit. ctx must already have ended.
 func (c *proc) stopBySignal(ctx context.Context, call *Call) {
 	c.cancel(context.Cause(ctx))
 
@@ -153,7 +161,8 @@ func (c *proc) stopBySignal(ctx context.Context, call *Call) {
 	}
 }
 
-// PeakMemoryBytes returns the most memory that the process had up to its last result; 0: unknown.
+// PeakMemoryBytes returns the peak memory of the process as of its last result, or 0 if that is
+// unknown.
 func (w *Warm) PeakMemoryBytes() int64 { return w.usage[peakMemoryBytes] }
 
 // Alive reports whether the process can be called again.

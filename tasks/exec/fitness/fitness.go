@@ -1,5 +1,8 @@
-// Package fitness checks whether this machine can run tasks at all. An agent that is unfit announces that it is
-// unavailable, so that tasks do not fail here one after the other. It is no part of the stable API.
+// Package fitness checks whether this machine can run tasks at all. An agent that is unfit
+// announces that it is unavailable, so that it doesn't fail one task after another.
+//
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 package fitness
 
 import (
@@ -17,40 +20,44 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// Why a machine is unfit. The API shows these words, and scripts use them: append only.
+// Reasons why a machine is unfit. The API reports these strings and scripts depend on them, so add
+// new ones but never change them.
 const (
 	Fit         = ""
 	DiskFull    = "disk-full"    // the disk of the work directories is full
 	InodesFull  = "inodes-full"  // the same disk has no free inodes
-	NoExec      = "noexec"       // only of older agents: no program in a work directory can be executed
+	NoExec      = "noexec"       // programs in work directories can't be executed; only older agents report this
 	NotWritable = "not-writable" // no work directory can be made
 	NoProcesses = "no-processes" // no program can be started
 	NoLimits    = "no-limits"    // no program can be started with the limits of the policy
 )
 
-// Why a guest accepts no tasks for now, although its machine is fit. The API shows these words too.
+// Reasons why a guest worker accepts no tasks for the moment, although its machine is fit. The API
+// reports these strings too.
 const (
 	OnBattery = "on-battery"
 	HostBusy  = "host-busy" // other programs use more than half of the processors
 )
 
-// IsPause reports whether a reason is that of a guest, and thus no fault.
+// IsPause reports whether reason means that a guest worker has paused, rather than that the machine
+// is faulty.
 func IsPause(reason string) bool { return reason == OnBattery || reason == HostBusy }
 
-// A fit machine has more free bytes and inodes than these. On a small disk, more than one part in
-// minPart of the disk is enough.
+// To be fit, a machine needs more than minBytes and minInodes free. On a small disk, it is enough
+// that more than 1/minPart of the total is free.
 const (
 	minBytes  = 16 << 20
 	minInodes = 256
 	minPart   = 100
 )
 
-// Room checks the disk of the work directories. It returns DiskFull, InodesFull or Fit. It is
-// cheap. was is the last result: if that was not Fit, twice as much space must be free.
+// Room checks the free space and inodes on the disk with the work directories, and returns
+// DiskFull, InodesFull or Fit. It is cheap. was is the previous result: unless it was Fit, twice as
+// much must be free.
 func Room(c *workdir.Config, was string) string {
 	u, err := disk.Usage(c.Root)
 	if err != nil {
-		return Fit // Try finds the reason
+		return Fit // leave it to Try to find out what is wrong
 	}
 
 	bytes := min(minBytes, u.Total/minPart)
@@ -68,8 +75,8 @@ func Room(c *workdir.Config, was string) string {
 	return Fit
 }
 
-// Try makes a work directory with a file in it, and runs a program that does nothing, in the same
-// way as tasks run. It returns why that fails, or Fit.
+// Try tests the machine by creating a work directory with a file in it, and by running a no-op
+// program the way tasks are run. It returns Fit, or the reason for the failure.
 func Try(ctx context.Context, c *workdir.Config) string {
 	dir, err := os.MkdirTemp(c.Root, "fit-")
 	if err == nil {

@@ -22,7 +22,8 @@ func CloseInherited() {
 	inherited = nil
 }
 
-// WithFile returns a copy of syscall.ProcAttr.Files in which the new process has fd under the given number.
+// WithFile returns a copy of files, a list for syscall.ProcAttr.Files, that passes fd to the new
+// process as descriptor number. Any gap before number is filled with closed descriptors.
 func WithFile(files []uintptr, number int, fd uintptr) []uintptr {
 	const closed = ^uintptr(0)
 
@@ -44,7 +45,7 @@ func withholdFiles() {
 	defer dir.Close()
 
 	// os.ReadDir may examine each entry, which fails on macOS for a kqueue.
-	names, _ := dir.Readdirnames(0) // after an error it has the names that were read
+	names, _ := dir.Readdirnames(0) // on an error, use the names read so far
 
 	for _, name := range names {
 		fd, err := strconv.Atoi(name)

@@ -1,15 +1,15 @@
-// Package helper starts the running program again, as a helper process. It is no part of the stable API.
+// Package helper re-executes the running binary as a helper process. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// Some work needs a process other than the agent: evaluating JavaScript that may have to be
-// killed, and killing tasks when the agent has died. The program itself does this work, so that
-// no second binary is needed.
+// Some work needs a process other than the agent, such as evaluating JavaScript that may have to be
+// killed, or killing tasks after the agent has died. Using the same binary for this avoids the need
+// for a second one.
 //
-// The package agent calls Serve when it is initialized. In a process that Command has started,
-// Serve does the helper's work and exits, so that main does not run there. Programs call
-// agent.RunHelper in main, which calls Offer. Without that call Command fails, and the program
-// has no helpers.
+// Package agent calls Serve during initialization. In a process that Command has started, Serve
+// does the helper's work and exits, so main never runs there. A program enables helpers by calling
+// agent.RunHelper in main, which calls Offer. Without that call, Command fails.
 //
-// Tests that need helpers call Serve and Offer first in TestMain.
+// Tests that need helpers call Serve and Offer at the start of TestMain.
 package helper
 
 import (
@@ -31,11 +31,11 @@ const (
 // ErrUnavailable says that the program cannot start helper processes.
 var ErrUnavailable = errors.New("this program can't start helper processes; hint: call agent.RunHelper first thing in main")
 
-// known has the helpers that Offer was called with; nil: none.
+// known is the set of helpers that was passed to Offer. It is nil before that call.
 var known atomic.Pointer[map[string]func() int]
 
-// Serve runs a helper and exits with the status that it returns, if Command has started this
-// process. Otherwise it returns at once.
+// Serve checks whether Command started this process. If so, it runs the requested helper and exits
+// with the helper's status. Otherwise it returns at once.
 func Serve(helpers map[string]func() int) {
 	if os.Args[0] != ownName || len(os.Args) != 2 {
 		return
@@ -57,20 +57,21 @@ func Offer(helpers map[string]func() int) {
 	known.Store(&helpers)
 }
 
-// Command returns the command that starts a helper. Its environment is empty, so that the helper
-// cannot reveal the agent's. The caller may add variables. Without helpers, the error is
-// ErrUnavailable.
+// Command returns the command that starts the named helper. Its environment is empty, so that the
+// helper cannot reveal the agent's, but the caller may add variables. Command returns
+// ErrUnavailable unless the helper was passed to Offer.
 func Command(name string) (*exec.Cmd, error) {
 	helpers := known.Load()
 	if helpers == nil || (*helpers)[name] == nil {
 		return nil, ErrUnavailable
 	}
 
+	// /proc/self/exe works even if the binary has been replaced since this process started.
 	cmd := &exec.Cmd{
 		Path: "/proc/self/exe",
 		Args: []string{ownName, prefix + name},
 		Env:  []string{},
-	} // also if the file was replaced
+	}
 	if runtime.GOOS != "linux" {
 		cmd.Path, cmd.Err = os.Executable()
 	}

@@ -28,10 +28,10 @@ type boxedProgram struct {
 	BrandLimit uint64
 	OnTerminal bool
 
-	ExtraFiles int // their number
+	ExtraFiles int // the number of Spec.ExtraFiles
 }
 
-// boxedError is an Error on its way from the helper process.
+// boxedError is the form in which the helper process sends an Error to the agent.
 type boxedError struct {
 	Code  tasks.Code
 	Text  string
@@ -40,9 +40,15 @@ type boxedError struct {
 	Cause *tasks.Cause
 }
 
-// startBoxed starts the program in the Box of the Spec.
+// startBoxed starts the program in Spec.Box.
+//
+// A helper process makes the mounts (package sandbox), and then searches the PATH and sets the
+// limits, so the errors are the same as without a Box. A failure to mount is an Error with
+// tasks.FaultStart. In an image, the helper stays as process 1. Run signals and kills the helper,
+// but reports the exit status and CPU time of the program.
 func (p *proc) startBoxed(ctx context.Context) error {
-	// Through /proc/self/fd, the program could open a file of the host again, also for writing.
+	// In an image, pass a file on stdin through a pipe. Otherwise the program could reopen the
+	// host's file through /proc/self/fd, even for writing.
 	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil {
 		piped := *p.s
 		piped.Stdin = struct{ io.Reader }{file}
@@ -80,7 +86,8 @@ func (p *proc) startBoxed(ctx context.Context) error {
 	return &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Err: err, Text: fmt.Sprintf("%s: %v", what, err)}
 }
 
-// explainInBox returns the text and the cause of an error. They name the image if that lacks the program.
+// explainInBox returns the text and cause for an error from the helper process. If the program is
+// missing from the image, both mention the image's name.
 func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 	image := s.Box.Image
 	program := cmp.Or(s.Path, s.Argv[0])
@@ -152,7 +159,8 @@ func (p *proc) launchBoxed(ctx context.Context, attr *syscall.ProcAttr) (pid int
 	return pid, err
 }
 
-// program returns the id of the program's main process and of its group.
+// program returns the pid of the program's main process, which is also the id of its process group.
+// It differs from p.pid if a helper process stays as the program's parent.
 func (p *proc) program() int {
 	if p.init != nil {
 		return cmp.Or(p.init.Program, p.pid)
@@ -169,14 +177,16 @@ func (p *proc) awaitMain() {
 	waitExit(p.pid)
 }
 
-// killInImage kills the main process of a program in an image, while process 1 can still report it.
+// killInImage kills only the main process of a program in an image, so that process 1 survives to
+// report its exit status and CPU time.
 func (p *proc) killInImage() {
 	if p.init != nil {
 		p.init.KillProgram()
 	}
 }
 
-// readEndInImage replaces the status and usage of process 1, which has been reaped, with those of the program.
+// readEndInImage replaces ws and ru, which come from reaping process 1 of an image, with the status
+// and usage that process 1 reported for the program. Without such a helper, it does nothing.
 func (p *proc) readEndInImage(ws *syscall.WaitStatus, ru *syscall.Rusage) {
 	if p.init == nil {
 		return
@@ -228,7 +238,7 @@ func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
 
 	// The program inherits the priority from this thread.
 	if b.Limits.LowPriority {
-		lowerPriority(0) // an error: a sandbox around the agent forbids it
+		lowerPriority(0) // fails only if a sandbox around the agent forbids it
 		b.Limits.LowPriority = false
 	}
 
@@ -246,7 +256,8 @@ func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
 	return pid, err
 }
 
-// addLoginVariables adds the variables of an image's user, unless the program has its own.
+// addLoginVariables adds HOME, USER and LOGNAME of the image's user to the environment, except
+// where the program sets them itself.
 func (b *boxedProgram) addLoginVariables() {
 	for _, name := range sandbox.LoginVariables {
 		hasOwn := slices.ContainsFunc(b.Env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
@@ -266,7 +277,8 @@ func (b *boxedProgram) execute(path string, argv []string) (int, error) {
 	return 0, syscall.Exec(path, argv, b.Env)
 }
 
-// startChild starts the program as a child of process 1, which has no limits itself.
+// startChild starts the program as a child of this helper process, which stays as process 1. The
+// limits apply only to the child.
 func (b *boxedProgram) startChild(path string, argv []string) (int, error) {
 	attr := &syscall.ProcAttr{Dir: b.Dir, Env: b.Env, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
 	if b.OnTerminal {
@@ -281,14 +293,14 @@ func (b *boxedProgram) startChild(path string, argv []string) (int, error) {
 		return 0, err
 	}
 
-	// The streams end when the task closes them.
+	// Close the helper's copies, so that the streams end when the task closes them.
 	for _, stream := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
 		stream.Close()
 	}
 	return pid, nil
 }
 
-// errnoOf returns the system's error in err, or 0.
+// errnoOf returns the syscall.Errno that err wraps, or 0.
 func errnoOf(err error) (errno syscall.Errno) {
 	errors.As(err, &errno)
 	return errno
@@ -296,7 +308,7 @@ func errnoOf(err error) (errno syscall.Errno) {
 
 func encode(v any) []byte {
 	var b bytes.Buffer
-	gob.NewEncoder(&b).Encode(v) // the types of this file cause no error
+	gob.NewEncoder(&b).Encode(v) // can't fail for the types in this file
 	return b.Bytes()
 }
 

@@ -6,7 +6,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// launchByStarter is startMain for sandbox.Box.StartQuickly. A starter sets only the limit of a brand.
+// launchByStarter starts a boxed program through a starter (a long-lived helper process, see
+// sandbox.Box.StartQuickly), and registers it as a main process, as startMain does. It returns
+// sandbox.ErrNotStarted if the program needs a process 1, limits or a low priority, because the
+// only limit that a starter sets is the brand.
 func (p *proc) launchByStarter(r *sandbox.Request) (int, error) {
 	limits := p.limits()
 	isRestricted := !limits.none() || limits.LowPriority
@@ -24,7 +27,9 @@ func (p *proc) launchByStarter(r *sandbox.Request) (int, error) {
 	return pid, err
 }
 
-// findInBox is the sandbox.Finder for a boxedProgram. If its first candidate fails, a helper process tries the others.
+// findInBox is the sandbox.Finder that a starter uses to locate a boxedProgram. It returns the
+// first match in the PATH. If that can't be executed, the agent falls back on a helper process,
+// which tries the other matches.
 func findInBox(program []byte) (*sandbox.Program, error) {
 	var b boxedProgram
 	if err := decode(program, &b); err != nil {

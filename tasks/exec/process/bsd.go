@@ -18,7 +18,8 @@ const kqueueRetry = 50 * time.Millisecond
 // waitExit returns when a process has exited. It does not reap the process, so that the ids of
 // the process and of its group are not reused yet.
 func waitExit(pid int) {
-	// This process may be out of files. An early return would make the caller kill the running program.
+	// Retry, because this process may be out of file descriptors. Returning early would make the
+	// caller kill the running program.
 	kq, err := unix.Kqueue()
 	for err != nil {
 		time.Sleep(kqueueRetry)
@@ -38,7 +39,7 @@ func waitExit(pid int) {
 
 func exitsWithin(int, time.Duration) bool { return false }
 
-// blockingPipe makes a pipe that Go does not watch.
+// blockingPipe creates a pipe that isn't registered with Go's poller.
 func blockingPipe() (ends [2]int, err error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -49,7 +50,8 @@ func blockingPipe() (ends [2]int, err error) {
 	return ends, err
 }
 
-// memory returns the peak memory of a program as the kernel reports it.
+// memory reports the peak memory of a program. On this system it takes no samples, and uses the
+// kernel's figure.
 type memory struct{}
 
 func (memory) begin()                  {}
@@ -73,7 +75,7 @@ func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ 
 		return 0, unix.ENOEXEC
 	}
 	if err == nil && l.LowPriority {
-		unix.Setpriority(unix.PRIO_PGRP, pid, lowestNice) // an error: the program has ended
+		unix.Setpriority(unix.PRIO_PGRP, pid, lowestNice) // fails if the program has already ended
 	}
 	return pid, err
 }
@@ -81,7 +83,8 @@ func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ 
 // Unbrand does nothing: only linux has brands.
 func Unbrand() {}
 
-// Kill kills the process groups of the brood. Processes that left them cannot be found here.
+// Kill kills the process groups of all the agent's tasks. On this system, processes that have left
+// their group cannot be found.
 func (b *Brood) Kill() { killGroups(b.Groups) }
 
 // others returns the processes that run in the group besides the main one. Processes that left it cannot be found.
@@ -94,7 +97,8 @@ func (p *proc) others() (running []int, alone bool) {
 	return running, len(running) == 0
 }
 
-// noteGroup records the names of the processes that die with the group.
+// noteGroup records in p.killed the names of those pids that are in the program's process group,
+// which is about to be killed.
 func (p *proc) noteGroup(pids []int) {
 	members := groupMembers(p.pid)
 	for _, pid := range pids {

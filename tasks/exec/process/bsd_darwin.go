@@ -11,7 +11,7 @@ const zombie = 5
 
 // groupMembers returns the names of the running processes of a group, by their ids.
 func groupMembers(pgid int) map[int]string {
-	all, _ := unix.SysctlKinfoProcSlice("kern.proc.pgrp", pgid) // an error: the group is killed without a wait
+	all, _ := unix.SysctlKinfoProcSlice("kern.proc.pgrp", pgid) // on an error, the group is killed without waiting
 
 	members := map[int]string{}
 	for i := range all {

@@ -2,7 +2,8 @@
 
 package process
 
-// groupMembers finds none, so a group is killed as soon as its main process has exited.
+// groupMembers returns nil, because it isn't implemented for this system. A group is therefore
+// killed as soon as its main process has exited.
 func groupMembers(int) map[int]string { return nil }
 
 // isForeignProgram returns false: these systems report ENOEXEC.

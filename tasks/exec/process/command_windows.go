@@ -44,7 +44,7 @@ func newCommand(s *Spec) (*exec.Cmd, error) {
 	return shellCommand(call, s.Env)
 }
 
-// shellLine returns the line if argv has the form that Shell returns.
+// shellLine reports whether argv has the form that Shell returns, and extracts its shell command.
 func shellLine(argv []string) (line string, ok bool) {
 	if len(argv) != 3 || !strings.EqualFold(argv[1], "/C") {
 		return "", false
@@ -52,7 +52,8 @@ func shellLine(argv []string) (line string, ok bool) {
 	return argv[2], strings.TrimSuffix(strings.ToLower(argv[0]), ".exe") == "cmd"
 }
 
-// shellCommand returns the command for a call of the system's own cmd, whatever the PATH of the task is.
+// shellCommand returns the command that runs call with the system's own cmd.exe, regardless of the
+// task's PATH.
 func shellCommand(call cmdline.Command, env []string) (*exec.Cmd, error) {
 	dir, err := windows.GetSystemDirectory()
 	if err != nil {
@@ -66,7 +67,8 @@ func shellCommand(call cmdline.Command, env []string) (*exec.Cmd, error) {
 	}, nil
 }
 
-// notForCmd returns the error for a line that cmd cannot run. A worker with another shell may still run it.
+// notForCmd returns the error for a shell command that cmd.exe cannot run. A worker with another
+// shell may still run it.
 func notForCmd(err error) error {
 	return &Error{Code: tasks.BadInput, Fault: tasks.FaultStart, Text: err.Error()}
 }

@@ -15,7 +15,8 @@ func lastValue(env []string, name string) (value string) {
 	return value
 }
 
-// WithVariables returns a copy of env in which the entries replace those of the same names.
+// WithVariables returns a copy of env with the NAME=value entries added. They replace any variables
+// of the same name.
 func WithVariables(env, entries []string) []string {
 	env = slices.Clone(env)
 	for _, entry := range entries {

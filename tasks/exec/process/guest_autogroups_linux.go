@@ -19,7 +19,8 @@ const (
 	// sessionInterval is a little more than the time that the kernel requires between two changes of any
 	// autogroup, if the caller lacks CAP_SYS_ADMIN.
 	sessionInterval = 110 * time.Millisecond
-	// sessionTries bounds the tries for one session. LowerNewSessions begins again after that.
+	// sessionTries is how often a change to one session is retried. After that, LowerNewSessions
+	// tries again.
 	sessionTries = 40
 )
 
@@ -27,7 +28,7 @@ const (
 // so the nice value of a process counts only within its session.
 type sessions struct {
 	own   string        // the name of the agent's autogroup, which keeps its priority
-	turns *rate.Limiter // for starts
+	turns *rate.Limiter // spaces out the starts of programs
 
 	limited   atomic.Bool // the kernel has rejected a change because of its rate
 	contended atomic.Bool // other programs want the processor
@@ -36,7 +37,8 @@ type sessions struct {
 	retries sync.WaitGroup
 }
 
-// openSessions returns nil if the kernel has no autogroups.
+// openSessions prepares to lower the priority of sessions. It returns nil if the kernel's
+// autogroups are missing or disabled.
 func openSessions() *sessions {
 	enabled, _ := os.ReadFile("/proc/sys/kernel/sched_autogroup_enabled")
 	if strings.TrimSpace(string(enabled)) != "1" {
@@ -54,8 +56,10 @@ func autogroupOf(pid int) (name string, nice int) {
 	return name, nice
 }
 
-// awaitTurn spaces the starts of programs while other programs want the processor, if the kernel limits the rate
-// of changes. Otherwise a series of short programs would run with the priority of new sessions.
+// awaitTurn delays the start of a program until the kernel will allow another change to an
+// autogroup. Without this, a series of short programs would run at the normal priority of a new
+// session. It waits only while other programs want the processor and the kernel is known to limit
+// the rate of changes.
 func (s *sessions) awaitTurn(ctx context.Context, kill <-chan struct{}) {
 	if !s.limited.Load() || !s.contended.Load() {
 		return
@@ -107,7 +111,8 @@ func (s *sessions) retry(file *os.File) {
 	}
 }
 
-// openAutogroup opens the autogroup of a process for writing. The file stays that of this process, even if another one gets its id.
+// openAutogroup opens the autogroup file of a process for writing. The file keeps referring to that
+// process even if the pid is reused.
 func openAutogroup(pid int) (*os.File, error) {
 	return os.OpenFile("/proc/"+strconv.Itoa(pid)+"/autogroup", os.O_WRONLY, 0)
 }

@@ -12,7 +12,8 @@ import (
 
 const lowestNice = 19
 
-// guest marks the nets of a guest. This system has only nice values, which startMain sets.
+// guest is set in Nets when programs should run at the lowest priority. On this system that means
+// only a nice value, which startMain sets.
 type guest struct{}
 
 func (g *guest) needsSession() bool                         { return false }
@@ -26,7 +27,7 @@ func (n *Nets) Yield(*slog.Logger) { n.guest = &guest{} }
 // SetContended does nothing: only linux divides the processor among sessions.
 func (n *Nets) SetContended(bool) {}
 
-// LowerNewSessions does nothing, as SetContended.
+// LowerNewSessions does nothing, because only Linux divides the processor among sessions.
 func (n *Nets) LowerNewSessions() {}
 
 // CPUTime returns the processor time of this process. That does not include the running tasks.

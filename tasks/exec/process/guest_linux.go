@@ -23,7 +23,20 @@ const (
 // clockTick is the unit of the times in /proc.
 const clockTick = 10 * time.Millisecond
 
-// guest lowers the priority of the programs of an agent. A nil *guest lowers nothing.
+// guest lowers the priority of the programs that an agent starts, so that they yield to the host's
+// other work. A nil *guest lowers nothing.
+//
+// After Nets.Yield, programs get nice 19, the idle I/O class and the largest oom_score_adj, in the
+// same way as they get their limits. A nice value matters only within a scheduling group, so the
+// group has to yield too:
+//
+//   - With the cgroup cpu controller, the tasks' cgroup gets the lowest weight. That only makes it
+//     yield to the agent, so Yield warns if no cgroup above it has a low weight.
+//   - With autogroups, each program gets its own session, with nice 19. The agent's session keeps
+//     its priority. Without CAP_SYS_ADMIN the kernel allows ten such changes a second, so programs
+//     start at that rate while other programs want the processor.
+//
+// Other Unix systems set nice 19 just after the start, and Windows uses its idle priority class.
 type guest struct {
 	sessions *sessions // nil: the kernel does not divide the processor among sessions
 }
@@ -74,10 +87,11 @@ func (g *guest) close() {
 // Child processes inherit them. Only the nice value is required: sandboxes and kernels may lack the others.
 func lowerPriority(pid int) error {
 	if pid == 0 {
-		runtime.LockOSThread() // without an unlock, because this thread executes or starts the program
+		runtime.LockOSThread() // never unlocked, because this thread must execute or start the program
 	}
 
-	// This is the first try for the session. It is in time for the first instruction.
+	// Try once to lower the session too, before the program's first instruction. If the kernel
+	// refuses, lowerSession retries.
 	if leader, _ := unix.Getsid(pid); pid != 0 && leader == pid {
 		if file, err := openAutogroup(pid); err == nil {
 			writeLowestNice(file)
@@ -96,7 +110,7 @@ func preferAsVictim(pid int) {
 	if pid != 0 {
 		dir = "/proc/" + strconv.Itoa(pid)
 	}
-	os.WriteFile(dir+"/oom_score_adj", []byte(firstVictim), 0) // an error: there is no /proc
+	os.WriteFile(dir+"/oom_score_adj", []byte(firstVictim), 0) // fails if there is no /proc
 }
 
 // SetContended tells a guest whether other programs want the processor.
@@ -121,7 +135,8 @@ func (n *Nets) LowerNewSessions() {
 		}
 		seen[leader] = true
 
-		// A program of the user, such as a server, may have started a process with the marks of a task.
+		// Lower a session only if its leader belongs to a task or has ended. One of the user's own
+		// programs, such as a server, may have started a process with a task's marks.
 		leaderHasEnded := unix.Kill(leader, 0) == unix.ESRCH
 		if leaderHasEnded || slices.Contains(running, leader) {
 			n.guest.sessions.lower(pid)
@@ -129,8 +144,9 @@ func (n *Nets) LowerNewSessions() {
 	}
 }
 
-// CPUTime returns the processor time that this process and its tasks have used, and whether that includes the running tasks.
-// Without cgroups, the time decreases when a process ends that has lost its parent.
+// CPUTime returns the processor time that this process and its tasks have used. complete reports
+// whether running tasks are included, which on Linux they always are. Without cgroups, the total
+// drops when an orphaned process ends.
 func (n *Nets) CPUTime() (used time.Duration, complete bool) {
 	used = usageOf(unix.RUSAGE_SELF)
 	if n.cgroups != nil {
@@ -140,7 +156,7 @@ func (n *Nets) CPUTime() (used time.Duration, complete bool) {
 	for _, pid := range n.running() {
 		stat := statOf(pid)
 		for _, field := range stat[statUserTime : statChildSystemTime+1] {
-			ticks, _ := strconv.ParseInt(field, 10, 64) // an error: it has ended
+			ticks, _ := strconv.ParseInt(field, 10, 64) // fails if the process has ended
 			used += time.Duration(ticks) * clockTick
 		}
 	}

@@ -11,7 +11,8 @@ import (
 
 const (
 	leastWeight = "1"
-	// lowWeight is the largest CPU weight that leaves nine tenths to a cgroup with the default of 100.
+	// lowWeight is the largest CPU weight that still leaves 90% of the processor to a competing
+	// cgroup with the default weight of 100.
 	lowWeight = 11
 )
 
@@ -21,19 +22,21 @@ func (c *cgroups) lowerWeights() {
 		return
 	}
 
-	// With a process in it, the controller cpu would make base a threaded cgroup, and those of the tasks unusable.
+	// Enable the controllers only if base has no processes. Otherwise the cpu controller would turn
+	// base into a threaded cgroup, which makes the tasks' cgroups unusable.
 	base := filepath.Dir(c.dir)
 	if procs, err := os.ReadFile(base + "/cgroup.procs"); err == nil && len(procs) == 0 {
-		os.WriteFile(base+"/cgroup.subtree_control", []byte("+cpu"), 0) // an error: it lacks the controller
+		os.WriteFile(base+"/cgroup.subtree_control", []byte("+cpu"), 0) // fails if the controller is missing
 		os.WriteFile(base+"/cgroup.subtree_control", []byte("+io"), 0)
 	}
 
 	for _, name := range []string{"cpu.weight", "io.weight", "io.bfq.weight"} {
-		os.WriteFile(c.dir+"/"+name, []byte(leastWeight), 0) // an error: it lacks the controller
+		os.WriteFile(c.dir+"/"+name, []byte(leastWeight), 0) // fails if the controller is missing
 	}
 }
 
-// cpuWeights returns the CPU weights of a cgroup and of those above it. If there is any, autogroups have no effect in the cgroup.
+// cpuWeights returns the CPU weights of a cgroup and its ancestors. If it finds any, autogroups
+// have no effect in that cgroup.
 func cpuWeights(dir string) (weights []int) {
 	for ; isCgroup(dir); dir = filepath.Dir(dir) {
 		b, _ := os.ReadFile(dir + "/cpu.weight")
@@ -49,12 +52,13 @@ func isCgroup(dir string) bool {
 	return err == nil && dir != "/"
 }
 
-// hasLowWeight reports whether one of the cgroups yields to the cgroups beside it.
+// hasLowWeight reports whether any of the weights is low enough to make its cgroup yield to its
+// siblings.
 func hasLowWeight(weights []int) bool { return slices.Min(weights) <= lowWeight }
 
-// cpuTime returns the processor time of all programs that ran in the pool.
+// cpuTime returns the processor time of all programs that have run in these cgroups.
 func (c *cgroups) cpuTime() time.Duration {
-	b, _ := os.ReadFile(c.dir + "/cpu.stat") // each cgroup has it, also without the controller
+	b, _ := os.ReadFile(c.dir + "/cpu.stat") // exists even without the cpu controller
 	return parseCPUStat(string(b))
 }
 
@@ -73,7 +77,7 @@ func parseCPUStat(stat string) time.Duration {
 func (c *cgroups) processes() (pids []int) {
 	files, _ := filepath.Glob(c.dir + "/*/cgroup.procs")
 	for _, file := range files {
-		b, _ := os.ReadFile(file) // an error: it was removed
+		b, _ := os.ReadFile(file) // fails if the cgroup was removed
 		pids = append(pids, parsePIDs(strings.Fields(string(b)))...)
 	}
 	return pids

@@ -10,11 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
-// maxLoaderBytes bounds the path of a loader.
+// maxLoaderBytes is the longest path of a dynamic loader that is read from an ELF file.
 const maxLoaderBytes = 256
 
-// InterpreterOf returns the program that the kernel starts for a file: that of a script's #! line, or the loader of a
-// dynamically linked program. It returns "" if there is none. For "#!/bin/sh\r\n" it returns "/bin/sh\r".
+// InterpreterOf returns the program that the kernel starts in order to run a file: the interpreter
+// in a script's #! line, or the loader of a dynamically linked binary. It returns "" if there is
+// none. For "#!/bin/sh\r\n" it returns "/bin/sh\r".
 func InterpreterOf(path string) string {
 	if interpreter := shebang.Read(path).Interpreter; interpreter != "" {
 		return interpreter
@@ -48,7 +49,7 @@ func loaderOf(file io.ReaderAt) string {
 // pathIn returns the text before the first zero byte.
 func pathIn(r io.ReaderAt) string {
 	head := make([]byte, maxLoaderBytes)
-	n, _ := r.ReadAt(head, 0) // a short file gives an error too
+	n, _ := r.ReadAt(head, 0) // a short read returns an error too
 
 	text, _, _ := bytes.Cut(head[:n], []byte{0})
 	return string(text)

@@ -19,7 +19,7 @@ const (
 	leftWait = time.Second
 	// killWait bounds the wait for killed processes. One remains longer only if a driver holds it.
 	killWait = 5 * time.Second
-	// maxLeft is how many of the programs that a task left running are named.
+	// maxLeft is the most program names listed in Exit.Left.
 	maxLeft = 3
 	// killedStatus is the exit status of a killed process.
 	killedStatus = 1
@@ -52,7 +52,8 @@ func newJob() (*job, error) {
 	return &job{handle: handle}, nil
 }
 
-// setLimits sets the limits of a job. The directive keeps them in their place during the call.
+// setLimits sets the limits of a job. The directive keeps Go from moving the struct that limits
+// points to during the call.
 //
 //go:uintptrescapes
 func setLimits(job windows.Handle, limits uintptr, size uint32) error {
@@ -100,7 +101,8 @@ func (j *job) pids() []uintptr {
 	return list.pids[:min(list.listed, uint32(len(list.pids)))]
 }
 
-// queryProcesses fills a list with the processes of a job. After an error the list is empty, or it is full.
+// queryProcesses fills list with the processes of a job. Errors are ignored, because the list is
+// then either empty or filled to capacity.
 //
 //go:uintptrescapes
 func queryProcesses(job windows.Handle, list uintptr, size uint32) {
@@ -143,7 +145,7 @@ func programName(pid uint32) string {
 
 // kill kills all processes, and waits until they have ended and so released their files.
 func (j *job) kill() {
-	windows.TerminateJobObject(j.handle, killedStatus) // after an error, close kills them
+	windows.TerminateJobObject(j.handle, killedStatus) // if this fails, close kills them
 	j.awaitEmpty(killWait)
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
-// orderFile is the socket of the helper process, besides its standard three files. The process reads a
-// limitedOrder as JSON from it, and writes the error if the program cannot be executed.
+// orderFile is the descriptor of the socket between the agent and the helper process. The helper
+// reads a limitedOrder from it as JSON, and writes back an error if it cannot execute the program.
 const orderFile = 3
 
 // limitedOrder is the program that the helper process executes, and its limits.
@@ -24,7 +24,7 @@ type limitedOrder struct {
 	Path       string
 	Argv, Env  []string
 	Limits     Limits
-	ExtraFiles int // their number
+	ExtraFiles int // the number of Spec.ExtraFiles
 }
 
 // startByHelper starts a helper process that sets its own limits and then executes the program.
@@ -60,7 +60,7 @@ func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits
 	}
 
 	// The socket ends without an answer if the helper has executed the program.
-	ours.Write(order) // an error: the helper has ended, so there is a status
+	ours.Write(order) // fails if the helper has ended, which its exit status will show
 	failure, _ := io.ReadAll(ours)
 	if len(failure) == 0 {
 		return pid, nil
@@ -101,17 +101,19 @@ func executeOrder(socket io.Reader) error {
 	return syscall.Exec(order.Path, order.Argv, order.Env)
 }
 
-// inheritExtraFiles lets the program of a helper process inherit n extra files, and returns their descriptors.
+// inheritExtraFiles clears the close-on-exec flag of n descriptors from FirstExtraFile on, so that
+// the program which the helper executes inherits them. It returns the descriptors.
 func inheritExtraFiles(n int) (extra []uintptr) {
 	for i := range n {
 		fd := uintptr(FirstExtraFile + i)
-		unix.FcntlInt(fd, unix.F_SETFD, 0) // after an error, the program reports the missing file
+		unix.FcntlInt(fd, unix.F_SETFD, 0) // if this fails, the program reports the missing file
 		extra = append(extra, fd)
 	}
 	return extra
 }
 
-// notAllowed reports whether the agent may not set the limits of the program.
+// notAllowed reports whether err means that the agent lacks permission to trace a program, or to
+// set its limits or priority.
 func notAllowed(err error) bool {
 	var call *os.SyscallError
 	return errors.As(err, &call) && errors.Is(err, unix.EPERM) && strings.Contains("prlimit ptrace setpriority", call.Syscall)

@@ -11,9 +11,15 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
-// startLimited starts a program that has its limits and its brand before its first instruction.
-// Usually it traces the program. It uses startByHelper only if that is not allowed, because a
-// helper process costs another exec for each task.
+// startLimited starts a program whose limits and brand are in place before its first instruction.
+//
+// Usually it traces the program. The kernel then stops it before that instruction, and the agent
+// sets the limits, and the brand if that is a limit. A traced program gains no rights from its file
+// (set-user-ID or file capabilities), so for such a program a shell is traced instead, which then
+// executes it.
+//
+// If the agent may not trace, or may not limit another user's processes (CAP_SYS_RESOURCE), it
+// falls back on startByHelper, which costs another exec for each task.
 func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b brand) (pid int, err error) {
 	if l.none() && !l.LowPriority && b.limit == 0 {
 		return startPlain(path, argv, attr)
@@ -31,14 +37,14 @@ func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits,
 	// A priority can still be set just after the start.
 	if l.none() {
 		if pid, err = startPlain(path, argv, attr); err == nil {
-			lowerPriority(pid) // an error: the program has ended, or belongs to another user
+			lowerPriority(pid) // fails if the program has ended, or belongs to another user
 		}
 	}
 	return pid, err
 }
 
-// startBranded starts a traced program with its limits and its brand. If it may not trace, it
-// starts a program without limits as it is.
+// startBranded starts a program under ptrace, and sets its limits and brand. If tracing isn't
+// allowed, a program that needs neither limits nor a low priority is started without a brand.
 func startBranded(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b brand) (pid int, err error) {
 	if privileged(absolute(attr.Dir, path)) {
 		// A traced program would not gain its rights. So a shell is traced, which then
@@ -122,7 +128,8 @@ func (l *Limits) apply(pid int, b brand) error {
 	b.set(pid)
 
 	if l.LowPriority {
-		// For another process, the error makes a helper process try it on itself.
+		// If pid is another process, return the error, so that startLimited falls back on a helper
+		// that lowers its own priority.
 		if err := lowerPriority(pid); err != nil && pid != 0 {
 			return err
 		}
@@ -140,7 +147,7 @@ func (l *Limits) apply(pid int, b brand) error {
 		{unix.RLIMIT_NPROC, l.Processes},
 		{unix.RLIMIT_NOFILE, l.OpenFiles},
 		{unix.RLIMIT_FSIZE, l.FileBytes},
-		{unix.RLIMIT_DATA, l.Memory}, // the last, as LimitedMain may need memory until then
+		{unix.RLIMIT_DATA, l.Memory}, // last, because LimitedMain may need memory until then
 	} {
 		if one.max == 0 && one.resource != unix.RLIMIT_CORE {
 			continue

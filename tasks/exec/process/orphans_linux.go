@@ -22,17 +22,18 @@ import (
 // that one search finds several.
 const orphanWait = 250 * time.Millisecond
 
-// mains are the main processes of tasks, of all agents in this process.
+// mains records the main processes of the running tasks of all agents in this process, so that they
+// aren't reaped as orphans.
 var mains struct {
-	starting sync.RWMutex // read-locked while one starts, until its id is in started
-	started  sync.Map     // ids of those that are not reaped yet
+	starting sync.RWMutex // read-locked during each start, until the pid is in started
+	started  sync.Map     // the pids that haven't been reaped yet
 }
 
 // ReapOrphans reaps orphans until ctx ends, for an agent without Nets.
 func ReapOrphans(ctx context.Context) { reapOrphans(ctx, func(int) bool { return false }) }
 
-// getsOrphans reports whether the kernel gives this process those whose parents have died. It gives
-// them to process 1, which in a container may be the agent, or to a child subreaper.
+// getsOrphans reports whether this process adopts processes whose parents have died. The kernel
+// gives orphans to process 1, which in a container may be the agent, or to a child subreaper.
 func getsOrphans() bool {
 	if os.Getpid() == 1 {
 		return true
@@ -43,10 +44,13 @@ func getsOrphans() bool {
 	return err == nil && subreaper != 0
 }
 
-// reapOrphans reaps dead orphans until ctx ends, and then a last time. It returns at once if another
-// process gets the orphans. Child processes that the program itself has started are left alone, since
-// something else waits for them. Where they cannot be told from orphans, see awaited, only those of
-// tasks are reaped. ofTask reports whether a process, which may be dead, belongs to a task.
+// reapOrphans reaps orphans soon after they die, until ctx ends, and then one last time. It returns
+// at once unless this process adopts orphans.
+//
+// Children that this process started with package os or os/exec are left alone, because something
+// else waits for them. Before Linux 5.4 they cannot be told from orphans (see awaited), so only the
+// orphans of tasks are reaped there. ofTask reports whether a process, which may be dead, belongs
+// to a task.
 func reapOrphans(ctx context.Context, ofTask func(pid int) bool) {
 	if !getsOrphans() {
 		return
@@ -79,17 +83,17 @@ func reapDead(ofTask func(pid int) bool) {
 	}
 
 	dead := slices.DeleteFunc(proctable.PIDs(), func(pid int) bool {
-		return !hasWaitableChild(unix.P_PID, pid) || statOf(pid)[statState] != "Z" // a traced one may just have stopped
+		return !hasWaitableChild(unix.P_PID, pid) || statOf(pid)[statState] != "Z" // a traced child may only have stopped
 	})
 
-	mains.starting.Lock() // main processes that were started before the search are in started now
+	mains.starting.Lock() // wait for starts in progress, so that their pids are in started
 	dead = slices.DeleteFunc(dead, isMain)
 	mains.starting.Unlock()
 	if len(dead) == 0 {
 		return
 	}
 
-	own, known := awaited() // after the search, for the same reason
+	own, known := awaited() // after the search, so that children started meanwhile are included
 	for _, pid := range dead {
 		if !own[pid] && (known || ofTask(pid)) {
 			unix.Wait4(pid, nil, unix.WNOHANG, nil)
@@ -97,15 +101,17 @@ func reapDead(ofTask func(pid int) bool) {
 	}
 }
 
-// hasWaitableChild reports whether waitid(2) has news of a child process. It reaps nothing.
+// hasWaitableChild reports whether waitid(2) has a state change to report for a child process. It
+// reaps nothing.
 func hasWaitableChild(idType, id int) bool {
 	var info unix.Siginfo
 	err := unix.Waitid(idType, id, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
 	return err == nil && info.Signo != 0
 }
 
-// awaited returns the processes for which this process has a pidfd. Package os opens one with each
-// child process, and closes it after Wait. known is false if it does not, as before Linux 5.4.
+// awaited returns the children that package os will wait for. It recognizes them by their pidfds,
+// which package os opens for each child and closes after Wait. known is false if package os uses no
+// pidfds, as before Linux 5.4.
 func awaited() (pids map[int]bool, known bool) {
 	self := os.Getpid()
 	if p, err := os.FindProcess(self); err == nil { // opens a pidfd too, if package os uses them
@@ -144,8 +150,9 @@ func isMain(pid int) bool {
 	return main
 }
 
-// startedHere reports whether pid is a child of this process, and cannot be an orphan. For a main process that is true
-// from its fork on, and isMain only after its exec.
+// startedHere reports whether pid is certainly a child that this process started, rather than an
+// adopted orphan. It recognizes a task's main process from the fork on, whereas isMain does so only
+// after the exec.
 func startedHere(pid int) bool {
 	err := unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
 	return err == nil && !getsOrphans()
@@ -154,8 +161,8 @@ func startedHere(pid int) bool {
 // forgetMain removes a main process that was reaped.
 func forgetMain(pid int) { mains.started.Delete(pid) }
 
-// contains reports whether a process, which may be dead, is in a cgroup of the nets or has one of
-// their brands.
+// contains reports whether a process, which may be dead, belongs to one of this agent's tasks,
+// judging by its cgroup or brand.
 func (n *Nets) contains(pid int) bool {
 	if n.cgroups != nil {
 		return strings.Contains(cgroupOf(pid), poolOf(n.cgroups.dir))

@@ -58,7 +58,8 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 	return out
 }
 
-// NoteCutOutput changes the outcome of an attempt that has written more than Limits.Output.
+// NoteCutOutput records in out that the attempt's output was cut off at Limits.Output. A successful
+// outcome becomes a failure.
 func NoteCutOutput(out *tasks.Outcome) {
 	if out.Code == tasks.OK {
 		// A reader of the output must not believe that it is complete.
@@ -74,8 +75,8 @@ func (e *Error) Outcome() tasks.Outcome {
 }
 
 // Failure returns the outcome of an attempt that failed with err before its program ran. If an
-// error in err's chain has an Outcome method, Failure returns the result of that. Otherwise the
-// attempt was stopped if ctx has ended, and has failed with the code Internal if not.
+// error in err's chain has an Outcome method, that method supplies the outcome. Otherwise the
+// attempt is reported as stopped if ctx has ended, and with the code Internal if it hasn't.
 func Failure(ctx context.Context, err error) tasks.Outcome {
 	var own interface{ Outcome() tasks.Outcome }
 	out := tasks.Outcome{Code: tasks.Internal, Text: err.Error()}
@@ -109,8 +110,8 @@ func Exhausted(err error) bool {
 		errors.Is(err, syscall.ENOMEM)
 }
 
-// Reason returns why ctx, which has ended, asks to stop: the reason of its
-// *tasks.StopError, or the nearest one for a plain context.
+// Reason returns why ctx ended. That is the reason in its *tasks.StopError, if it has one as its
+// cause. Otherwise it is StopTimeout after a deadline, and StopCancel in any other case.
 func Reason(ctx context.Context) tasks.StopReason {
 	cause := context.Cause(ctx)
 	var stop *tasks.StopError

@@ -21,7 +21,8 @@ const (
 // LimitedName is the name of the helper process that runs LimitedMain.
 const LimitedName = "limited"
 
-// FirstExtraFile is the descriptor of the first of Spec.ExtraFiles. Helper processes use the two before it.
+// FirstExtraFile is the descriptor at which a program finds the first of Spec.ExtraFiles. Helper
+// processes use descriptors 3 and 4.
 const FirstExtraFile = 5
 
 // Spec says what to run. Run does not change or keep it.
@@ -29,18 +30,21 @@ type Spec struct {
 	// Argv is the program and its arguments. A program without a slash is looked
 	// up in the PATH of Env; one with a slash is relative to Dir. A text file without #! runs with sh.
 	Argv []string
-	Path string   // the program, if Argv[0] is only its name
+	Path string   // the file to execute, if it differs from Argv[0]
 	Env  []string // the whole environment, as NAME=value; nothing is inherited
 	Dir  string   // an existing directory
 
-	// ShellParts are the parts of the line if Argv is that of Shell. The line has its values in the quotes of sh, so
-	// Run needs the parts for cmd. nil: the line has no values.
+	// ShellParts splits the shell command into its text and the values that were inserted, if Argv
+	// comes from Shell. In Argv the values are quoted for sh, so Run needs the parts to build a
+	// command for cmd.exe. It is nil if no values were inserted.
 	ShellParts []tasks.ShellPart
 
-	// Box has the mounts that the program sees; nil: those of the host. With a Box, the paths in Argv, Path, Env
-	// and Dir are those inside of it, and an empty Dir is its work directory. It needs Linux and helper processes.
+	// Box describes the mounts that the program sees. If it is nil, the program sees the host's
+	// files. With a Box, the paths in Argv, Path, Env and Dir are paths inside it, and an empty Dir
+	// means its work directory. A Box needs Linux and helper processes.
 	Box *sandbox.Box
-	// Protection has directories to which a program without a Box must not write; nil: none. It needs Linux.
+	// Protection, if not nil, lists directories that a program without a Box may not write to. It
+	// needs Linux.
 	Protection *sandbox.Protection
 
 	// Stdin is what the program reads; nil is an empty file. An *os.File is passed
@@ -52,15 +56,18 @@ type Spec struct {
 	// not return, so the caller must unblock its writers when the task is stopped.
 	// After a Write has failed, the rest of the stream is read and discarded.
 	Stdout, Stderr io.Writer
-	// Terminal, if not nil, replaces the pipes. Stdin has the keys, and its end hangs up. All output goes to Stdout.
+	// Terminal, if not nil, runs the program on a pseudo terminal instead of pipes. Stdin supplies
+	// the keystrokes, and the terminal hangs up when Stdin ends. All output goes to Stdout.
 	Terminal *Terminal
 
-	// Resident marks a program that serves many calls. Its Stdout is an *os.File, which is treated like
-	// such a Stdin, and its Stderr may be one. Its memory is not sampled, so MaxRSS may be that of the agent.
+	// Resident marks a long-lived program that serves many calls. Stdout must be an *os.File, which
+	// is passed on as it is and stays open. Stderr is treated in the same way if it is an *os.File.
+	// The program's memory is not sampled, so MaxRSS may be the agent's own.
 	Resident bool
 	// ExtraFiles are further open files of the program, from the descriptor FirstExtraFile on. Windows ignores them.
 	ExtraFiles []*os.File
-	// MeasuredAs returns the marks of the task that a resident program works for now, see Measure. nil: Marks.
+	// MeasuredAs returns the marks of the task that a resident program is currently serving, so
+	// that Measure reports the usage for that task. If it is nil, Marks is used.
 	MeasuredAs func() []string
 
 	// Marks are entries of Env that, taken together, only the processes of this task
@@ -68,30 +75,35 @@ type Spec struct {
 	// have a brand or a cgroup.
 	Marks []string
 
-	Kill <-chan struct{} // closed: kill at once
-	// Grace is the time between a signal that asks the program to end and the next signal. 0:
-	// DefaultGrace.
+	Kill <-chan struct{} // closing it kills the program at once
+	// Grace is how long the program has to end after each signal, before the next one is sent. It
+	// defaults to DefaultGrace.
 	Grace time.Duration
-	// GraceForGroup lets the other processes of a stopped program's group use the grace after the main
-	// process has exited. Without it, and on other systems than Linux, they are killed then.
+	// GraceForGroup gives the rest of a stopped program's process group the full grace period, even
+	// after the main process has exited. Without it, and on systems other than Linux, those
+	// processes are killed as soon as the main process exits.
 	GraceForGroup bool
 	// BeforeSignal, if not nil, is called just before processes of the task get a signal.
 	BeforeSignal func(SignalCause)
-	// BeforeClearing, if not nil, gets the processes that are about to be killed because they have outlasted the main one. Only Unix calls it.
+	// BeforeClearing, if not nil, is called with the processes that have outlived the main process,
+	// just before they are killed. It is called only on Unix.
 	BeforeClearing func(pids []int)
-	// Linger is how long output is read after the main process has exited, while a
-	// process outside of its group holds the stream open. 0: DefaultLinger.
+	// Linger is how long Run keeps reading output after the main process has exited, if a process
+	// outside its group holds the stream open. It defaults to DefaultLinger.
 	Linger time.Duration
 
-	Nets   *Nets // nil: the process group and the marks alone
-	User   *User // nil: the agent's own
+	Nets   *Nets // tracks the processes; if nil, only the process group and Marks do
+	User   *User // the user to run as; nil means the agent's own
 	Limits Limits
-	// MemoryBytes bounds the memory of all its processes together, if they have a cgroup that controls memory. 0: no bound.
+	// MemoryBytes limits the total memory of the program's processes. It applies only if they have
+	// a cgroup that controls memory. 0 means no limit.
 	MemoryBytes int64
 
-	// Door is open while the program runs. nil: the program has no visits.
+	// Door, if not nil, lets scagent exec run further commands (visits) beside the program. Run
+	// keeps it open while the program runs.
 	Door *Door
-	// parentCgroup is the path of the cgroup of the program that this one visits; empty: none.
+	// parentCgroup is set for a visit. It is the cgroup path of the program being visited, below
+	// which the visit gets its own cgroup.
 	parentCgroup string
 }
 
@@ -111,13 +123,13 @@ func (s *Spec) announceSignal(why SignalCause) {
 	}
 }
 
-// Limits bound the processes of a task; 0 is no bound. They hold from the first
-// instruction on, and for child processes. All but Output need linux.
+// Limits restricts the processes of a task. A zero field means no limit. The limits apply from the
+// program's first instruction, and child processes inherit them. All but Output need Linux.
 type Limits struct {
-	Memory    int64 // bytes of data of each process, RLIMIT_DATA
-	Processes int64 // of the user in all, RLIMIT_NPROC; root has no bound
-	OpenFiles int64 // of each process, RLIMIT_NOFILE
-	FileBytes int64 // of each file written, RLIMIT_FSIZE
+	Memory    int64 // bytes of data per process, RLIMIT_DATA
+	Processes int64 // total processes of the user, RLIMIT_NPROC; doesn't apply to root
+	OpenFiles int64 // open files per process, RLIMIT_NOFILE
+	FileBytes int64 // size of each file written, RLIMIT_FSIZE
 	Output    int64 // bytes of each of stdout and stderr; the rest is read and dropped
 
 	// LowPriority gives the processes the lowest priority. Run sets it after Nets.Yield.
@@ -130,12 +142,13 @@ func (l *Limits) none() bool { return *l == Limits{Output: l.Output, LowPriority
 // User is the user that a process runs as. Only an agent that runs as root can choose one. Windows
 // has no such users.
 type User struct {
-	Name     string // for people
+	Name     string // for display
 	UID, GID uint32
 	Groups   []uint32
 }
 
-// InBox returns u for the package sandbox, or nil for the agent's own user.
+// InBox converts u to the type that package sandbox uses. A nil u, which means the agent's own
+// user, stays nil.
 func (u *User) InBox() *sandbox.User { return (*sandbox.User)(u) }
 
 // Brood identifies all processes that the tasks of one agent started, from its start to
@@ -147,7 +160,8 @@ type Brood struct {
 	// Mark is the beginning of an environment entry that each task gets, and no
 	// other process has.
 	Mark string
-	// OtherMark is the Mark of those tasks that cannot have the first one; empty: there are none.
+	// OtherMark is an alternative to Mark, for tasks whose environment cannot contain that entry.
+	// It may be empty.
 	OtherMark string
 
 	// OpenNets sets the following fields.
@@ -161,29 +175,33 @@ type Exit struct {
 	Status int    // exit status, when Signal is empty
 	Signal string // the signal that ended it, such as "SIGKILL"
 
-	// Stopped says why it was stopped; 0 when it ended by itself.
+	// Stopped is why Run stopped the program, or 0 if the program ended by itself.
 	Stopped tasks.StopReason
-	// NotStarted: the context had ended, or Kill was closed, before the start.
+	// NotStarted means that the context had ended, or Kill was closed, before the program could
+	// start.
 	NotStarted bool
 
 	// Left names the programs that were killed because they still ran a second after the main
 	// process had exited by itself.
 	Left []string
 
-	// OutOfMemory has the limit and the peak if the kernel has killed one of its processes for lack of memory.
+	// OutOfMemory is set if the kernel killed one of the program's processes for lack of memory. It
+	// is a message that gives the limit and the peak.
 	OutOfMemory string
 
-	// OutputCut: more was written than Limits.Output, and dropped.
+	// OutputCut means that the program wrote more than Limits.Output, and that the excess was
+	// dropped.
 	OutputCut bool
 
 	Started, Finished time.Time
-	User, System      time.Duration // with the descendants it waited for; on linux also with those that ran at a stop
-	// MaxRSS is the peak memory of the largest process, in bytes. On linux, if that is
-	// less than the agent's own memory, it is the largest value that a
-	// sample has seen. 0: not known, for example of a program that ended within milliseconds.
+	User, System      time.Duration // CPU time, including children it waited for and, on Linux, those running at a stop
+	// MaxRSS is the peak memory of the largest process, in bytes. On Linux, the kernel's figure is
+	// unusable if it is below the agent's own memory, and the largest sample is reported instead.
+	// It is 0 if unknown, for example when the program ended within milliseconds.
 	MaxRSS int64
 
-	// PeakBytes is Peaks.Sum.
+	// PeakBytes is the largest sampled total memory of the program's processes (Peaks.Sum). It is 0
+	// if no sample found more than one process.
 	PeakBytes int64
 
 	StdoutBytes, StderrBytes int64 // written by the program
@@ -196,10 +214,11 @@ type Error struct {
 	Code tasks.Code
 	Text string // one line
 	Err  error
-	// Fault is set where the code does not imply it: arguments that are too long for
-	// the kernel of one worker are too long for all.
+	// Fault says who is to blame, in cases where Code doesn't imply it. For example, arguments that
+	// are too long for one worker's kernel are the task's fault, because they are too long for
+	// every worker.
 	Fault tasks.Fault
-	Cause *tasks.Cause // see tasks.Outcome
+	Cause *tasks.Cause // details for programs, as in tasks.Outcome
 }
 
 // noProgram returns the cause of an Error with the code NotFound.
@@ -212,7 +231,7 @@ func BadInput(format string, a ...any) error {
 	return &Error{Code: tasks.BadInput, Text: fmt.Sprintf(format, a...)}
 }
 
-// Error returns the line.
+// Error returns e.Text.
 func (e *Error) Error() string { return e.Text }
 
 // Unwrap returns the system's error.
@@ -230,9 +249,9 @@ func (e *Error) Status() int {
 	return 0
 }
 
-// Run starts the program and returns when all of its processes have ended. An error
-// is a *Error and means that the program never ran. Exit, and never an error,
-// says how a program that was started ended.
+// Run starts the program, and returns when all of its processes have ended. An error is always a
+// *Error, and means that the program never ran. Once the program has started, the Exit says how it
+// ended, and the error is nil.
 func Run(ctx context.Context, s *Spec) (Exit, error) {
 	s.Nets.awaitTurn(ctx, s.Kill)
 
@@ -256,7 +275,7 @@ func Run(ctx context.Context, s *Spec) (Exit, error) {
 	return run(ctx, s)
 }
 
-// Shell returns the arguments that run a shell line: with /bin/sh or, on windows, with cmd.
+// Shell returns the Argv that runs a shell command with /bin/sh, or with cmd on Windows.
 func Shell(line string) []string {
 	if runtime.GOOS == "windows" {
 		return []string{"cmd", "/C", line}

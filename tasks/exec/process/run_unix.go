@@ -25,16 +25,17 @@ const (
 	goneWait = 50 * time.Millisecond
 	// busyWait bounds the wait for a program file that is still open for writing.
 	busyWait = time.Second
-	// waitsAfterShort is for how many further programs endsSoon waits after a short one. It is above 1, because on a busy
-	// machine some short programs take longer.
+	// waitsAfterShort is how many programs endsSoon waits for after one has ended within
+	// shortProgram. It is more than 1 because, on a busy machine, some short programs take longer.
 	waitsAfterShort = 8
-	// maxLeft is how many of the programs that a task left running are named.
+	// maxLeft is the most program names listed in Exit.Left.
 	maxLeft = 3
 )
 
-// shortProgram is how long Run may wait for the exit alone, before it reads output and looks at its context. For a
-// program that ends in this time, no other goroutine is started or woken. Only tests change it.
-// Output written during this wait is read afterwards, so the order between its stdout and stderr lines is unknown.
+// shortProgram is how long Run may simply wait for a program to exit, before it starts to read the
+// output and watch the context. A program that ends in this time needs no other goroutine to be
+// started or woken. Its output stays in the pipes and is read afterwards, stdout before stderr, so
+// the order between the two is lost. Only tests change this value.
 var shortProgram = 3 * time.Millisecond
 
 // finishTime is how long the other processes of a task may run on after its main process. Only tests
@@ -46,7 +47,7 @@ type proc struct {
 	s        *Spec
 	streams  *streams
 	pid      int      // the id of the main process and of its group; reused after the process is reaped
-	init     *boxInit // the helper process to which pid belongs, or nil; see sandbox.Box.HasInit
+	init     *boxInit // set if pid is a helper that stays as the program's parent (sandbox.Box.HasInit)
 	tracking tracking
 	claimant *claimant
 	memory   memory
@@ -55,8 +56,8 @@ type proc struct {
 	killed   []string  // names of programs that were killed after the main process had exited
 }
 
-// run is Run for Unix: it starts the program, waits for its main process, ends the other processes, and reads the rest of
-// the output.
+// run implements Run on Unix. It starts the program, waits for its main process, ends the other
+// processes, and reads the rest of the output.
 func run(ctx context.Context, s *Spec) (Exit, error) {
 	p := &proc{s: s}
 	if err := p.startProgram(ctx); err != nil {
@@ -126,14 +127,15 @@ func (p *proc) endOthers(ctx context.Context) (alone bool) {
 	alone = p.awaitOthers(ctx)
 	p.s.announceSignal(Clearing)
 	if !alone && p.tracking.cgroup != nil {
-		p.killFound() // before the group, which may have their parents
+		p.killFound() // before killing the group, which may contain their parents
 	}
 	p.killGroup()
 	return alone
 }
 
-// endsSoon reports whether the program and its output end within shortProgram. It only waits if a recent program was
-// that short, and if this one needs no goroutine to feed it.
+// endsSoon waits up to shortProgram for the program to exit and close its output, and reports
+// whether it did. It waits only if a recent program was that short, and if no goroutine has to feed
+// this program's standard input.
 func (p *proc) endsSoon() bool {
 	waits := &p.tracking.nets.shortWaits
 	if waits.Load() <= 0 || p.s.Resident || p.streams.stdin != nil {
@@ -235,9 +237,10 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 	return nil
 }
 
-// hasTerminal reports whether tasks need sessions of their own, which keep them off the terminal of
-// this process. Otherwise they share its session: Linux may divide the processor equally among
-// sessions (sched_autogroup), and an agent beside 200 others would get 1/201 of it.
+// hasTerminal reports whether this process has a controlling terminal. If so, each task needs its
+// own session to keep it off that terminal. Otherwise tasks share the agent's session, because
+// Linux may divide the processor equally among sessions (sched_autogroup), and an agent with 200
+// tasks would get only 1/201 of it.
 var hasTerminal = sync.OnceValue(func() bool {
 	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC, 0)
 	if err == nil {
@@ -258,7 +261,7 @@ func (p *proc) launch(path string, argv []string, attr *syscall.ProcAttr) (pid i
 	return pid, err
 }
 
-// limits returns the limits of the Spec, with the priority of the nets.
+// limits returns Spec.Limits, with LowPriority set if Nets.Yield has been called.
 func (p *proc) limits() Limits {
 	limits := p.s.Limits
 	limits.LowPriority = p.tracking.nets.guest != nil
@@ -330,7 +333,8 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 	}
 }
 
-// signalsFor returns the signals that stop a program, with a grace between them.
+// signalsFor returns the signals that stop a program for the given reason, in order. The caller
+// waits for the grace period between them.
 func signalsFor(reason tasks.StopReason) []syscall.Signal {
 	switch reason {
 	case tasks.StopInterrupt:
@@ -351,14 +355,15 @@ func (p *proc) killTree() {
 	p.killFound()
 }
 
-// killFound kills processes that have the marks or the brand of the task. With a cgroup, these are
-// the ones that left it.
+// killFound kills the processes that have the task's marks or brand. If the task has a cgroup, it
+// looks only for processes that have left the cgroup.
 func (p *proc) killFound() {
 	p.killed = append(p.killed, p.filter().kill(p.claimant.find)...)
 }
 
-// killAll kills all processes. Without a cgroup, the main process has to die first, since it may start
-// new ones all the time. With one, it dies with the cgroup.
+// killAll kills all processes of the task. Without a cgroup it kills the process group first,
+// because the main process could otherwise keep starting new processes. With a cgroup, the main
+// process dies together with the rest.
 func (p *proc) killAll() {
 	p.killInImage()
 	if p.tracking.cgroup == nil {
@@ -395,7 +400,8 @@ func (p *proc) reap() {
 	p.ex.Signal = SignalOf(ws)
 	p.ex.Status = max(0, ws.ExitStatus())
 
-	// The figures of measureBeforeStop are higher if the main process has not waited for its children.
+	// Keep the figures from measureBeforeStop if they are higher, as they are when the main process
+	// hasn't waited for its children.
 	p.ex.User = max(p.ex.User, time.Duration(ru.Utime.Nano()))
 	p.ex.System = max(p.ex.System, time.Duration(ru.Stime.Nano()))
 	p.ex.MaxRSS = max(p.ex.MaxRSS, p.memory.peak(int64(ru.Maxrss)))

@@ -8,11 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// exitsWithin waits up to d for the exit of a process, and reports whether it came. Before Linux 5.3 it
+// exitsWithin waits up to d for a process to exit, and reports whether it did. Before Linux 5.3 it
 // returns false at once.
 //
-// The wait is hidden from Go's scheduler, so d must be short. The scheduler would otherwise move the processor to another
-// thread and back, and poll for such waits every 20 µs. That takes a fifth of the time of a short program.
+// The wait is a raw system call that Go's scheduler doesn't see, so d must be short. With a normal
+// call, the scheduler would hand the processor to another thread and back, and poll the call every
+// 20 µs. That costs a fifth of a short program's running time.
 func exitsWithin(pid int, d time.Duration) bool {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
@@ -29,7 +30,7 @@ func exitsWithin(pid int, d time.Duration) bool {
 	return exit[0].Revents != 0
 }
 
-// blockingPipe makes a pipe that Go does not watch.
+// blockingPipe creates a pipe that isn't registered with Go's poller.
 func blockingPipe() (ends [2]int, err error) {
 	err = unix.Pipe2(ends[:], unix.O_CLOEXEC)
 	return ends, err
@@ -51,7 +52,7 @@ func pollExit(pid int) {
 		return
 	}
 
-	unix.SetNonblock(fd, true) // after an error, Read fails below
+	unix.SetNonblock(fd, true) // if this fails, so does Read below
 	f := os.NewFile(uintptr(fd), "pidfd")
 	defer f.Close()
 

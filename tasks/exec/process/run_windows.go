@@ -79,7 +79,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	ex.Finished = time.Now()
 
 	st := cmd.ProcessState
-	ex.Status = int(int32(st.ExitCode())) // signed as in cmd, so that it fits the int of a host with 32 bits
+	ex.Status = int(int32(st.ExitCode())) // signed, as in cmd, so that it fits an int on a 32-bit host
 	ex.User = st.UserTime()
 	ex.System = st.SystemTime()
 	ex.StdoutBytes = stdout.written
@@ -88,7 +88,8 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	return ex, nil
 }
 
-// awaitEnd waits until the main process has exited. It returns why it has killed the job, or 0 if it has not.
+// awaitEnd waits until the main process has exited. If ctx ends or s.Kill is closed first, it kills
+// the job and returns the reason. Otherwise it returns 0.
 func awaitEnd(ctx context.Context, s *Spec, j *job) (stopped tasks.StopReason) {
 	exited := make(chan struct{})
 	go func() {
@@ -141,7 +142,8 @@ func lookup(s *Spec) (string, error) {
 // MayPass returns true: windows has no numeric user ids, so there is no User.
 func (u *User) MayPass(fs.FileInfo) bool { return true }
 
-// Nets keep track of nothing here: the job object of each task does that.
+// Nets tracks nothing on Windows, because each task's job object already contains all of its
+// processes.
 type Nets struct {
 	brood Brood
 	guest bool
@@ -153,7 +155,7 @@ func (n *Nets) Yield(*slog.Logger) { n.guest = true }
 // SetContended does nothing: only linux divides the processor among sessions.
 func (n *Nets) SetContended(bool) {}
 
-// LowerNewSessions does nothing, as SetContended.
+// LowerNewSessions does nothing, because only Linux divides the processor among sessions.
 func (n *Nets) LowerNewSessions() {}
 
 // CPUTime returns 0: the processor time of running tasks is not known here.

@@ -8,14 +8,19 @@ import (
 	"github.com/scagent/scagent/tasks/exec/internal/proctable"
 )
 
-// claimant is a running program, as the searches of all programs see it.
+// claimant represents a running program in the searches for processes, which all programs share.
+//
+// Run searches when the main process has exited, and before it kills. It examines only processes
+// that are newer than the program, which package proctable can list. The first search that meets a
+// process records which program owns it (a claim), so that the searches of other programs can skip
+// it. A process that belongs to no program is read again only after it has run.
 type claimant struct {
 	program proctable.Program
-	start   proctable.Moment // its processes are newer
+	start   proctable.Moment // all of its processes started after this moment
 
-	cgroup string  // constant; how the path of its cgroup ends; empty: it has none
+	cgroup string  // constant; the end of its cgroup's path, or empty if it has no cgroup
 	filter *filter // constant; selects by its brand and marks, in any cgroup
-	pid    int     // of its main process; 0: not started yet
+	pid    int     // its main process; 0 before the start
 }
 
 // claimants are the running programs of all agents in this process.
@@ -25,7 +30,7 @@ var claimants = struct {
 	byMain map[int]*claimant
 }{byMain: map[int]*claimant{}}
 
-// newClaimant adds a program that is about to start. The caller calls end.
+// newClaimant registers a program that is about to start. The caller must call end.
 func newClaimant(marks []string, t *tracking) *claimant {
 	c := &claimant{filter: newFilter(marks, t.brand)}
 	if t.cgroup != nil {
@@ -37,12 +42,14 @@ func newClaimant(marks []string, t *tracking) *claimant {
 	claimants.all = append(slices.Clip(claimants.all), c)
 	claimants.mu.Unlock()
 
-	// In this order, each search that meets a newer process also knows the program.
+	// Take the start moment only after registering, so that any search which meets a newer process
+	// also knows about the program.
 	c.start = proctable.Now()
 	return c
 }
 
-// setMain records the main process. The caller passes 0 before it reaps that.
+// setMain records the pid of the program's main process. The caller must reset it to 0 before
+// reaping that process.
 func (c *claimant) setMain(pid int) {
 	claimants.mu.Lock()
 	defer claimants.mu.Unlock()
@@ -54,7 +61,8 @@ func (c *claimant) setMain(pid int) {
 	}
 }
 
-// end removes the program. It must precede the release of its cgroup and brand.
+// end unregisters the program. It must be called before the program's cgroup and brand are
+// released.
 func (c *claimant) end() {
 	c.program.End()
 
@@ -63,8 +71,8 @@ func (c *claimant) end() {
 	claimants.all = slices.DeleteFunc(slices.Clone(claimants.all), func(each *claimant) bool { return each == c })
 }
 
-// claimOf returns to which running programs a process belongs, or nil if it cannot tell. It reads a process once, and one that
-// belongs to no program again after it has run.
+// claimOf returns the running programs that a process belongs to, or nil if it cannot tell. The
+// answer is cached. A process that belongs to no program is examined again if it has run since.
 func claimOf(p *proctable.Process) *proctable.Claim {
 	known := p.Claim()
 	if known != nil && len(known.Programs) > 0 {

@@ -20,13 +20,13 @@ type filter struct {
 	mask  uint64   // the bits of a brand that are not compared
 	marks [][]byte // each begins with a NUL; a mark that is a whole entry also ends with one
 
-	otherMark []byte // selects a process without the marks; nil: none
+	otherMark []byte // selects a process even without marks; nil if unused
 
-	// pool is in the path of the cgroups of all tasks; empty: they have none. The filter then selects
-	// only processes that left these cgroups, as su and sudo do to open a session, and their child
-	// processes.
+	// pool is the directory name that the cgroup paths of all tasks contain, or empty if tasks have
+	// no cgroups. If it is set, the filter selects only processes that have left these cgroups, as
+	// su and sudo do to open a session, and their children.
 	pool  string
-	group int // of the program; 0: none
+	group int // the program's process group, or 0
 	// caught are processes that were selected and are suspended.
 	caught map[int]*os.Process
 }
@@ -50,10 +50,10 @@ func (p *proc) filter() *filter {
 	return f
 }
 
-// poolOf returns filter.pool for the directory of cgroups.
+// poolOf returns the value of filter.pool for tasks whose cgroups are in dir.
 func poolOf(dir string) string { return "/" + filepath.Base(dir) + "/" }
 
-// filter returns a filter for the processes of the brood.
+// filter returns a filter that selects the processes of all of the agent's tasks.
 func (b *Brood) filter() *filter {
 	f := &filter{brand: broodBrand(b.Dir), mask: taskBits}
 	if b.Cgroup != "" {
@@ -115,9 +115,9 @@ func (f *filter) matches(p *subject) bool {
 		case limit&^f.mask == f.brand.limit:
 			return true
 		case limit&^taskBits == f.brand.limit&^taskBits:
-			return false // another program of the brood
+			return false // another program of the same agent
 		case f.mask == 0 && isBrand(limit):
-			return false // a program of another agent, which has given it other marks too
+			return false // a program of another agent, which has also set its own marks
 		}
 	}
 
@@ -137,9 +137,9 @@ func (f *filter) matches(p *subject) bool {
 	return len(f.marks) > 0
 }
 
-// isManaged reports whether a service manager was asked to manage a process, as by systemd-run --scope
-// and podman. Then it no longer belongs to the task, unless it is still in its process group. The scope
-// of a session does not count: su and sudo open one without being asked.
+// isManaged reports whether a process has been handed to a service manager, as systemd-run --scope
+// and podman do, and has also left the task's process group. Such a process no longer belongs to
+// the task. A session scope doesn't count, because su and sudo open one without being asked.
 func (f *filter) isManaged(pid int, cgroup string) bool {
 	unit := path.Base(cgroup)
 	if !strings.HasSuffix(unit, ".scope") || strings.HasPrefix(unit, "session-") {

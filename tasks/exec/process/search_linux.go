@@ -26,10 +26,11 @@ func findAll(f *filter) (found []int) {
 // find is the finder for the processes of the program.
 func (c *claimant) find(f *filter) []int { return c.findExcept(0, f) }
 
-// findExcept searches the processes that have started since the program, apart from one. It reads only those that belong to the
-// program, and those that no search has met yet.
+// findExcept returns the processes that f selects among those started after the program, leaving
+// out the pid except. To save time, it reads only processes that belong to the program, or that no
+// search has met yet.
 func (c *claimant) findExcept(except int, f *filter) (found []int) {
-	newer, _ := proctable.Since(c.start) // incomplete: the cgroup and the group are still killed
+	newer, _ := proctable.Since(c.start) // if the list is incomplete, the cgroup and the group are still killed
 	for p := range newer {
 		if p.PID != except && c.mayOwn(p, f) && f.matches(newSubject(p.PID)) {
 			found = append(found, p.PID)
@@ -38,9 +39,10 @@ func (c *claimant) findExcept(except int, f *filter) (found []int) {
 	return found
 }
 
-// mayOwn reports whether a filter of the program may select a process.
+// mayOwn is a quick check of whether f, a filter for this program, could select p.
 func (c *claimant) mayOwn(p *proctable.Process, f *filter) bool {
-	// Another program is just starting. Reading it would wait for its exec.
+	// Skip the main process of another program that is just starting, because reading it would wait
+	// for its exec.
 	if f.pool != "" && p.Claim() == nil && !isMain(p.PID) && startedHere(p.PID) {
 		return false
 	}
@@ -55,8 +57,9 @@ func (c *claimant) mayOwn(p *proctable.Process, f *filter) bool {
 	return slices.Contains(claim.Programs, &c.program)
 }
 
-// others returns the running processes of the task besides the main one, which has exited. It reports
-// whether it found none at all. A dead one may have left a child that the search missed.
+// others returns the task's running processes, apart from the main one. alone is true only if the
+// search found no other process at all, not even a dead one, since a dead process may have left a
+// child that the search missed.
 func (p *proc) others() (running []int, alone bool) {
 	found := p.tracking.cgroup.processes()
 	if f := p.filter(); !f.empty() {
@@ -68,7 +71,8 @@ func (p *proc) others() (running []int, alone bool) {
 	return slices.DeleteFunc(found, func(pid int) bool { return dead(&os.Process{Pid: pid}) }), alone
 }
 
-// noteGroup records the names of the processes that die with the group. In an image, all do.
+// noteGroup records in p.killed the names of those pids that will die when the process group is
+// killed. In an image, all of them will.
 func (p *proc) noteGroup(pids []int) {
 	for _, pid := range pids {
 		if group, err := unix.Getpgid(pid); err == nil && (group == p.pid || p.init != nil) {
@@ -77,7 +81,7 @@ func (p *proc) noteGroup(pids []int) {
 	}
 }
 
-// parsePIDs returns the numbers among some words.
+// parsePIDs converts words to pids, skipping any that aren't numbers.
 func parsePIDs(words []string) (pids []int) {
 	for _, word := range words {
 		if pid, err := strconv.Atoi(word); err == nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/internal/proctable"
 )
 
-// Owners searches for processes that run one of the programs. It returns the names of the programs that it
-// finds, by the value of an environment variable of their processes. A process without this variable has the
-// value of its parent, since sudo clears the environment.
+// Owners finds the processes that run one of the given programs, and returns the names of those
+// programs, grouped by the value that the environment variable has in each process. If a process
+// lacks the variable, its nearest ancestor's value is used, because sudo clears the environment.
 func Owners(variable string, programs []string) map[string][]string {
 	owners := map[string][]string{}
 	for _, pid := range proctable.PIDs() {
@@ -24,15 +24,15 @@ func Owners(variable string, programs []string) map[string][]string {
 	return owners
 }
 
-// inheritedValue returns the value of an environment entry, which begins with a NUL and the name, of a process
-// or of its nearest ancestor that has the entry.
+// inheritedValue returns the value of an environment variable in a process, or else in the nearest
+// ancestor that has it. entry has the form "\x00NAME=".
 func inheritedValue(pid int, entry []byte) string {
 	for pid > 1 && pid != os.Getpid() {
 		if _, value, found := bytes.Cut(environOf(pid), entry); found {
 			value, _, _ = bytes.Cut(value, []byte{0})
 			return string(value)
 		}
-		pid, _ = strconv.Atoi(statOf(pid)[statParent]) // an error: it has ended
+		pid, _ = strconv.Atoi(statOf(pid)[statParent]) // fails if the process has ended
 	}
 	return ""
 }

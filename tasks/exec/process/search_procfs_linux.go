@@ -22,8 +22,8 @@ const (
 	execPoll     = 50 * time.Microsecond
 )
 
-// Indexes of the fields of statOf. proc_pid_stat(5) numbers them from 1, and the state is the
-// third.
+// Indexes into the result of statOf. proc_pid_stat(5) numbers the fields from 1, and statOf starts
+// with field 3, the state.
 const (
 	statState           = 0
 	statParent          = 4 - 3
@@ -37,10 +37,11 @@ const (
 )
 
 var (
-	// failedReads counts the reads that say nothing about their process, as when this one can open no more files.
+	// failedReads counts the reads of /proc that failed for a reason unrelated to the process being
+	// read, for example because the agent is out of file descriptors.
 	failedReads atomic.Int64
 
-	// observeRead learns of each read. Only tests set it.
+	// observeRead, if set, is called for each read of /proc. Only tests set it.
 	observeRead atomic.Pointer[func(pid int)]
 )
 
@@ -65,20 +66,23 @@ func statOf(pid int) (f [statFields]string) {
 	return f
 }
 
-// fieldsOf returns the words after the given beginning of a line in a file about a process.
+// fieldsOf finds the line in /proc/PID/file that begins with the prefix line, and returns the words
+// after the prefix.
 func fieldsOf(pid int, file, line string) []string {
 	b, _ := readProc(pid, file)
 	return fieldsIn(b, line)
 }
 
-// fieldsIn is fieldsOf for a file that has been read.
+// fieldsIn finds the line in text that begins with the prefix line, and returns the words after the
+// prefix. It skips the first line of text.
 func fieldsIn(text []byte, line string) []string {
 	_, rest, _ := strings.Cut(string(text), "\n"+line)
 	rest, _, _ = strings.Cut(rest, "\n")
 	return strings.Fields(rest)
 }
 
-// cgroupOf returns the path of the cgroup of a process, and before it those of version 1.
+// cgroupOf returns the contents of /proc/PID/cgroup. They end with the path of the process's v2
+// cgroup, which follows any v1 cgroups.
 func cgroupOf(pid int) string {
 	b, _ := readProc(pid, "cgroup")
 	return strings.TrimSpace(string(b))
@@ -106,7 +110,7 @@ func limitOf(pid int) (limit uint64, ok bool) {
 
 	// Another user's process: the file may be readable all the same.
 	if f := fieldsOf(pid, "limits", "Max file locks"); len(f) > 0 {
-		limit, _ = strconv.ParseUint(f[0], 10, 64) // an error: unlimited
+		limit, _ = strconv.ParseUint(f[0], 10, 64) // fails for "unlimited"
 	}
 	return limit, true
 }
@@ -128,7 +132,7 @@ func groupsOf(pid int) (groups []uint32) {
 // there yet. environOf waits for the end of the call. Otherwise the process would seem to have no
 // marks, and would not be killed.
 func environOf(pid int) []byte {
-	place := "" // the addresses of the environment in the memory of the process, at the last look
+	place := "" // the address range of the environment at the previous check
 	for end := proctable.Clock() + execPatience; ; sleepInKernel(execPoll) {
 		env, err := readProc(pid, "environ")
 		if err == nil && len(env) > 0 {
@@ -139,7 +143,7 @@ func environOf(pid int) []byte {
 		before := place
 		place = f[statEnvStart] + "-" + f[statEnvEnd]
 		noMemory := f[statMemory] == "" || f[statMemory] == "0" // it has ended, or is a kernel thread
-		executing := f[statEnvEnd] == "0" || place != before    // or did so between the two looks
+		executing := f[statEnvEnd] == "0" || place != before    // or it called execve between the two checks
 
 		mayAppear := err == nil && !noMemory && executing
 		if !mayAppear || proctable.Clock() > end {
@@ -148,7 +152,8 @@ func environOf(pid int) []byte {
 	}
 }
 
-// sleepInKernel is time.Sleep by proctable.Clock, which also passes in a synctest bubble. A signal may shorten it.
+// sleepInKernel sleeps in real time, as measured by proctable.Clock, even inside a synctest bubble.
+// A signal may cut the sleep short.
 func sleepInKernel(d time.Duration) {
 	pause := unix.NsecToTimespec(int64(d))
 	unix.Nanosleep(&pause, nil)

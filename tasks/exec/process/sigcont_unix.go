@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// continuedAt belongs to the whole process, as its signals do.
+// continuedAt is when the last SIGCONT was received. It is global because signals go to the whole
+// process.
 var continuedAt atomic.Pointer[time.Time]
 
 // WatchContinue records each SIGCONT for LastContinued, until stop is called.

@@ -81,7 +81,8 @@ func (u *User) Credential() *syscall.Credential {
 	return &syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: u.Groups}
 }
 
-// startError explains err, the result of starting the program at path.
+// startError turns err, from a failed attempt to start the program at path, into an *Error that
+// explains the failure to the user.
 func startError(s *Spec, path string, err error) error {
 	e := &Error{Err: err}
 	if st, err := os.Stat(s.Dir); s.Dir != "" && (err != nil || !st.IsDir()) {
@@ -149,7 +150,8 @@ func explainNotExecutable(path string) string {
 	return path + " isn't executable; hint: make it executable with: chmod +x " + tasks.QuoteWord(path)
 }
 
-// explainMissingInterpreter returns the text and the cause for the file at path. interpreter is "" if it is not known.
+// explainMissingInterpreter returns the error text and cause for a file whose interpreter doesn't
+// exist. interpreter is "" if its name is unknown.
 func explainMissingInterpreter(path, interpreter string) (string, *tasks.Cause) {
 	text := "can't run " + path
 	switch {

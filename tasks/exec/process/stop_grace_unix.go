@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// groupPauses separate the looks at the group of a stopped program.
+// groupPauses are the intervals at which awaitStoppedGroup checks whether the process group still
+// runs.
 var groupPauses = backoff.Pauses{First: time.Millisecond, Max: 100 * time.Millisecond}
 
 // signalGroup asks the processes of the group to end.
@@ -29,14 +30,16 @@ func (p *proc) signalGroup(sig syscall.Signal) {
 	}
 }
 
-// awaitStoppedGroup gives the group of a stopped program the rest of its grace, after the main
-// process has exited. A shell exits at the signal, while the program that it has started still saves its state.
+// awaitStoppedGroup gives the rest of a stopped program's process group the remainder of the grace
+// period, after the main process has exited. This matters because a shell exits at the signal,
+// while the program that it started may still be saving its state.
 func (p *proc) awaitStoppedGroup() {
 	if !p.s.GraceForGroup || p.ex.Stopped == 0 {
 		return
 	}
 
-	// The background jobs of a shell ignore SIGINT, and would use up the grace.
+	// Send SIGTERM now if only SIGINT was sent. A shell's background jobs ignore SIGINT, and would
+	// use up the whole grace period.
 	if p.termSent.IsZero() {
 		p.signalGroup(unix.SIGTERM)
 	}

@@ -26,12 +26,12 @@ const (
 	lockPatience = 30 * time.Second
 )
 
-// Kill kills all processes of the brood, and removes its cgroup. If the agent is still alive, Kill
-// does not touch the cgroup.
+// Kill kills all processes that the agent's tasks started, and removes the agent's cgroup. If the
+// agent is still alive, Kill leaves the cgroup alone.
 func (b *Brood) Kill() {
 	if strings.HasPrefix(filepath.Base(b.Cgroup), cgroupPrefix) {
 		if lock := awaitLock(b.Cgroup); lock != nil {
-			removeCgroup(b.Cgroup) // an error: the kernel holds a process in it
+			removeCgroup(b.Cgroup) // fails if a process is stuck in the kernel
 			lock.Close()
 		}
 	}
@@ -108,10 +108,10 @@ func (f *filter) suspend(find finder) map[int]*os.Process {
 				continue
 			}
 
-			p, _ := os.FindProcess(pid) // there are no errors on unix
+			p, _ := os.FindProcess(pid) // never fails on Unix
 			if stopped := f.stopIfSelected(p); !stopped {
-				// It may have left a child, so another search follows. Searches find a dead process
-				// until it is reaped, so only the first find counts.
+				// The process may have left a child behind, so search again. Do that only once per
+				// pid, because searches keep finding a dead process until it is reaped.
 				more = more || !gone[pid]
 				gone[pid] = true
 				p.Release()
@@ -129,8 +129,8 @@ func (f *filter) suspend(find finder) map[int]*os.Process {
 	return caught
 }
 
-// stopIfSelected suspends a process, and reports whether it did. The process id may have been reused
-// before p was opened, so p is checked again.
+// stopIfSelected suspends p if it still matches the filter, and reports whether it did. The second
+// check is needed because the pid may have been reused between the search and the opening of p.
 func (f *filter) stopIfSelected(p *os.Process) bool {
 	if dead(p) || !f.matches(newSubject(p.Pid)) {
 		return false

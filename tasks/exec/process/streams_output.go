@@ -5,7 +5,7 @@ import "io"
 // output passes on a stream of the program and counts its bytes. It belongs to the goroutine
 // that copies the stream.
 type output struct {
-	w       io.Writer // nil: there is none, or it has failed
+	w       io.Writer // nil if the output is discarded, or after a failed write
 	written int64     // bytes written by the program
 	limit   int64     // the most bytes that are passed on; 0: no limit
 	cut     bool      // the program wrote more than the limit

@@ -34,21 +34,30 @@ var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 var devNull = openOnce(func() (int, error) { return unix.Open(os.DevNull, unix.O_RDWR|unix.O_CLOEXEC, 0) })
 
 // streams are the agent's ends of a program's standard streams.
+//
+// Output goes through pipes, with one buffer in memory for each. While a Write blocks, the pipe
+// fills up and the program blocks. A program may close its output early and keep running. After the
+// main process has exited, the rest of each pipe is read. A process outside the group that still
+// holds a pipe open has Spec.Linger to finish. It is then killed or, if it cannot be found, loses
+// its reader.
+//
+// With Spec.Terminal, the program leads a session on a pseudo terminal, whose output ends with the
+// main process.
 type streams struct {
 	s       *Spec
-	stdin   *os.File      // nil: not a pipe
+	stdin   *os.File      // the pipe to the program's stdin; nil if there is none
 	copied  chan struct{} // closed when the copying to stdin has ended; nil: it has not begun
 	out     [2]stream     // stdout and stderr
-	pipes   []*stream     // those of out that are read, and not discarded
+	pipes   []*stream     // the elements of out that are read rather than discarded
 	theirs  []int         // the program's ends of the pipes
 	copying bool          // copyOutput was called
 }
 
 // stream is a pipe that the agent reads.
 type stream struct {
-	output // of the goroutine that reads the pipe, until it closes done
+	output // belongs to the reading goroutine until it closes done
 	fd     int
-	f      *os.File // owns fd from copyOutput on, and that of a terminal from the start
+	f      *os.File // owns fd once copyOutput has run, or from the start for a terminal
 	done   chan struct{}
 }
 
@@ -75,7 +84,8 @@ func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	return st, files, nil
 }
 
-// withExtraFiles returns the descriptors of a program, given its standard three.
+// withExtraFiles appends the descriptors of extra to a program's three standard descriptors,
+// placing them from FirstExtraFile on.
 func withExtraFiles(files []uintptr, extra []*os.File) []uintptr {
 	for i, f := range extra {
 		files = helper.WithFile(files, FirstExtraFile+i, f.Fd())
@@ -92,11 +102,12 @@ func (st *streams) giveToUser() {
 	}
 
 	for _, fd := range st.theirs {
-		unix.Fchown(fd, int(u.UID), int(u.GID)) // after an error, the descriptor itself still works
+		unix.Fchown(fd, int(u.UID), int(u.GID)) // if this fails, the descriptor itself still works
 	}
 }
 
-// connect sets those of the program's standard files that the Spec needs.
+// connect sets files to the descriptors for the program's stdin, stdout and stderr, creating pipes
+// as needed. It leaves the entry for a stream that is nil in the Spec unchanged.
 func (st *streams) connect(files *[3]uintptr) (err error) {
 	switch in, isFile := st.s.Stdin.(*os.File); {
 	case st.s.Stdin == nil:
@@ -151,7 +162,8 @@ func (st *streams) pipeStdin() (uintptr, error) {
 	return uintptr(readEnd), nil
 }
 
-// pipeOutput makes the pipe of out, which is copied to w, and returns the program's end.
+// pipeOutput creates the pipe for an output stream that will be copied to w. It stores the agent's
+// end in out, and returns the program's end.
 func (st *streams) pipeOutput(out *stream, w io.Writer) (uintptr, error) {
 	ends, err := blockingPipe()
 	if err != nil {
@@ -165,7 +177,8 @@ func (st *streams) pipeOutput(out *stream, w io.Writer) (uintptr, error) {
 	return uintptr(writeEnd), nil
 }
 
-// watched returns an end of a pipe as a file that blocks no thread, and that has deadlines.
+// watched wraps one end of a pipe in an *os.File that uses Go's poller, so that it supports
+// deadlines and doesn't block a thread.
 func watched(fd int) *os.File {
 	unix.SetNonblock(fd, true)
 	return os.NewFile(uintptr(fd), "pipe")
@@ -187,7 +200,7 @@ func (st *streams) abort() {
 		return
 	}
 
-	st.stdin.Close() // an error: it is nil
+	st.stdin.Close() // harmless if it is nil
 	for _, out := range st.pipes {
 		unix.Close(out.fd)
 	}
@@ -199,7 +212,7 @@ func (st *streams) outputEnded() bool {
 	for _, out := range st.pipes {
 		ends = append(ends, unix.PollFd{Fd: int32(out.fd)})
 	}
-	n, _ := unix.Poll(ends, 0) // without events it counts the pipes that have no writer
+	n, _ := unix.Poll(ends, 0) // with no events requested, Poll counts the pipes without a writer
 	return n == len(ends)
 }
 
@@ -224,7 +237,7 @@ func (st *streams) copyStdin() {
 	st.copied = make(chan struct{})
 	go func() {
 		defer close(st.copied)
-		io.Copy(st.stdin, st.s.Stdin) // an error: the program stopped reading
+		io.Copy(st.stdin, st.s.Stdin) // fails if the program stops reading
 		st.stdin.Close()
 		st.hangUp()
 	}()
@@ -239,8 +252,8 @@ func (st *streams) closeStdin() {
 	}
 }
 
-// wait waits for the end of the output, and reports whether it came within d. Without copyOutput, the output must have
-// ended, and wait copies it.
+// wait waits up to d for the output to end, and reports whether it did. If copyOutput was never
+// called, the output must already have ended, and wait copies it from the pipes itself.
 func (st *streams) wait(d time.Duration) bool {
 	if !st.copying {
 		for _, out := range st.pipes {
@@ -256,7 +269,7 @@ func (st *streams) wait(d time.Duration) bool {
 		select {
 		case <-out.done:
 		case <-t.C:
-			return st.allRead() // on a busy machine, both may have happened
+			return st.allRead() // on a busy machine, the output may have ended too
 		}
 	}
 	return true
@@ -274,10 +287,11 @@ func (st *streams) allRead() bool {
 	return true
 }
 
-// cut ends the output after the bytes that are in the pipes now.
+// cut makes the readers stop once they have copied what is already in the pipes, and waits for
+// them.
 func (st *streams) cut() {
 	for _, out := range st.pipes {
-		out.f.SetReadDeadline(time.Now()) // an error: it is closed already
+		out.f.SetReadDeadline(time.Now()) // fails if it is already closed
 	}
 	for _, out := range st.pipes {
 		<-out.done

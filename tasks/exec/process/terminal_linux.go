@@ -6,6 +6,6 @@ import "golang.org/x/sys/unix"
 func eraseWholeCharacters(fd int) {
 	if mode, err := unix.IoctlGetTermios(fd, unix.TCGETS); err == nil {
 		mode.Iflag |= unix.IUTF8
-		unix.IoctlSetTermios(fd, unix.TCSETS, mode) // after an error, the key removes one byte
+		unix.IoctlSetTermios(fd, unix.TCSETS, mode) // if this fails, backspace removes one byte
 	}
 }

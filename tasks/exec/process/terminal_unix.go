@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openTerminal is openStreams for a program on a terminal.
+// openTerminal opens a pseudo terminal in place of pipes. It returns the agent's streams, and the
+// descriptors for the program's stdin, stdout and stderr.
 func openTerminal(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	master, device, err := pty.Open()
 	if err != nil {
@@ -30,7 +31,7 @@ func openTerminal(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	fd := device.Fd()
 	eraseWholeCharacters(int(fd))
 	if u := s.User; u != nil {
-		device.Chown(int(u.UID), -1) // after an error, the descriptor itself still works
+		device.Chown(int(u.UID), -1) // if this fails, the descriptor itself still works
 	}
 	s.Terminal.attach(device)
 
@@ -43,7 +44,8 @@ func openTerminal(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	return st, [3]uintptr{fd, fd, fd}, nil
 }
 
-// duplicateTwice returns a descriptor for each direction, so that these can be closed like two pipes.
+// duplicateTwice returns two copies of fd, one for each direction, so that they can be closed
+// separately like two pipes.
 func duplicateTwice(fd uintptr) (first, second int, err error) {
 	if first, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0); err != nil {
 		return 0, 0, err
@@ -54,8 +56,8 @@ func duplicateTwice(fd uintptr) (first, second int, err error) {
 	return first, second, err
 }
 
-// attach keeps the program's end open until detach. So the output continues if the program closes the terminal
-// and opens it again.
+// attach stores the program's end of the terminal, and keeps it open until detach. That way the
+// output doesn't end if the program closes the terminal and reopens it.
 func (t *Terminal) attach(device *os.File) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -68,15 +70,16 @@ func (t *Terminal) detach() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.device.Close() // an error: it is nil
+	t.device.Close() // harmless if it is nil
 	t.device = nil
 }
 
 func (t *Terminal) applySizeLocked() {
-	pty.Setsize(t.device, &pty.Winsize{Rows: t.rows, Cols: t.columns}) // an error: the program has ended
+	pty.Setsize(t.device, &pty.Winsize{Rows: t.rows, Cols: t.columns}) // fails if the program has ended
 }
 
-// hangUp closes the terminal, if there is one, after the output so far. The kernel then sends SIGHUP to the program.
+// hangUp closes the terminal, if there is one, once the output so far has been read. The kernel
+// then sends SIGHUP to the program.
 func (st *streams) hangUp() {
 	if st.s.Terminal == nil {
 		return
@@ -87,8 +90,9 @@ func (st *streams) hangUp() {
 	st.s.Terminal.detach()
 }
 
-// leadsTerminal reports whether the process that the agent starts gets a controlling terminal. A helper process
-// that stays beside the program leaves the terminal to the program.
+// leadsTerminal reports whether the process that the agent starts should get the terminal as its
+// controlling terminal. It shouldn't if it is a helper that stays as the program's parent, because
+// the program itself needs the terminal.
 func (p *proc) leadsTerminal() bool {
 	helperStays := p.s.Box != nil && p.s.Box.HasInit()
 	return p.s.Terminal != nil && !helperStays

@@ -29,9 +29,9 @@ type brand struct {
 	group uint32 // 0: none
 }
 
-// The low bits of a brand are the program's number in the groupTable. The bits above them are
-// the same for the whole brood. The top bit of a limit is 0, since some programs read
-// limits as signed numbers. The top bit of a group is 1, because systemd reserves no group
+// The layout of a brand. The low bits are the program's number in the groupTable, and the bits
+// above them are the same for all programs of an agent. In a limit the top bit is 0, because some
+// programs read limits as signed numbers. In a group id it is 1, because systemd reserves no group
 // ids in that range.
 const (
 	brandBits = 16
@@ -39,10 +39,12 @@ const (
 	groupBit  = 1 << 31
 )
 
-// broodBrand returns the part that the brands of a brood share.
+// broodBrand returns the bits that the brands of all of an agent's programs share. dir is
+// Brood.Dir.
 func broodBrand(dir string) brand { return broodBrandFor(dir, bits.UintSize) }
 
-// broodBrandFor is broodBrand for a system with 32 or 64 bits.
+// broodBrandFor derives the shared bits of an agent's brands from dir, for a system whose word size
+// is systemBits (32 or 64).
 func broodBrandFor(dir string, systemBits int) brand {
 	sum := sha256.Sum256([]byte("scagent brand " + dir))
 	n := binary.BigEndian.Uint64(sum[:]) &^ taskBits
@@ -58,8 +60,8 @@ func broodBrandFor(dir string, systemBits int) brand {
 // isBrand reports whether a value of RLIMIT_LOCKS is a brand. No real limit is that high.
 func isBrand(limit uint64) bool { return limit >= groupBit && limit <= math.MaxInt64 }
 
-// openBrand returns the part that the brands of a brood share. It chooses the kind of brand that
-// programs of u can get. An error says why there can be no brands.
+// openBrand chooses the kind of brand that programs running as u can be given, and returns the bits
+// that all of the agent's brands share. It returns an error if neither kind works.
 func openBrand(dir string, u *User) (brand, error) {
 	proctable.Open()
 
@@ -78,7 +80,8 @@ func openBrand(dir string, u *User) (brand, error) {
 	return b, nil
 }
 
-// openGroupBrand is openBrand for brands that are groups.
+// openGroupBrand returns the shared bits for brands that are supplementary groups, after checking
+// that a program can be started as u with such a group.
 func openGroupBrand(dir string, u *User) (brand, error) {
 	b := brand{group: broodBrand(dir).group}
 	attr := syscall.SysProcAttr{Credential: u.Credential()}
@@ -143,8 +146,8 @@ func tryStart(sys *syscall.SysProcAttr) error {
 	return err
 }
 
-// of returns the brand of the program with a number in the groupTable. It returns none for number
-// 0, and for numbers that do not fit into a brand.
+// of returns the brand for the program that has the given number in the groupTable. It returns the
+// zero brand if the number is 0, or too large to fit.
 func (b brand) of(number int) brand {
 	switch {
 	case number == 0 || number > taskBits:
@@ -166,8 +169,8 @@ func (b brand) use(attr *syscall.SysProcAttr) {
 	}
 }
 
-// set gives the brand, if it is a limit, to a process that has not run yet. If that fails, the
-// process has no brand.
+// set applies a brand that is a limit to a process that hasn't run yet. It does nothing for other
+// brands. If it fails, the process has no brand.
 func (b brand) set(pid int) {
 	if b.limit != 0 {
 		unix.Prlimit(pid, unix.RLIMIT_LOCKS, &unix.Rlimit{Cur: b.limit, Max: unix.RLIM_INFINITY}, nil)

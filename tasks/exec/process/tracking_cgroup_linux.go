@@ -31,14 +31,15 @@ type cgroups struct {
 	// dir is the parent of the pool's cgroups. Writing 1 to its cgroup.kill kills all their
 	// processes. It is constant.
 	dir string
-	// noMemory says why the cgroups do not control memory; nil: they do. It is constant.
+	// noMemory is the reason why the cgroups cannot control memory, or nil if they can. It is
+	// constant.
 	noMemory error
 
 	// mu guards the fields below. It is not held over I/O.
 	mu   sync.Mutex
 	lock *os.File // the directory, locked while this agent lives; nil once closed
 	free []*cgroup
-	made int // cgroups that were made; the last one has this number as its name
+	made int // how many cgroups were created; each is named after its number
 }
 
 // cgroup is one cgroup. It belongs to the goroutine that acquired it. A nil *cgroup stands
@@ -125,8 +126,8 @@ func (c *cgroups) try() error {
 	return nil
 }
 
-// close kills all processes in the pool's cgroups, and removes the cgroups. A Run that has not
-// returned still releases its own. close may be called twice.
+// close kills all processes in the pool's cgroups, and removes the cgroups. A Run that is still in
+// progress releases its own cgroup as usual. close may be called twice.
 func (c *cgroups) close() error {
 	if c == nil {
 		return nil
@@ -148,7 +149,7 @@ func (c *cgroups) close() error {
 	return err
 }
 
-// acquire returns an empty cgroup, or nil if there can be none.
+// acquire returns an empty cgroup, or nil if it can't provide one.
 func (c *cgroups) acquire() *cgroup {
 	if c == nil {
 		return nil
@@ -166,12 +167,13 @@ func (c *cgroups) acquire() *cgroup {
 	path := fmt.Sprintf("%s/%d", c.dir, c.made)
 	c.mu.Unlock()
 
-	g, _ := newCgroup(path) // an error: the pool is closed, or the machine is out of something
+	g, _ := newCgroup(path) // fails if the pool is closed, or the machine is out of resources
 	return g
 }
 
-// acquireBelow is acquire for a cgroup inside the one at parent, unless that is empty. Its processes count against
-// the memory of the parent, and can be killed alone.
+// acquireBelow returns a new cgroup inside the cgroup at parent. Its processes count against the
+// parent's memory, but can be killed separately. If parent is empty, or nesting fails, it returns
+// an ordinary cgroup from the pool.
 func (c *cgroups) acquireBelow(parent string) *cgroup {
 	if parent == "" {
 		return c.acquire()
@@ -216,7 +218,7 @@ func (c *cgroups) release(g *cgroup) {
 
 	if !reuse {
 		g.closeFiles()
-		os.Remove(g.path) // an error: the kernel holds a process in it; close tries again
+		os.Remove(g.path) // fails if a process is stuck in the kernel; close tries again
 	}
 }
 
@@ -231,7 +233,7 @@ func newCgroup(path string) (*cgroup, error) {
 		os.Remove(path)
 	}
 
-	os.WriteFile(path+"/memory.oom.group", []byte("1"), 0) // an error: its memory is not controlled
+	os.WriteFile(path+"/memory.oom.group", []byte("1"), 0) // fails without the memory controller
 	return g, err
 }
 
@@ -258,7 +260,7 @@ func (g *cgroup) openFiles() (err error) {
 
 func (g *cgroup) closeFiles() {
 	for _, f := range []*os.File{g.dir, g.killer, g.events} {
-		f.Close() // an error: it is nil
+		f.Close() // harmless if it is nil
 	}
 }
 
@@ -304,7 +306,7 @@ func (g *cgroup) processes() []int {
 	if g == nil || !g.populated() {
 		return nil
 	}
-	b, _ := os.ReadFile(g.path + "/cgroup.procs") // an error: they are not named
+	b, _ := os.ReadFile(g.path + "/cgroup.procs") // if this fails, the processes aren't listed
 	return parsePIDs(strings.Fields(string(b)))
 }
 
@@ -378,7 +380,7 @@ func removeDead(base string) {
 	dirs, _ := filepath.Glob(filepath.Join(base, cgroupPrefix+"*"))
 	for _, dir := range dirs {
 		if lock, err := lockDir(dir); err == nil {
-			removeCgroup(dir) // an error: the next start tries again
+			removeCgroup(dir) // if this fails, the next start tries again
 			lock.Close()
 		}
 	}

@@ -17,14 +17,17 @@ import (
 )
 
 const (
-	// agentCgroup has the agent itself, where the memory of its tasks is controlled.
+	// agentCgroup is the name of the child cgroup into which the agent moves itself, so that memory
+	// control can be enabled for its tasks.
 	agentCgroup = "agent"
-	// managerTimeout bounds a question to the service manager.
+	// managerTimeout is how long to wait for an answer from systemctl.
 	managerTimeout = 30 * time.Second
 )
 
-// controlMemory makes the kernel account the memory of each task, so that the kernel and systemd-oomd
-// kill the task that uses too much, and not the agent with all its tasks. The error says why that is impossible.
+// controlMemory enables memory accounting for each task's cgroup. When memory is short, the kernel
+// and systemd-oomd then kill one task with all its processes, rather than the agent with all its
+// tasks. If systemd has delegated the agent's cgroup, the agent may move to a child cgroup for
+// this. The error says why memory cannot be controlled.
 func controlMemory(base, dir string) error {
 	if controllers, _ := os.ReadFile(base + "/cgroup.controllers"); !bytes.Contains(controllers, []byte("memory")) {
 		return errors.New("the agent's cgroup lacks the cgroup v2 memory controller")
@@ -46,7 +49,9 @@ func enableMemory(dir string) error {
 	return os.WriteFile(dir+"/cgroup.subtree_control", []byte("+memory"), 0o644)
 }
 
-// moveAgentBelow empties base, if systemd has delegated it and no other process is there.
+// moveAgentBelow moves the agent from base into a child cgroup, which leaves base without
+// processes. It does so only if systemd has delegated base, and the agent is the only process in
+// it.
 func moveAgentBelow(base string) error {
 	self := strconv.Itoa(os.Getpid())
 	if procs, _ := os.ReadFile(base + "/cgroup.procs"); string(procs) != self+"\n" {
@@ -56,14 +61,15 @@ func moveAgentBelow(base string) error {
 		return errors.New("the agent's cgroup is not delegated to it")
 	}
 
-	os.Mkdir(base+"/"+agentCgroup, 0o755) // an error: it exists, or the next line fails
+	os.Mkdir(base+"/"+agentCgroup, 0o755) // if this fails, it already exists or the next line fails too
 	if err := os.WriteFile(base+"/"+agentCgroup+"/cgroup.procs", []byte(self), 0o644); err != nil {
 		return fmt.Errorf("move the agent: %w", err)
 	}
 	return nil
 }
 
-// hasDelegationMark reports whether systemd has noted that it leaves a cgroup and those below it to the processes in it.
+// hasDelegationMark reports whether systemd has marked a cgroup as delegated, which means that the
+// processes in it may manage it and its children.
 func hasDelegationMark(dir string) bool {
 	var value [1]byte
 	return slices.ContainsFunc([]string{"trusted.delegate", "user.delegate"}, func(name string) bool {
@@ -72,8 +78,9 @@ func hasDelegationMark(dir string) bool {
 	})
 }
 
-// isDelegatedByUserManager asks the service manager of this user about the unit of a cgroup. Some versions of that
-// manager mark no cgroup. The owner of the cgroup tells nothing, because the user owns those of all units.
+// isDelegatedByUserManager asks the user's systemd instance whether the unit of a cgroup has
+// Delegate=yes. Some versions of the user manager don't mark delegated cgroups. The cgroup's owner
+// is no clue, because the user owns the cgroups of all units.
 func isDelegatedByUserManager(dir string) bool {
 	if !strings.Contains(dir, fmt.Sprintf("/user@%d.service/", os.Getuid())) {
 		return false

@@ -13,10 +13,12 @@ import (
 
 const groupBytes = 8 // size of an entry in the file
 
-// groupTable gives each program that runs a number, from 1, and stores its process group in the
-// entry of a file with that number. 0 is a free entry. The file has no name. The supervisor
-// process has it open, and reads it when the agent is dead. A pipe would wake that process for
-// each program. A nil *groupTable gives number 0 to all programs.
+// groupTable records the process groups of running programs in an unlinked file. The supervisor
+// process has the file open, and reads it if the agent dies. (A pipe would wake the supervisor for
+// every program.)
+//
+// Each running program gets a number, starting at 1, which selects its entry in the file. An entry
+// of 0 is free. A nil *groupTable gives every program the number 0.
 type groupTable struct {
 	file *os.File // constant
 
@@ -25,7 +27,7 @@ type groupTable struct {
 	last int
 }
 
-// openGroups makes the groupTable of the nets.
+// openGroups creates n.groups and its file.
 func (n *Nets) openGroups() error {
 	f, err := os.CreateTemp(n.brood.Dir, ".groups-")
 	if err != nil {
@@ -70,11 +72,11 @@ func (g *groupTable) release(n int) {
 	g.free = append(g.free, n)
 }
 
-// set stores the process group of a program, or 0.
+// set stores pgid in the entry of program number n. A pgid of 0 clears the entry.
 func (g *groupTable) set(n, pgid int) {
 	if n > 0 {
 		b := binary.LittleEndian.AppendUint64(nil, uint64(pgid))
-		g.file.WriteAt(b, int64(n-1)*groupBytes) // an error: the group is not killed with the agent
+		g.file.WriteAt(b, int64(n-1)*groupBytes) // if this fails, the group isn't killed when the agent dies
 	}
 }
 

@@ -14,14 +14,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// Nets keep track of the processes that an agent's tasks start. They use the best way that
-// this system allows: cgroups, else brands, else process groups and marks alone. A nil *Nets
-// has marks alone.
+// Nets tracks the processes that an agent's tasks start, so that none escapes being killed. It uses
+// the best method that the system allows: cgroups, else brands, else only process groups and marks.
+// A nil *Nets uses only the last method.
 type Nets struct {
 	brood   Brood       // constant
 	cgroups *cgroups    // nil: none
-	brand   brand       // the part that the brands of all programs share; zero: no brands
-	groups  *groupTable // nil: there are cgroups
+	brand   brand       // the bits that all programs' brands share; zero if brands aren't used
+	groups  *groupTable // nil if cgroups are used instead
 	guest   *guest      // nil: programs have the agent's priority
 
 	stopReaper context.CancelFunc
@@ -31,8 +31,9 @@ type Nets struct {
 	shortWaits   atomic.Int32 // how many more programs are expected to be short, see proc.endsSoon
 }
 
-// OpenNets opens the nets of an agent whose tasks run as u, or as the agent's own user if u
-// is nil. b needs Dir, which must exist, and Mark. The caller must call Close.
+// OpenNets sets up process tracking for an agent whose tasks run as u, or as the agent's own user
+// if u is nil. b.Dir and b.Mark must be set, and the directory must exist. The caller must call
+// Close.
 func OpenNets(b Brood, u *User, logger *slog.Logger) (*Nets, error) {
 	n := &Nets{brood: b}
 	var err error
@@ -64,10 +65,10 @@ func (n *Nets) openBrands(u *User, logger *slog.Logger) (err error) {
 	return n.openGroups()
 }
 
-// Brood returns the identity of the processes of the tasks.
+// Brood returns the Brood with which another process can find the processes of this agent's tasks.
 func (n *Nets) Brood() Brood { return n.brood }
 
-// NoMemoryLimit returns why Spec.MemoryBytes has no effect, or nil if it is a limit.
+// NoMemoryLimit returns the reason why Spec.MemoryBytes has no effect, or nil if it is enforced.
 func (n *Nets) NoMemoryLimit() error { return n.cgroups.noMemoryControl() }
 
 // Close kills task processes that still run. The caller must wait until every Run has
@@ -107,20 +108,21 @@ func (n *Nets) awaitTurn(ctx context.Context, kill <-chan struct{}) {
 // usageOf returns the processor time that getrusage(2) reports.
 func usageOf(who int) time.Duration {
 	var usage syscall.Rusage
-	syscall.Getrusage(who, &usage) // it fails only for another who
+	syscall.Getrusage(who, &usage) // fails only if who is invalid
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// tracking is how the nets keep track of the processes of one program. It belongs to the goroutine
-// that called Run.
+// tracking is the cgroup, number and brand by which Nets follows the processes of one program. It
+// belongs to the goroutine that called Run.
 type tracking struct {
 	nets   *Nets
 	cgroup *cgroup // nil: none
-	number int     // of the program in nets.groups; 0: none
+	number int     // the program's entry in nets.groups, or 0
 	brand  brand   // zero: none
 }
 
-// acquire begins to track a program. parentCgroup is as in a Spec.
+// acquire begins to track a program. If parentCgroup isn't empty, the program's cgroup is created
+// inside it.
 func (n *Nets) acquire(parentCgroup string) tracking {
 	if n == nil {
 		n = new(Nets)
@@ -138,8 +140,8 @@ func (h *tracking) use(attr *syscall.SysProcAttr) {
 	h.brand.use(attr)
 }
 
-// dropLostCgroup reports whether another process has removed the cgroup. The program is then tracked
-// without one.
+// dropLostCgroup checks whether another process has removed the program's cgroup. If so, it
+// switches to tracking the program without one, and returns true.
 func (h *tracking) dropLostCgroup() bool {
 	if !h.cgroup.removed() {
 		return false

@@ -29,25 +29,28 @@ func (p *proc) measureBeforeStop() {
 	}
 }
 
-// isThread reports whether an id is that of a further thread of a process, or has ended.
+// isThread reports whether id belongs to a thread other than the main thread of its process. It
+// also returns true if the process has ended.
 func isThread(id int) bool { return statusNumber(id, "Tgid:") != int64(id) }
 
-// timesOf returns the processor time in a result of statOf, with that of the children that the process has waited for.
+// timesOf extracts the processor time from a result of statOf, including the time of the children
+// that the process has waited for.
 func timesOf(stat [statFields]string) (user, system time.Duration) {
 	timeAt := func(i int) time.Duration {
-		ticks, _ := strconv.ParseInt(stat[statFirstTime+i], 10, 64) // an error: the process has ended
+		ticks, _ := strconv.ParseInt(stat[statFirstTime+i], 10, 64) // fails if the process has ended
 		return time.Duration(ticks) * statTick
 	}
 	return timeAt(0) + timeAt(2), timeAt(1) + timeAt(3)
 }
 
-// statusNumber returns the number in a line of the status of a process, or 0 if the process has ended.
+// statusNumber returns the number in /proc/PID/status that follows the prefix line, such as
+// "VmHWM:". It returns 0 if the process has ended.
 func statusNumber(pid int, line string) int64 {
 	status, _ := readProc(pid, "status")
 	return numberIn(status, line)
 }
 
-// numberIn returns the number in a line of a status, or 0.
+// numberIn returns the number that follows the prefix line in the text of /proc/PID/status, or 0.
 func numberIn(status []byte, line string) (n int64) {
 	if f := fieldsIn(status, line); len(f) > 0 {
 		n, _ = strconv.ParseInt(f[0], 10, 64)

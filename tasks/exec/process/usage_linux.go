@@ -15,20 +15,20 @@ import (
 // More indexes of the fields of statOf.
 const (
 	statGroup     = 5 - 3
-	statFirstTime = 14 - 3 // of four: user and system time, and those of the children that it has waited for
+	statFirstTime = 14 - 3 // first of four: user and system time, then the same for children it waited for
 	statResident  = 24 - 3
 )
 
 // statTick is the unit of times in /proc. It is the same on all architectures that Go supports.
 const statTick = 10 * time.Millisecond
 
-// measured has the programs that Measure looks at.
+// measured is the set of running programs that Measure reports on.
 var measured = struct {
 	mu       sync.Mutex
 	programs map[*proc]measuredProgram
 }{programs: map[*proc]measuredProgram{}}
 
-// measuredProgram has the means to find the processes of a program.
+// measuredProgram is what Measure needs in order to find the processes of a program.
 type measuredProgram struct {
 	marks    []string
 	as       func() []string // Spec.MeasuredAs
@@ -40,11 +40,11 @@ type measuredProgram struct {
 
 // inCgroup returns the processes in the program's cgroup.
 func (m measuredProgram) inCgroup() []int {
-	b, _ := os.ReadFile(m.cgroup + "/cgroup.procs") // an error: the program has just ended
+	b, _ := os.ReadFile(m.cgroup + "/cgroup.procs") // fails if the program has just ended
 	return parsePIDs(strings.Fields(string(b)))
 }
 
-// beginMeasuring shows the program to Measure.
+// beginMeasuring registers the program with Measure, unless it has no marks.
 func (p *proc) beginMeasuring() {
 	if len(p.s.Marks) == 0 {
 		return
@@ -60,7 +60,8 @@ func (p *proc) beginMeasuring() {
 	measured.programs[p] = m
 }
 
-// endMeasuring must be called before the program's process id and cgroup are used again.
+// endMeasuring stops the sampling, stores the memory peaks in p.ex, and unregisters the program. It
+// must be called before the program's pid and cgroup can be reused.
 func (p *proc) endMeasuring() {
 	if peak := p.memory.ofAll.Load(); peak != nil {
 		peaks := peak.Stop()
@@ -106,7 +107,8 @@ func readUsages() Usages {
 	return usages
 }
 
-// findKnown returns for each program its main process, and the processes in its cgroup or else with its brand or marks.
+// findKnown returns the pids of each program: its main process and the processes in its cgroup. For
+// a program without a cgroup, it selects from pids by brand or marks instead.
 func findKnown(programs []measuredProgram, pids []int) [][]int {
 	found := make([][]int, len(programs))
 	filters := map[int]*filter{} // by the index of a program without a cgroup
@@ -144,7 +146,7 @@ func readProcessTable() *processTable {
 	for _, pid := range t.pids {
 		f := statOf(pid)
 		number := func(field int) int64 {
-			n, _ := strconv.ParseInt(f[field], 10, 64) // an error: the process has ended
+			n, _ := strconv.ParseInt(f[field], 10, 64) // fails if the process has ended
 			return n
 		}
 
@@ -159,7 +161,7 @@ func readProcessTable() *processTable {
 	return t
 }
 
-// withDescendants returns the set of some processes and their descendants.
+// withDescendants returns the set of pids and all their descendants.
 func (t *processTable) withDescendants(pids []int) map[int]bool {
 	set := map[int]bool{}
 	for i := 0; i < len(pids); i++ {

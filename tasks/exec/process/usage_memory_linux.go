@@ -43,7 +43,7 @@ type memory struct {
 	began       time.Time
 	activity    activity
 
-	ofAll atomic.Pointer[Peak] // nil for a short program, and for one without marks
+	ofAll atomic.Pointer[Peak] // samples all processes together; nil if the program is short or has no marks
 }
 
 // begin starts the timer when the program has started.
@@ -91,7 +91,8 @@ func (m *memory) peak(reported int64) int64 {
 	return m.largest << 10
 }
 
-// limitMemory bounds the memory of the processes in g, unless bytes is 0. Nothing changes if g does not control memory.
+// limitMemory limits the total memory of the processes in g. It has no effect if bytes is 0, or if
+// g lacks the memory controller.
 func (g *cgroup) limitMemory(bytes int64) {
 	if g == nil || bytes == 0 {
 		return
@@ -104,7 +105,8 @@ func (g *cgroup) limitMemory(bytes int64) {
 
 var outOfMemory = text.MustCompile(`(?m)^oom_kill [1-9]`)
 
-// noteOutOfMemory adds to the exit of a program that failed whether the kernel has killed processes in g for lack of memory.
+// noteOutOfMemory sets ex.OutOfMemory if the program failed and the kernel has killed processes in
+// g for lack of memory.
 func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
 	succeeded := ex.Status == 0 && ex.Signal == ""
 	if g == nil || ex.Stopped != 0 || succeeded {
@@ -114,13 +116,13 @@ func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
 		return
 	}
 
-	g.spent = true                               // its counters never go back
+	g.spent = true                               // don't reuse it, because its counters can't be reset
 	b, _ := os.ReadFile(g.path + "/memory.peak") // older kernels do not have it
 	peak, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
 	peak = cmp.Or(peak, ex.MaxRSS, limit)
 	size := func(n int64) string { return tasks.Resources{tasks.Memory: n}.Amount(tasks.Memory) }
 
-	if limit > 0 { // the peak of g may be that of an earlier program
+	if limit > 0 { // g's peak may come from an earlier program, so cap it at the limit
 		ex.OutOfMemory = fmt.Sprintf("its limit is %s and it peaked at %s; hint: raise the limit, for example with -need memory=%s", size(limit), size(min(peak, limit)), size(2*limit))
 	} else {
 		ex.OutOfMemory = fmt.Sprintf("it peaked at %s with no limit set; hint: reserve memory, for example with -need memory=%s", size(peak), size(2*peak))

@@ -6,11 +6,13 @@ import (
 )
 
 const (
-	// steadySampleGap is the time between two samples of all programs whose memory does not grow.
+	// steadySampleGap is the average time between samples, taken over all programs whose memory is
+	// steady.
 	steadySampleGap = 50 * time.Millisecond
 	maxSharedPause  = 5 * time.Second
 
-	// sampleGrid makes such samples coincide, because waking this process costs more than a sample.
+	// sampleGrid aligns the samples of steady programs so that they coincide, because waking this
+	// process costs more than a sample.
 	sampleGrid = 500 * time.Millisecond
 
 	// steadyGrowth is the fraction by which memory may grow and still count as steady.
@@ -20,8 +22,14 @@ const (
 // watchedPrograms counts the Peaks that are not stopped.
 var watchedPrograms atomic.Int64
 
-// sharedPause returns the least pause after a sample, given the peak before it and the age of the program. The pause grows with
-// the number of programs, so that the samples of many cost no more than those of a few. It is 0 while the memory grows.
+// sharedPause returns the minimum pause after a memory sample, given the previous peak, the new
+// sample and the program's age. It returns 0 while the memory is growing, so that such a program is
+// sampled at its own pace.
+//
+// Steady programs share 20 samples a second, so that many cost no more than a few, and sampling
+// uses at most about 0.5% of a processor. No program pauses for more than five seconds, or for more
+// than twice its age. Still, on a host with many busy slots, a brief peak after a steady phase is
+// more likely to be missed.
 func sharedPause(peak, sample int64, age time.Duration) time.Duration {
 	if float64(sample) > float64(peak)*(1+steadyGrowth) {
 		return 0

@@ -17,7 +17,8 @@ const (
 	peakPauseFactor = 200
 )
 
-// Peak samples the memory of all processes of a program. Only linux has figures.
+// Peak samples the memory of all processes of a program, to find its peak. It measures only on
+// Linux.
 type Peak struct {
 	marks    []string
 	began    time.Time
@@ -28,10 +29,11 @@ type Peak struct {
 	peaks Peaks
 }
 
-// Peaks are the largest samples of a program. Both are 0 if no sample had several processes.
+// Peaks are the highest memory figures that a Peak has sampled, in bytes. Both are 0 if no sample
+// found more than one process.
 type Peaks struct {
-	Sum     int64 // of all processes
-	Process int64 // of the largest process
+	Sum     int64 // all processes together
+	Process int64 // the largest single process
 }
 
 // WatchPeak begins to sample the programs with the given Spec.Marks. The caller calls Stop.
@@ -46,7 +48,8 @@ func WatchPeak(marks []string) *Peak {
 	return p
 }
 
-// sample never runs twice at once, and only it changes p.peaks.
+// sample takes one sample and schedules the next. It never runs concurrently with itself, and
+// nothing else changes p.peaks, so it may read p.peaks without the lock.
 func (p *Peak) sample() {
 	var now Peaks
 	pause := pauseAfter(func() { now = memoryAbove(p.peaks.Sum, p.marks, &p.activity) })
@@ -62,7 +65,8 @@ func (p *Peak) sample() {
 	}
 }
 
-// pauseAfter takes a sample, and returns the pause before the next. A wait for a busy processor does not prolong it.
+// pauseAfter calls sample, and returns how long to pause before the next one. The pause is
+// proportional to the CPU time of the sample, so waiting for a busy processor doesn't lengthen it.
 func pauseAfter(sample func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -85,7 +89,7 @@ func (p *Peak) Stop() Peaks {
 	return p.peaks
 }
 
-// CostOfPeak returns the Cost of an outcome for Peaks.Sum.
+// CostOfPeak converts Peaks.Sum into the Cost of an outcome. It returns nil for 0.
 func CostOfPeak(bytes int64) *tasks.Cost {
 	if bytes == 0 {
 		return nil

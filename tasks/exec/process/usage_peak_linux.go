@@ -8,9 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memoryAbove returns the memory of the programs with some marks. A page that their processes share counts once.
-// It measures nothing for a single process, whose peak the kernel knows, and no sum that is certainly at most known.
-// It also measures nothing if no process has run since the last sample.
+// memoryAbove samples the memory of the programs with the given marks. A page that their processes
+// share is counted once.
+//
+// It measures nothing for a single process, whose peak the kernel knows, or if no process has run
+// since the last sample. It leaves Sum at 0 if the sum cannot exceed known.
 func memoryAbove(known int64, marks []string, last *activity) (now Peaks) {
 	pids := processesWith(marks)
 	if len(pids) < 2 {
@@ -24,7 +26,7 @@ func memoryAbove(known int64, marks []string, last *activity) (now Peaks) {
 	resident := make([]int64, len(pids))
 	var upperBound int64
 	for i, pid := range pids {
-		status, _ := readProc(pid, "status") // an error: it has ended
+		status, _ := readProc(pid, "status") // fails if the process has ended
 		resident[i] = numberIn(status, "VmRSS:") << 10
 		upperBound += resident[i]
 		now.Process = max(now.Process, numberIn(status, "VmHWM:")<<10)
@@ -43,8 +45,9 @@ func memoryAbove(known int64, marks []string, last *activity) (now Peaks) {
 	return now
 }
 
-// proportionalBytes returns a process's share of its pages, or 0. The kernel visits each page for that.
-// It returns 0 if the process hides its memory maps from a non-root agent. The caller then counts shared pages in full.
+// proportionalBytes returns the proportional set size (PSS) of a process, for which the kernel has
+// to visit every page. It returns 0 if the process hides its memory maps from a non-root agent. The
+// caller then counts shared pages in full.
 func proportionalBytes(pid int) int64 {
 	f := fieldsOf(pid, "smaps_rollup", "Pss:")
 	if len(f) == 0 {
@@ -55,7 +58,7 @@ func proportionalBytes(pid int) int64 {
 	return kib << 10
 }
 
-// processesWith returns the processes of the measured programs with some marks.
+// processesWith returns the pids of all measured programs that have the given marks.
 func processesWith(marks []string) []int {
 	var pids []int
 	for _, m := range measuredPrograms() {
@@ -68,7 +71,7 @@ func processesWith(marks []string) []int {
 	return slices.Compact(pids)
 }
 
-// processes returns those of the program.
+// processes returns the pids of the program's processes.
 func (m measuredProgram) processes() []int {
 	if m.cgroup != "" {
 		return append(m.inCgroup(), m.pid)
@@ -78,6 +81,6 @@ func (m measuredProgram) processes() []int {
 
 func threadCPUTime() time.Duration {
 	var t unix.Timespec
-	unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // each kernel has this clock
+	unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // every kernel has this clock
 	return time.Duration(t.Nano())
 }

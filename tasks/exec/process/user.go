@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/account"
 )
 
-// LookupUser returns the user with a name or a numeric id, for Spec.User. An error is one line.
+// LookupUser looks up a user by name or numeric id, for use as Spec.User. Its error messages are a
+// single line.
 func LookupUser(name string) (*User, error) {
 	u, err := account.User(name)
 	if err != nil {
@@ -33,7 +34,8 @@ func LookupUser(name string) (*User, error) {
 // maxDarwinGroups is the longest list that setgroups(2) accepts on macOS, where an administrator often has more groups.
 const maxDarwinGroups = 16
 
-// settableGroups returns the first groups of a user that a process can have on a system.
+// settableGroups truncates a user's groups to the number that a process can have on the given
+// operating system.
 func settableGroups(system string, groups []uint32) []uint32 {
 	if system == "darwin" {
 		return groups[:min(len(groups), maxDarwinGroups)]

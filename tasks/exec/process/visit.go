@@ -8,23 +8,29 @@ import (
 	"slices"
 )
 
-// Visit is a further command in the place of a program: with its directory, variables, mounts, user and limits.
+// Visit is an extra command that scagent exec runs beside a task's program, with that program's
+// directory, environment, mounts, user and limits.
+//
+// A visit is started through Spec.Door, and is a separate Run. It has its own marks and brand, and
+// a cgroup inside the program's, so its end kills only its own processes. Visits are killed when
+// the program's main process exits, before Run looks for leftover processes.
 type Visit struct {
-	Argv []string // empty: a shell
-	Env  []string // NAME=value; they replace those of the program
+	Argv []string // the command; if empty, a shell is started
+	Env  []string // NAME=value entries, which override the program's
 
 	// Stdin may be nil. A Read may still be blocked after the visit.
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer // as in Spec
 
-	Kill <-chan struct{} // closed: kill at once
+	Kill <-chan struct{} // closing it kills the visit at once
 
 	Terminal *Terminal // as in Spec
 }
 
-// In returns the spec of the visit, given that of the program.
+// In returns the Spec that runs the visit beside the program that host describes.
 func (v *Visit) In(host *Spec) *Spec {
-	// The marks of the program would make the end of the visit kill the program.
+	// The visit needs its own marks. With the program's marks, ending the visit would kill the
+	// program.
 	marks := []string{"SCAGENT_EXEC=" + rand.Text()}
 
 	s := &Spec{
@@ -52,7 +58,9 @@ func (v *Visit) In(host *Spec) *Spec {
 	return s
 }
 
-// defaultShell returns the command of a visit without one. Only a process in the task's mounts can look for bash.
+// defaultShell returns the command for a visit that has no Argv: bash if it exists, otherwise sh,
+// or cmd on Windows. The command itself looks for bash, because only a process inside the task's
+// mounts can do that.
 func defaultShell() []string {
 	if runtime.GOOS == "windows" {
 		return []string{"cmd"}
@@ -60,7 +68,8 @@ func defaultShell() []string {
 	return Shell("command -v bash >/dev/null && exec bash; exec /bin/sh")
 }
 
-// openDoor admits visits to the running program of s. cgroup is the path of its cgroup, or empty.
+// openDoor opens s.Door, so that visits run beside the program of s until shut is called. cgroup is
+// the path of the program's cgroup, or empty.
 func (s *Spec) openDoor(cgroup string) (shut func()) {
 	return s.Door.Open(func(ctx context.Context, v *Visit) (Exit, error) {
 		visit := v.In(s)

@@ -17,19 +17,22 @@ var (
 	ErrHostEnded = errors.New("the task's program has ended, so the command was killed")
 )
 
-// shutWait is how long a door may take to shut after the kernel has killed a visit together with its host.
+// shutWait is how long to wait for the door to shut after a visit has died of SIGKILL. The kernel
+// may have killed the visit together with the program that it was visiting.
 const shutWait = 250 * time.Millisecond
 
-// Host runs a visit, and returns as Run does.
+// Host runs a visit beside a particular program. Its results are the same as Run's.
 type Host func(context.Context, *Visit) (Exit, error)
 
-// Door leads visits to a Host while it is open. The zero value is shut. It is safe for concurrent use.
+// Door lets scagent exec run commands (visits) beside a task's program. While the Door is open,
+// Enter passes each visit to the Host given to Open. The zero value is shut. It is safe for
+// concurrent use.
 type Door struct {
 	mu   sync.Mutex
 	open *opening // nil: shut
 }
 
-// opening is the time for which a Door leads to one Host.
+// opening is the state of a Door between one call of Open and the matching shut.
 type opening struct {
 	host   Host
 	ended  chan struct{} // closed when the door is shut; nil until the first visit; guarded by Door.mu
@@ -38,20 +41,22 @@ type opening struct {
 
 type doorKey struct{}
 
-// WithDoor returns the context for the runner of an attempt that can be entered through d.
+// WithDoor returns a context that carries d, so that the runner of an attempt can get it with
+// DoorOf.
 func WithDoor(ctx context.Context, d *Door) context.Context {
 	return context.WithValue(ctx, doorKey{}, d)
 }
 
-// DoorOf returns the door of an attempt, or nil. A runner opens it only for the task's own programs. A setup or a
-// clone is shared with other tasks.
+// DoorOf returns the Door that WithDoor stored in ctx, or nil. A runner should open it only for the
+// task's own programs, and not for a setup or a clone, which other tasks share.
 func DoorOf(ctx context.Context) *Door {
 	d, _ := ctx.Value(doorKey{}).(*Door)
 	return d
 }
 
-// Open leads visits to host. The caller calls shut once, which kills the visits and waits for their processes, but
-// not for their readers and writers. Open does nothing on a nil Door.
+// Open opens the door, so that Enter passes visits to host. The caller must call shut once. That
+// kills the visits and waits for their processes, but not for their readers and writers. Open does
+// nothing on a nil Door.
 func (d *Door) Open(host Host) (shut func()) {
 	if d == nil {
 		return func() {}
@@ -77,7 +82,8 @@ func (d *Door) shut(o *opening) {
 	o.visits.Wait()
 }
 
-// admit counts a visit. It returns nil if the door is shut.
+// admit registers a new visit with the current opening, and returns the opening. It returns nil if
+// the door is shut.
 func (d *Door) admit() *opening {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -110,7 +116,7 @@ func (d *Door) Enter(ctx context.Context, v *Visit) (Exit, error) {
 	return ex, err
 }
 
-// run calls the host, and kills the visit when the opening ends. It changes v.
+// run passes v to the host, and kills the visit if the door is shut meanwhile. It replaces v.Kill.
 func (o *opening) run(ctx context.Context, v *Visit) (Exit, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	returned := make(chan struct{})
@@ -136,7 +142,8 @@ func (o *opening) run(ctx context.Context, v *Visit) (Exit, error) {
 	return ex, err
 }
 
-// hasKilled reports whether the end of the opening has caused an exit. It may wait for shutWait.
+// hasKilled reports whether the visit ended because the door was shut. After an unexplained
+// SIGKILL, it waits up to shutWait to find out.
 func (o *opening) hasKilled(ex *Exit) bool {
 	if ex.Stopped != 0 {
 		return isClosed(o.ended)

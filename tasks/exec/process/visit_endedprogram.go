@@ -8,14 +8,16 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// HostAfter returns the Host for the place of a program that has ended. Nothing else may use s or its Box from now on.
+// HostAfter returns a Host that runs visits in the directory and mounts of a program that has
+// already ended. Nothing else may use s or its Box afterwards.
 func HostAfter(s *Spec) Host {
 	place := &vacantPlace{spec: s}
 	return place.run
 }
 
-// vacantPlace keeps the Box of a program mounted while it has visits. They share the mounts, because two overlays
-// must not have the same upper directory.
+// vacantPlace runs visits for a program that has ended, and keeps its Box mounted while any are
+// running. The visits share the mounts, because two overlays must not have the same upper
+// directory.
 type vacantPlace struct {
 	spec *Spec
 
@@ -41,7 +43,7 @@ func (p *vacantPlace) run(ctx context.Context, v *Visit) (Exit, error) {
 	return Run(ctx, s)
 }
 
-// acquire returns the Box for one more visit.
+// acquire returns the Box for a new visit, and mounts it if no other visit is running.
 func (p *vacantPlace) acquire() (*sandbox.Box, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,11 +6,12 @@ import (
 	"sync"
 )
 
-// maxLateBytes bounds the output of a stream that is kept after a door was shut. It is more than a pipe holds.
+// maxLateBytes limits how much output is buffered for each stream after a door has been shut. It is
+// more than the capacity of a pipe.
 const maxLateBytes = 4 << 20
 
-// detachStreams replaces the streams of v by ones that cannot delay its end once ended is closed. finish writes
-// the rest of the output.
+// detachStreams wraps the streams of v, so that a blocked reader or writer cannot delay the end of
+// the visit once ended is closed. finish writes the remaining output.
 func (v *Visit) detachStreams(ended <-chan struct{}) (finish func()) {
 	var streams []io.Closer
 	if v.Stdin != nil {
@@ -54,7 +55,8 @@ func (r *detachedReader) Read(p []byte) (int, error) {
 	return r.PipeReader.Read(p)
 }
 
-// detachedWriter waits for a slow writer only until ended is closed. It keeps later output for Close.
+// detachedWriter blocks on a slow writer only until ended is closed. After that it buffers the
+// output, which Close writes.
 type detachedWriter struct {
 	ended   <-chan struct{}
 	chunks  chan []byte

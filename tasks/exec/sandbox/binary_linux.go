@@ -11,14 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ownBinary is this program's file on a read-only mount. It stays open once an image was used.
+// ownBinary caches the result of readOnlyBinary. The file stays open from the first use of an image
+// on.
 var ownBinary struct {
-	sync.Mutex // held while the file is made
+	sync.Mutex // held while the file is being opened
 	file       *os.File
 }
 
-// readOnlyBinary returns the file from which the helper process of an image is executed. A task can name
-// /proc/self/exe as its program or interpreter, and so reach that file, which may belong to the task's user.
+// readOnlyBinary returns the agent's binary on a read-only mount, from which the helper process for
+// an image is executed. A task could otherwise modify the binary: it can reach the file by using
+// /proc/self/exe as its program or interpreter, and the file may belong to the task's user.
 func readOnlyBinary() (*os.File, error) {
 	ownBinary.Lock()
 	defer ownBinary.Unlock()
@@ -45,7 +47,8 @@ func readOnlyBinary() (*os.File, error) {
 
 var errHiddenBinary = errors.New("the agent's user cannot enter the directory of its program")
 
-// isBinaryHidden reports whether this process may not follow the path of its own program, which a mount needs.
+// isBinaryHidden reports whether this process lacks permission to reach its own binary by path,
+// which it needs in order to mount it.
 func isBinaryHidden() bool {
 	path, err := os.Executable()
 	if err == nil {
@@ -91,7 +94,8 @@ func withOwnHelper(start func(*Request) error) error {
 	return err
 }
 
-// lendBinary returns the binary of the helper process on a read-only mount that is attached nowhere.
+// lendBinary runs in a helper process, and returns the helper's own binary as a detached read-only
+// mount.
 func lendBinary() (*os.File, error) {
 	const self = "/proc/self/exe"
 	running, err := os.Stat(self)
@@ -99,12 +103,14 @@ func lendBinary() (*os.File, error) {
 		return nil, err
 	}
 
-	// An upgrade has removed the file, so no later agent is executed from it.
+	// If an upgrade has unlinked the binary, it needs no protection, because no later agent will be
+	// executed from it.
 	if running.Sys().(*syscall.Stat_t).Nlink == 0 {
 		return os.OpenFile(self, unix.O_PATH, 0)
 	}
 
-	// The link itself leads to a mount of the agent's namespace, which cannot be cloned here.
+	// Use the link's target. The link itself leads to a mount in the agent's namespace, which
+	// cannot be cloned here.
 	path, err := os.Readlink(self)
 	if err != nil {
 		return nil, err

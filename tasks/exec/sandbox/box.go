@@ -17,70 +17,83 @@ const CachesDir = "/.scagent-caches"
 // SharedCachesDir is the path of Image.SharedCaches in an image.
 const SharedCachesDir = "/.scagent-shared-caches"
 
-// LoginVariables describe Image.Login. The Launcher finds them in the environment of the helper process.
+// LoginVariables are the environment variables that describe the user in Image.Login. The helper
+// process sets them in its own environment, where the Launcher reads them.
 var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
 
-// Box says what a program sees in place of the host's files. It needs an Overlay, an Image or a Project.
-// All its paths are absolute paths of the host. Several programs may run in a Box, one after the other,
-// and each sees the changes of the earlier ones. The caller must call Close after the last one.
+// Box describes the mounts that a program sees in place of the host's files. It needs an Overlay,
+// an Image or a Project. All its paths are absolute paths on the host. Several programs may run in
+// a Box, one after the other, and each sees the changes of the earlier ones. The caller must call
+// Close after the last one.
 type Box struct {
-	// Dir is an existing directory. Without an Image, the Overlay appears there, and Dir may be one of its lower
-	// directories. With an Image and no Overlay, Dir appears at TaskDir. With both, Dir is not used.
+	// Dir is the work directory, which must exist. Without an Image, the Overlay is mounted there,
+	// and Dir may be one of its lower directories. With an Image and no Overlay, Dir is mounted at
+	// TaskDir. With both, Dir is not used.
 	Dir string
 
 	Overlay *Overlay // nil: the work directory is Dir itself
-	Image   *Image   // nil: the host's root
-	Project *Project // nil: none; it excludes an Overlay
+	Image   *Image   // nil: the program sees the host's root directory
+	Project *Project // optional; cannot be combined with an Overlay
 
 	merged *os.File    // the top directory of the Overlay, or with a Project the root, as the last program saw it
-	made   *namespaces // of the last program; nil: it cannot be joined
-	joins  *namespaces // of another Box, see Joined; nil: each program gets new ones
+	made   *namespaces // the last program's namespaces; nil if they cannot be joined
+	joins  *namespaces // another Box's namespaces, set by Joined; if nil, each program gets new ones
 }
 
 // Overlay is a writable view of directories that stay unchanged.
 type Overlay struct {
-	// Lower has at least one directory. A later one covers the earlier ones.
+	// Lower lists the read-only directories, and needs at least one. Later ones cover earlier ones.
 	Lower []string
-	// Upper is an existing directory that covers Lower and receives all changes. The view has its owner and
-	// mode. The caller may write to it before the first program, and after Close. Nothing syncs it.
+	// Upper is an existing directory that covers Lower and receives all changes. The overlay's top
+	// directory takes its owner and mode from Upper. The caller may write to it before the first
+	// program, and after Close. It is never synced to disk.
 	Upper string
-	// Work is a directory for the kernel, on the file system of Upper and outside of it. It is made if
-	// it is missing. It gets a directory with mode 000, which workdir.RemoveAll can remove.
+	// Work is a scratch directory for the kernel. It must be on the same file system as Upper, but
+	// not inside it, and is created if missing. The kernel leaves a directory with mode 000 in it,
+	// which workdir.RemoveAll can remove.
 	Work string
 }
 
-// Image is the root directory of a program.
+// Image describes a container image, which replaces the program's root directory.
 type Image struct {
 	// Name stands for the image in messages. It may be empty.
 	Name string
-	// Login names a user of the image as USER in a Dockerfile does. The program gets the home and the name of that
-	// user, and keeps its ids. Empty: its home is Request.Home.
+	// Login selects a user from the image, like USER in a Dockerfile. The program gets that user's
+	// name and home directory, but keeps its own uid and gid. If Login is empty, the home directory
+	// is Request.Home.
 	Login string
 	// WorkDir is a directory in the image that is made if it is missing. It may be empty.
 	WorkDir string
-	// Layers has at least one directory, unless there is a View. A later one covers the earlier ones. Their files belong to the task's user.
+	// Layers lists the read-only directories of the image, and needs at least one unless there is a
+	// View. Later ones cover earlier ones. Their files belong to the task's user.
 	Layers []string
-	// Upper receives the changes to the root, and can be a layer of later boxes. It is made if it is missing.
-	// Nothing syncs it. Empty: a directory in Scratch.
+	// Upper receives the changes to the root, and can be a layer of later boxes. It is created if
+	// missing, and never synced to disk. It defaults to a directory in Scratch.
 	Upper string
-	// Scratch is a directory of this Box alone, on the file system of Upper and outside of it. It holds /tmp.
-	// It is made if it is missing. The caller removes it like Overlay.Work.
+	// Scratch is a directory for this Box alone, which contains the program's /tmp. It must be on
+	// the same file system as Upper, but not inside it, and is created if missing. The caller
+	// removes it with workdir.RemoveAll.
 	Scratch string
-	// Caches is a directory that appears at CachesDir, writable. It may be empty.
+	// Caches, if set, is a directory that is mounted writable at CachesDir.
 	Caches string
-	// SharedCaches is a directory that appears at SharedCachesDir, writable. It may be empty.
+	// SharedCaches, if set, is a directory that is mounted writable at SharedCachesDir.
 	SharedCaches string
 
-	// HostDirs appear in the image. If one cannot, the program does not start, and the error is a *HostDirError.
+	// HostDirs are mounted read-only in the image. If one cannot be mounted, the program doesn't
+	// start, and the error is a *HostDirError.
 	HostDirs []HostDir
-	// Private has the files and directories of the host that HostDirs must not show, see CheckExposure.
+	// Private lists files and directories on the host that HostDirs must not expose (see
+	// CheckExposure).
 	Private []string
 
-	// KeepsTmp lets the entries of the image's /tmp appear in that of the Box.
+	// KeepsTmp keeps the entries of the image's own /tmp visible in the /tmp that the Box mounts
+	// over it.
 	KeepsTmp bool
-	// InProject has directories of the image that appear although the Project covers them. That must have their mount points.
+	// InProject lists directories of the image that stay visible even though the Project is mounted
+	// over them. The project must contain their mount points.
 	InProject []string
-	// HomeLinks are paths in Request.Home that lead to the same paths in TaskDir, unless the image has them.
+	// HomeLinks are relative paths. Each becomes a symlink in Request.Home to the same path in
+	// TaskDir, unless the image already has a file there.
 	HomeLinks []string
 
 	view View
@@ -88,20 +101,21 @@ type Image struct {
 
 // View is a file system that the agent supplies as the lowest layer of an Image.
 type View interface {
-	// Attach learns of a helper process, and returns a mount for it that is attached nowhere.
+	// Attach is called with the pid of each new helper process, and returns a detached mount of the
+	// file system for that process.
 	Attach(helper int) (*os.File, error)
 }
 
 // SetView gives the image a View.
 func (i *Image) SetView(v View) { i.view = v }
 
-// View returns that of SetView, or nil.
+// View returns the View that was passed to SetView, or nil.
 func (i *Image) View() View { return i.view }
 
 // Tmp returns the directory of the host that programs see at /tmp.
 func (i *Image) Tmp() string { return i.Scratch + "/tmp" }
 
-// User is the user of a program, if the agent runs as root. For other agents only the name counts.
+// User is the user that a program runs as. If the agent isn't root, only Name is used.
 type User struct {
 	Name     string
 	UID, GID uint32
@@ -116,9 +130,11 @@ func (b *Box) Inside() string {
 	return b.Dir
 }
 
-// Merged returns a path at which this process finds the work directory as the last program left it. The path is valid
-// until the next program starts, or until Close. With an Overlay, its last element is a link that must be followed,
-// as os.OpenRoot does, and the result is "" if the Overlay is not mounted.
+// Merged returns a path through which this process can reach the work directory as the last program
+// left it. The path is valid until the next program starts, or until Close.
+//
+// With an Overlay, the last element of the path is a symlink that the caller must follow, as
+// os.OpenRoot does. The result is "" if the Overlay is not mounted.
 func (b *Box) Merged() string {
 	switch {
 	case b.Overlay == nil:
@@ -129,8 +145,9 @@ func (b *Box) Merged() string {
 	return descriptorPath(int(b.merged.Fd()))
 }
 
-// Root returns a path at which this process finds the root directory of the last program in a Box with a Project, or "".
-// It is valid as long as that of Merged.
+// Root returns a path through which this process can reach the root directory that the last program
+// saw. The path is valid until the next program starts, or until Close. It is "" unless the Box has
+// a Project and is mounted.
 func (b *Box) Root() string {
 	if b.Project == nil || b.merged == nil {
 		return ""

@@ -28,7 +28,7 @@ func (o *order) writeEtc(root string) error {
 	defer etc.Close()
 
 	passwd, groups := o.accounts(root)
-	resolver, _ := os.ReadFile("/etc/resolv.conf") // an error: the defaults hold, as on the host
+	resolver, _ := os.ReadFile("/etc/resolv.conf") // without the file, the defaults apply, as on the host
 	hosts, _ := os.ReadFile("/etc/hosts")
 	files := map[string]string{
 		"resolv.conf": string(resolver),
@@ -71,7 +71,8 @@ func (o *order) accounts(root string) (passwd, groups string) {
 // isPlainField reports whether text can be a field of /etc/passwd.
 func isPlainField(text string) bool { return text != "" && !strings.ContainsAny(text, ":\n") }
 
-// withEntry returns a passwd or group file with one more entry, and without others of that name or id.
+// withEntry appends an entry to the text of a passwd or group file, and removes any existing
+// entries with the same name or id.
 func withEntry(file, name string, id int, rest string) string {
 	var b strings.Builder
 	for line := range strings.Lines(file) {

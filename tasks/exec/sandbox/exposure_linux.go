@@ -11,8 +11,9 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// CheckExposure returns an error if a mount of source, a path without links, would show a part of the private files
-// and directories, or the processes of the host. It also recognizes them behind bind mounts.
+// CheckExposure returns an error if mounting source would expose any part of the private files and
+// directories, or the host's processes. It detects them even behind bind mounts. source must not
+// contain symlinks.
 func CheckExposure(source string, private []string) error {
 	table, err := readMountTable()
 	if err != nil {
@@ -36,14 +37,14 @@ func CheckExposure(source string, private []string) error {
 		}
 	}
 
-	// The links in /proc lead to the files of other processes, and not through the read-only mount.
+	// The links in /proc lead to other processes' files, bypassing the read-only mount.
 	if slices.ContainsFunc(shown, func(s subtree) bool { return s.fileSystem == "proc" }) {
 		return errors.New("it would expose the host's processes; hint: mount a directory that contains only your data")
 	}
 	return nil
 }
 
-// subtree names a file or directory, wherever it is mounted.
+// subtree identifies a file or directory independently of where it is mounted.
 type subtree struct {
 	fileSystem string // its type
 	device     [2]int
@@ -65,7 +66,8 @@ func readMountTable() (mountTable, error) {
 	return table, nil
 }
 
-// subtrees returns what appears at path and below it. Mounts that others cover count too, which errs on the safe side.
+// subtrees returns everything that is mounted at or below path. To be safe, it includes mounts that
+// are hidden by other mounts.
 func (t mountTable) subtrees(path string) []subtree {
 	found := []subtree{{path: path}} // after a chroot, the table lacks the root
 

@@ -12,7 +12,8 @@ import (
 // ignoringHandler is SIG_IGN.
 const ignoringHandler = 1
 
-// signalAction has room for the kernel's struct sigaction. The zero value is the default action.
+// signalAction is a buffer large enough for the kernel's struct sigaction. The zero value is the
+// default action.
 type signalAction [8]uintptr
 
 // forkSignals keeps Go's signal handlers from running in a forked child, which has no Go runtime. The parent blocks
@@ -21,7 +22,7 @@ type forkSignals struct {
 	setBytes    uintptr // the size of the kernel's set of signals
 	handlerWord int     // the position of the handler in a signalAction
 
-	mask              [2]uint64 // of the thread before block
+	mask              [2]uint64 // the thread's signal mask before block
 	standard, earlier signalAction
 }
 

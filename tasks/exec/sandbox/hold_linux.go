@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Hold mounts the Box without a program, so that programs can run in Joined. user and home are as in a Request.
-// The caller calls unmount after the last of these programs.
+// Hold mounts the Box without running a program, so that programs can run in b.Joined(). user and
+// home have the same meaning as Request.User and Request.Home. The caller must call unmount after
+// the last of these programs.
 func (b *Box) Hold(user *User, home string) (unmount func(), err error) {
 	mounted := make(chan struct{})
 	released := make(chan struct{})

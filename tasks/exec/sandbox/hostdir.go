@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// HostDir is a directory of the host that appears in an image. It is read-only, as are the mounts below it.
-// Only mounts that exist when the program starts appear, so an automounter cannot add any later.
+// HostDir is a directory on the host that is mounted in an image. It is read-only, as are the
+// mounts below it. Only mounts that exist when the program starts are included, so an automounter
+// cannot add any later.
 type HostDir struct {
 	// Name stands for the directory in messages.
 	Name string
@@ -35,14 +36,15 @@ func (e *HostDirError) Error() string {
 // Unwrap returns the error of the system.
 func (e *HostDirError) Unwrap() error { return e.Errno }
 
-// Failure returns the error for a step of the mount that has failed with err.
+// Failure wraps err, from a step in mounting d, in a HostDirError.
 func (d *HostDir) Failure(err error) *HostDirError {
 	e := &HostDirError{Name: d.Name, Reason: err.Error()}
 	errors.As(err, &e.Errno)
 	return e
 }
 
-// ExplainSource returns the error of a lookup of a HostDir's source in words for the submitter.
+// ExplainSource rewords an error from looking up HostDir.Source as a message for the submitter.
+// Errors that it doesn't recognize are returned unchanged.
 func ExplainSource(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -37,7 +37,8 @@ func closeAll(dirs []detachedDir) {
 	}
 }
 
-// attachHostDirs runs after the pivot, so that no link in the image can lead to the host.
+// attachHostDirs mounts dirs at their targets in the image. It must run after pivot, so that no
+// symlink in the image can lead to the host.
 func (o *order) attachHostDirs(dirs []detachedDir) error {
 	// An outer directory would cover an inner one that was attached before it.
 	slices.SortFunc(dirs, func(a, b detachedDir) int { return strings.Compare(a.Target, b.Target) })
@@ -66,15 +67,15 @@ func (o *order) detach(source string) (*os.File, error) {
 	return cloneMount(descriptorPath(fd), noRightsAttr|unix.MOUNT_ATTR_RDONLY)
 }
 
-// openAsUser opens a directory with the rights of the task's user, and follows no link. With the rights of root,
-// a mount would take the task past closed directories.
+// openAsUser opens a directory with the permissions of the task's user, without following symlinks.
+// If root opened it, the mount would give the task a way past directories that it may not enter.
 func (o *order) openAsUser(dir string, access uint64) (fd int, err error) {
 	if isRoot() && o.User != nil {
-		if err := o.User.joinGroups(unix.Setgroups); err != nil { // only this thread, because a starter outlasts the task
+		if err := o.User.joinGroups(unix.Setgroups); err != nil { // only this thread, because a starter outlives the task
 			return 0, err
 		}
 
-		// These calls report no errors. Without the right to make them, dropRights fails too.
+		// These calls report no errors. If they aren't permitted, dropRights fails later too.
 		uid, gid := o.ids()
 		unix.Setfsgid(gid)
 		unix.Setfsuid(uid)
@@ -91,7 +92,7 @@ func (o *order) openAsUser(dir string, access uint64) (fd int, err error) {
 	}
 }
 
-// attach shows a directory at its target, after the pivot.
+// attach mounts a host directory at its target in the image. It must run after pivot.
 func (o *order) attach(d detachedDir) error {
 	at, err := o.makeMountPoint(d.Target)
 	if errors.Is(err, unix.EROFS) {
@@ -106,7 +107,8 @@ func (o *order) attach(d detachedDir) error {
 }
 
 var (
-	// ownTrees take no HostDir at any depth. The agent reads TaskDir with its own rights.
+	// ownTrees are directories in which no HostDir may be mounted, at any depth. TaskDir is among
+	// them because the agent reads it with its own privileges.
 	ownTrees = []string{"/proc", "/sys", TaskDir}
 	// ownDirs must not be covered, but may contain a HostDir.
 	ownDirs = []string{"/", "/dev", "/tmp"}
@@ -136,8 +138,8 @@ func (o *order) makeMountPoint(target string) (string, error) {
 	return at, nil
 }
 
-// followToDir returns the directory to which a link leads, and any other path unchanged. It reads links as text,
-// so those in /proc do not lead to open files.
+// followToDir resolves path if it is a symlink to a directory, and otherwise returns it unchanged.
+// It reads links as text, so the links in /proc don't lead to open files.
 func followToDir(path string) string {
 	resolved, err := filepath.EvalSymlinks(path + "/.")
 	if err != nil {

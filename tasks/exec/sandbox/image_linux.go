@@ -9,14 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// noRightsAttr is noRights for bind.
+// noRightsAttr is nosuid and nodev as mount attributes, for bind and cloneMount. noRights is the
+// same as flags for mount(2).
 const noRightsAttr = unix.MOUNT_ATTR_NOSUID | unix.MOUNT_ATTR_NODEV
 
 // enterImage builds the root of an image, and makes it the root of the namespace. It returns the work
 // directory if that is an overlay.
 func (o *order) enterImage() (merged *os.File, err error) {
 	unix.Close(binaryFile)
-	os.WriteFile("/proc/self/comm", []byte("scagent"), 0) // an error: ps shows the number of binaryFile
+	os.WriteFile("/proc/self/comm", []byte("scagent"), 0) // if this fails, ps shows the number binaryFile as the name
 
 	defer unix.Umask(unix.Umask(0))
 
@@ -31,7 +32,8 @@ func (o *order) enterImage() (merged *os.File, err error) {
 		return nil, err
 	}
 
-	// No process can change the root yet, so the paths below stay the directories that they are made here.
+	// No other process can change the new root yet, so these directories cannot be swapped for
+	// symlinks before they are used.
 	for _, name := range []string{"/dev", "/proc", "/sys", "/tmp", TaskDir} {
 		if err := o.makeDir(root + name); err != nil {
 			return nil, err

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// namespaceKinds names the namespaces of a Box as /proc does. The user namespace is found as the owner of the first one.
+// namespaceKinds returns the namespaces that the Box uses, by their names in /proc/PID/ns. The user
+// namespace isn't listed, because it is found as the owner of the first one.
 func (b *Box) namespaceKinds() []string {
 	if b.Image != nil {
 		return []string{"mnt", "ipc", "pid"}
@@ -52,10 +53,12 @@ func (n *namespaces) sendOrder(socket *os.File, o *order) error {
 	return nil
 }
 
-// join moves this thread into the namespaces that follow the order, and gives up the rights for that. Only its
-// children are in the pid namespace of an image, so the task cannot see this process.
+// join receives the namespaces that the agent sends after the order, moves this thread into them,
+// and drops its privileges. Only the thread's children enter an image's pid namespace, so the task
+// cannot see this process.
 func (o *order) join(socket *os.File) error {
-	// A thread can change its mounts only if it shares its root with no other.
+	// A thread can switch mount namespaces only if it doesn't share its root directory with other
+	// threads.
 	if err := unix.Unshare(unix.CLONE_FS); err != nil {
 		return os.NewSyscallError("unshare", err)
 	}
@@ -75,7 +78,7 @@ func (o *order) join(socket *os.File) error {
 
 	for _, entry := range o.Login {
 		name, value, _ := strings.Cut(entry, "=")
-		os.Setenv(name, value) // no error: another process had the same entry
+		os.Setenv(name, value) // can't fail, since the entry comes from another process's environment
 	}
 
 	if err := o.dropRights(); err != nil {

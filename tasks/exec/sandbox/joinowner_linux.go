@@ -15,21 +15,22 @@ import (
 // joinRights are the capabilities that order.join needs, as a mask.
 const joinRights = 1<<unix.CAP_SYS_ADMIN | 1<<unix.CAP_SYS_CHROOT | 1<<unix.CAP_SETPCAP
 
-// errnoStatus plus an error number is the exit status of a child that could not become a helper process.
+// errnoStatus is added to an errno to form the exit status of a forked child that failed to become
+// a helper process.
 const errnoStatus = 128
 
-// joinOwner runs a second helper process in the user namespace that owns a namespace, and waits for it. That process
-// reads the next order.
+// joinOwner starts a second helper process in the user namespace that owns the namespace owned, and
+// waits for it. The second helper reads the next order from the socket.
 //
-// Only a process with one thread can join a user namespace. In Go that is true only between fork and exec, where
-// package syscall offers no setns(2).
+// Only a single-threaded process can join a user namespace. A Go process is single-threaded only
+// between fork and exec, where package syscall offers no setns(2).
 func joinOwner(socket, owned *os.File) int {
 	err := runInOwner(owned)
 	if err == nil {
 		return 0
 	}
 
-	// If the program has started, the agent reads this answer as its end.
+	// If the program has already started, the agent takes this answer as the report of its exit.
 	a := failed(fmt.Errorf("join the user namespace: %w", err))
 	var killed killedError
 	if errors.As(err, &killed) {
@@ -56,7 +57,8 @@ func runInOwner(owned *os.File) error {
 		return err
 	}
 
-	// Go has raised the limit of open files. Exec restores it, even if it fails.
+	// Go raises the limit on open files at startup. Exec restores the original limit, even when it
+	// fails.
 	syscall.Exec("", nil, nil)
 
 	// The child is in the same process group, and passes the signals on.
@@ -67,12 +69,12 @@ func runInOwner(owned *os.File) error {
 		return err
 	}
 
-	// The streams end when the program closes them.
+	// Close this process's copies, so that the streams end when the program closes them.
 	for _, stream := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
 		stream.Close()
 	}
 
-	child, _ := os.FindProcess(int(pid)) // there are no errors on unix
+	child, _ := os.FindProcess(int(pid)) // never fails on Unix
 	state, err := child.Wait()
 	if err != nil {
 		return err
@@ -105,7 +107,7 @@ func newJoiningChild(owned *os.File) (*joiningChild, error) {
 		return nil, err
 	}
 
-	// No errors: these strings have no NUL.
+	// These calls can't fail, because the strings contain no NUL.
 	path, _ := syscall.BytePtrFromString("/proc/self/exe")
 	argv, _ := syscall.SlicePtrFromStrings(os.Args)
 	env, _ := syscall.SlicePtrFromStrings(os.Environ())

@@ -9,8 +9,9 @@ import (
 // AllowMounts makes a process start in a mount namespace of its own, with the rights that MountLayers needs.
 func AllowMounts(sys *syscall.SysProcAttr) { isolate(sys, false) }
 
-// MountLayers mounts an overlay in a process that has started with AllowMounts. Its upper directory records changes
-// as that of a Box does, so it can later be a layer of an Image. MountLayers changes the current directory.
+// MountLayers mounts an overlay at the path at, in a process that was started with AllowMounts. The
+// upper directory records changes in the same format as a Box's, so it can later be a layer of an
+// Image. MountLayers changes the current directory.
 func MountLayers(o *Overlay, at string) error {
 	if err := mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return err
@@ -18,7 +19,8 @@ func MountLayers(o *Overlay, at string) error {
 	return o.mount(at)
 }
 
-// LayerFormat names the way in which the overlays of this agent record changes. Layers of two formats do not mix.
+// LayerFormat identifies the format in which this agent's overlays record changes. Layers of
+// different formats cannot be combined.
 func LayerFormat() string {
 	if !isRoot() {
 		return userAttributes

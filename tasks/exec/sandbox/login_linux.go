@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// The fields of a line of /etc/passwd. A line of /etc/group has the first two at the same places.
+// Field positions in a line of /etc/passwd. In /etc/group, the name and the id are in the same
+// positions.
 const (
 	nameField  = 0
 	idField    = 2
@@ -36,10 +37,11 @@ func findAccount(file, nameOrID string) account {
 // isOrdinary reports whether the entry exists, and is not root's.
 func (a account) isOrdinary() bool { return a[idField] != "" && a[idField] != "0" }
 
-// logIn returns the passwd and group files of an image in which the task takes the place of Image.Login. It sets the
-// LoginVariables in this process.
+// logIn returns the image's passwd and group files, changed so that the task's uid and gid have the
+// name and home of the user in Image.Login. It also sets the LoginVariables in this process.
 //
-// The task keeps ownName in place of root's. A script that believes to be root tries to change its user, and fails.
+// If that user is root, the task is called ownName instead. A script that believes it is root would
+// try to switch users, and fail.
 func (o *order) logIn(passwd, groups, ownName string) (newPasswd, newGroups string) {
 	userPart, groupPart, _ := strings.Cut(o.Box.Image.Login, ":")
 	user := findAccount(passwd, cmp.Or(userPart, "0"))
@@ -55,7 +57,7 @@ func (o *order) logIn(passwd, groups, ownName string) (newPasswd, newGroups stri
 	}
 
 	home := cmp.Or(user[homeField], "/")
-	os.Setenv("HOME", home) // an error: the entry has a NUL byte, and the variable stays unset
+	os.Setenv("HOME", home) // fails if the entry has a NUL byte, and HOME then stays unset
 	os.Setenv("USER", name)
 	os.Setenv("LOGNAME", name)
 
@@ -65,15 +67,17 @@ func (o *order) logIn(passwd, groups, ownName string) (newPasswd, newGroups stri
 	return withFirstLine(passwd, userLine), withFirstLine(groups, groupLine)
 }
 
-// withFirstLine returns a file that begins with an entry, which hides others of that name or id. These stay, because
-// the tasks of a setup look for the image's user in the file that the setup has left.
+// withFirstLine puts an entry at the top of a passwd or group file, where it hides later entries
+// with the same name or id. The later entries are kept, because tasks that use a setup look up the
+// image's user in the file that the setup left behind.
 func withFirstLine(file, line string) string { return line + strings.TrimPrefix(file, line) }
 
-// makeOwnDirs makes the home of Image.Login and Image.WorkDir. The process is in the image, with the rights of the task.
+// makeOwnDirs creates Image.WorkDir and the home directory of Image.Login. It must run inside the
+// image, with the task's privileges.
 func (i *Image) makeOwnDirs() {
 	for _, dir := range []string{os.Getenv("HOME"), i.WorkDir} {
 		if dir != "" {
-			os.MkdirAll(dir, 0o755) // an error: the program or its start reports the missing directory
+			os.MkdirAll(dir, 0o755) // if this fails, the program or its start reports the missing directory
 		}
 	}
 }

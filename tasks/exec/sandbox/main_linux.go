@@ -13,9 +13,10 @@ import (
 // failedStatus is the exit status of a helper process that has started no program. The agent does not report it.
 const failedStatus = 125
 
-// Launcher starts the program of a Request in the helper process, which has the mounts and the user by then.
-// If asChild is false, it replaces the process. Otherwise it starts a child with a process group of its own.
-// A refusal says why the program could not be started.
+// Launcher starts Request.Program. It is called in the helper process, after the mounts have been
+// made and the user has been switched. If asChild is false, the program replaces the helper.
+// Otherwise it starts as a child in its own process group. If the program can't be started, refusal
+// says why.
 type Launcher func(program []byte, asChild bool) (pid int, refusal []byte)
 
 // Main is the main function of the helper process.
@@ -56,7 +57,7 @@ func Main(launch Launcher) int {
 		return 0
 	}
 
-	file.Close() // an error: it is nil
+	file.Close() // harmless if it is nil
 	if o.Box.Image != nil {
 		o.Box.Image.makeOwnDirs()
 		o.Box.Image.linkHome(o.Home)
@@ -68,7 +69,8 @@ func Main(launch Launcher) int {
 	return failedStatus
 }
 
-// prepare makes the mounts and gives up the rights for that. It returns the file for the first answer.
+// prepare makes or joins the mounts, and then drops the privileges that this needed. It returns the
+// file to send with the first answer.
 func (o *order) prepare(socket *os.File) (*os.File, error) {
 	if o.Join {
 		return nil, o.join(socket)
@@ -87,15 +89,17 @@ func (o *order) prepare(socket *os.File) (*os.File, error) {
 	return merged, os.Chdir("/")
 }
 
-// makeMounts fills the new namespace of this thread, and returns Box.merged.
+// makeMounts makes the Box's mounts in this thread's new namespace. It returns the directory that
+// the agent keeps open as Box.merged.
 func (o *order) makeMounts() (*os.File, error) {
-	// Mounts of the host still arrive here, as an automounter needs, and none go back.
+	// Let the host's mounts propagate into this namespace, as an automounter needs, but not the
+	// other way.
 	if err := mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return nil, err
 	}
 
 	if !isRoot() && o.Box.Image == nil {
-		adoptSSHSettings() // after an error only ssh fails, and says why
+		adoptSSHSettings() // if this fails, only ssh is affected, and it says why
 	}
 
 	enter := o.enterOverlay
@@ -129,7 +133,7 @@ func (o *order) enterOverlay() (merged *os.File, err error) {
 	return os.Open(o.Box.Dir)
 }
 
-// dropRights leaves the thread with the rights of the task's user.
+// dropRights reduces this thread's privileges to those of the task's user.
 func (o *order) dropRights() error {
 	inImage := o.Box.Image != nil
 	if inImage {
@@ -177,7 +181,7 @@ func (o *order) forbidSetID() error {
 func forbidNewRights() error {
 	for capability := uintptr(0); ; capability++ {
 		err := unix.Prctl(unix.PR_CAPBSET_DROP, capability, 0, 0, 0)
-		if err == unix.EINVAL { // past the last one
+		if err == unix.EINVAL { // past the last capability
 			break
 		}
 		if err != nil {
@@ -187,7 +191,8 @@ func forbidNewRights() error {
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
 }
 
-// joinGroups gives the further groups of the user, and no others, to the threads that set affects.
+// joinGroups replaces the supplementary groups with u.Groups. set is a setgroups function, which
+// determines whether one thread or all are affected.
 func (u *User) joinGroups(set func([]int) error) error {
 	var groups []int
 	for _, g := range u.Groups {
@@ -232,7 +237,7 @@ func serveAsInit(socket *os.File, program []byte, launch Launcher) int {
 		}
 	}()
 
-	// The agent sends nothing more, so the read returns when the agent has died.
+	// Exit when the agent dies. It sends nothing more, so the read returns only then.
 	go func() {
 		socket.Read(make([]byte, 1))
 		os.Exit(failedStatus)
@@ -250,7 +255,8 @@ func serveAsInit(socket *os.File, program []byte, launch Launcher) int {
 	}
 }
 
-// reportStart sends a pidfd of the program, since its id is another one outside of the namespace.
+// reportStart tells the agent that the program has started. It sends a pidfd, because the program
+// has a different pid outside the namespace.
 func reportStart(socket *os.File, pid int) error {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {

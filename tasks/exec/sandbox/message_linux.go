@@ -23,26 +23,29 @@ const (
 type order struct {
 	Box     Box
 	User    *User
-	Home    string // of the user in an image
+	Home    string // the user's home directory in an image
 	Program []byte // for the Launcher; empty: the helper tests the mounts and exits
 
 	LendBinary bool // the helper only answers with a read-only descriptor of its binary
 	Hold       bool // the helper mounts, and then only keeps its namespaces alive
 
-	JoinOwner bool     // the order comes with a namespace, see joinOwner
-	Join      bool     // an empty answer follows for each namespace to join, with its file
-	Login     []string // with Join: answer.Login of the helper that has made them
+	JoinOwner bool     // a namespace is attached; join the user namespace that owns it (joinOwner)
+	Join      bool     // join namespaces, which follow as files attached to empty answers
+	Login     []string // with Join: answer.Login from the helper that created the namespaces
 
 	view *os.File // the mount of Image.View, which comes with the order
 }
 
-// answer is a message from the helper process. The first answer reports the mounts, and carries the merged
-// directory. The second reports the start, and carries a pidfd of the program; without an image, the socket
-// closes instead if the program starts. The third reports the end of a program in an image.
+// answer is a message from the helper process to the agent. There are up to three:
+//
+//  1. The mounts are ready. The merged directory is attached.
+//  2. The program has started. Its pidfd is attached. Without an image, a successful start closes
+//     the socket instead.
+//  3. The program in an image has ended.
 type answer struct {
-	Failure string // of the helper's own steps
+	Failure string // set if one of the helper's own steps failed
 	Errno   syscall.Errno
-	HostDir *HostDirError // the Failure, if it is one of these
+	HostDir *HostDirError // set if the Failure is a HostDirError
 
 	Login   []string // the LoginVariables, as NAME=value
 	Refusal []byte   // from the Launcher
@@ -71,8 +74,8 @@ func (e *helperError) Unwrap() error { return e.errno }
 // lengthBytes is the size of the length that precedes each message.
 const lengthBytes = 4
 
-// send writes a message to a socket, with a file unless that is nil. The encoding is gob, because arguments
-// and paths need not be UTF-8.
+// send writes a message to a socket, and attaches file unless it is nil. The encoding is gob,
+// because arguments and paths need not be UTF-8.
 func send(socket *os.File, message any, file *os.File) error {
 	if file == nil {
 		return sendAll(socket, message, nil)
@@ -82,10 +85,10 @@ func send(socket *os.File, message any, file *os.File) error {
 	return sendAll(socket, message, []int{int(file.Fd())})
 }
 
-// maxFiles bounds the files of a message.
+// maxFiles is the most files that can be attached to one message.
 const maxFiles = 32
 
-// sendAll is send for any number of files.
+// sendAll writes a message to a socket, with up to maxFiles file descriptors attached.
 func sendAll(socket *os.File, message any, descriptors []int) error {
 	var body bytes.Buffer
 	if err := gob.NewEncoder(&body).Encode(message); err != nil {
@@ -124,7 +127,8 @@ func receive(socket *os.File, message any) (*os.File, error) {
 	return files[0], nil
 }
 
-// receiveAll is receive for any number of files.
+// receiveAll reads a message, and returns all the files attached to it. The error is io.EOF if the
+// other side has closed the socket.
 func receiveAll(socket *os.File, message any) ([]*os.File, error) {
 	length, files, err := receiveLength(socket)
 	if err != nil {
@@ -143,7 +147,7 @@ func receiveAll(socket *os.File, message any) ([]*os.File, error) {
 	return files, nil
 }
 
-// receiveLength reads the beginning of a message.
+// receiveLength reads the length that precedes a message, and the files attached to it.
 func receiveLength(socket *os.File) (length uint32, files []*os.File, err error) {
 	var head [lengthBytes]byte
 	control := make([]byte, unix.CmsgSpace(4*maxFiles))

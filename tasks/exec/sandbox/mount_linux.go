@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// noRights are the flags of a mount whose files give no rights.
+// noRights are the mount flags that disable set-id bits and device files.
 const noRights = unix.MS_NOSUID | unix.MS_NODEV
 
 // mount is mount(2) with an error that names the step.
@@ -23,7 +23,8 @@ func mount(source, target, kind string, flags uintptr, options string) error {
 	return nil
 }
 
-// cloneMount returns a mount of path and of the mounts below it, with more attributes. It is attached nowhere.
+// cloneMount returns a detached copy of the mount at path and the mounts below it, with the given
+// MOUNT_ATTR flags added.
 func cloneMount(path string, attributes uint64) (*os.File, error) {
 	fd, err := unix.OpenTree(unix.AT_FDCWD, path, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC|unix.AT_RECURSIVE)
 	if err != nil {
@@ -31,7 +32,8 @@ func cloneMount(path string, attributes uint64) (*os.File, error) {
 	}
 	tree := os.NewFile(uintptr(fd), path)
 
-	// A later mount of the host would arrive without the attributes.
+	// Make the copy private, because mounts that propagated from the host later would lack the
+	// attributes.
 	attr := &unix.MountAttr{Attr_set: attributes, Propagation: unix.MS_PRIVATE}
 	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH|unix.AT_RECURSIVE, attr); err != nil {
 		tree.Close()
@@ -40,7 +42,7 @@ func cloneMount(path string, attributes uint64) (*os.File, error) {
 	return tree, nil
 }
 
-// bind shows source at target, with more attributes.
+// bind mounts source at target, with the given MOUNT_ATTR flags added.
 func bind(source, target string, attributes uint64) error {
 	tree, err := cloneMount(source, attributes)
 	if err != nil {
@@ -69,7 +71,8 @@ func (o *Overlay) mount(at string) error {
 		return err
 	}
 
-	// The options name the directories by descriptors. Paths may have commas and colons, and must fit into one page.
+	// Refer to the directories by descriptor number. Their paths may contain commas and colons, and
+	// the options must fit into one page.
 	var names []string
 	for _, dir := range slices.Concat(o.Lower, []string{o.Upper, o.Work}) {
 		f, err := os.OpenFile(dir, unix.O_PATH|unix.O_DIRECTORY, 0)
@@ -94,8 +97,9 @@ func (o *Overlay) mount(at string) error {
 // userAttributes is the option of an overlay in a user namespace.
 const userAttributes = "userxattr"
 
-// attributeOption returns the option that says how an overlay records changes of directories. Only the
-// host's root can have redirects. Without them, the rename of a lower directory fails with EXDEV.
+// attributeOption returns the mount option that determines how an overlay records changes to
+// directories. Only the host's root can use redirects. Without them, renaming a lower directory
+// fails with EXDEV.
 func attributeOption() string {
 	ids, _ := os.ReadFile("/proc/self/uid_map")
 	if slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"}) {

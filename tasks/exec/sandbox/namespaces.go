@@ -2,8 +2,9 @@ package sandbox
 
 import "os"
 
-// namespaces are those that a helper process has made. The agent opens them before a program runs, so a task
-// cannot lead a joining process into namespaces of its own.
+// namespaces are open handles to the namespaces that a helper process has created. The agent opens
+// them before the program runs, so that a task cannot trick a joining process into entering
+// namespaces that the task made.
 type namespaces struct {
 	files []*os.File // in the order of Box.namespaceKinds
 	err   error      // why they could not be opened
@@ -18,9 +19,12 @@ func closeFiles(files []*os.File) {
 	}
 }
 
-// Joined returns a Box whose programs run beside the current program of b, in the same mounts. Any number of them
-// may run at once. That program needs Request.Joinable. The result is valid until b is closed or starts another program,
-// and needs no Close. It is nil for a nil Box.
+// Joined returns a Box whose programs run beside the current program of b, in the same mounts. The
+// current program must have been started with Request.Joinable. Any number of joined programs may
+// run at once.
+//
+// The result is valid until b is closed or starts another program, and needs no Close. It is nil if
+// b is nil.
 func (b *Box) Joined() *Box {
 	if b == nil {
 		return nil

@@ -17,7 +17,8 @@ import (
 // returns nil if that works. dir must exist, on the file system that real overlays will use.
 func ProbeOverlay(dir string, u *User) *Unavailable { return probe(dir, u, false) }
 
-// ProbeImage is ProbeOverlay for a Box with an Image.
+// ProbeImage checks whether u can run programs in images on this host, by mounting a test image
+// below dir. It returns nil if that works. The arguments are the same as for ProbeOverlay.
 func ProbeImage(dir string, u *User) *Unavailable { return probe(dir, u, true) }
 
 func probe(dir string, u *User, image bool) *Unavailable {
@@ -65,8 +66,8 @@ func tryBox(dir string, u *User, image bool) error {
 	})
 }
 
-// tryWriting replaces a lower directory in the overlay of a probe. Some file systems allow the mount, and lack
-// the whiteouts or extended attributes for this.
+// tryWriting tests a probe's overlay by replacing a directory from its lower layer. Some file
+// systems allow the mount, but lack the whiteouts or extended attributes that this needs.
 func tryWriting(merged *os.File) *answer {
 	if merged == nil { // the Box has no overlay
 		return &answer{}
@@ -101,9 +102,9 @@ type host struct {
 	root       bool
 	container  bool
 	oldKernel  bool
-	appArmor   bool   // it restricts user namespaces
-	offSetting string // a sysctl that turns user namespaces off, with the value that turns them on
-	fileSystem string // of the directory, if it cannot hold an upper directory
+	appArmor   bool   // AppArmor restricts user namespaces
+	offSetting string // if a sysctl disables user namespaces, the NAME=value that enables them
+	fileSystem string // the directory's file system, if it is in unfitFileSystems
 }
 
 // unfitFileSystems cannot hold the upper directory of an overlay.

@@ -8,27 +8,31 @@ import (
 	"strings"
 )
 
-// Project shows a directory of the Box at further paths.
+// Project mounts a subdirectory of the Box's work directory at additional paths.
 type Project struct {
-	// Copy is a directory that first appears at Box.Dir, on a host. It may be empty.
+	// Copy, if set, is a directory that is first mounted at Box.Dir. It is used only without an
+	// Image.
 	Copy string
-	// Shared is a directory that then appears read-only in Box.Dir, over the one with its last name. It may be empty.
+	// Shared, if set, is a directory that is mounted read-only after Copy. It covers the directory
+	// in Box.Dir that has the same base name.
 	Shared string
 
-	// Sub is the name of the directory in Box.Inside.
+	// Sub is the name of the project's directory within the work directory (Box.Inside).
 	Sub string
-	// Paths are absolute and clean. They need not exist.
+	// Paths are where the directory is mounted. They must be absolute and clean, but need not
+	// exist.
 	Paths []string
 
-	// Umask is that of the programs, in octal. Any other text changes nothing.
+	// Umask is the umask for the programs, in octal. An empty or invalid value is ignored.
 	Umask string
 
-	// Private has files and directories of the host that a path must neither contain nor lie in.
+	// Private lists files and directories on the host that must not overlap with any of the Paths.
 	Private []string
 }
 
 var (
-	// systemTrees take no project at any depth, apart from below userTrees.
+	// systemTrees are directories in which no project may be mounted, at any depth, except below
+	// one of the userTrees.
 	systemTrees = []string{
 		"/bin", "/boot", "/dev", "/etc", "/gnu", "/lib", "/lib32", "/lib64", "/libx32", "/nix", "/proc", "/run", "/sbin",
 		"/snap", "/sys", "/usr", "/var/run",

@@ -14,14 +14,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ProbeProject shows an empty directory below dir at the paths of p, for u. It returns nil if that works.
+// ProbeProject checks whether a project can be mounted at p.Paths for u, by mounting an empty
+// directory that it creates in dir. It returns nil if that works.
 func ProbeProject(dir string, u *User, p Project) *Unavailable {
 	empty, err := os.MkdirTemp(dir, ".probe-")
 	if err != nil {
 		return explain(err, host{})
 	}
 	defer os.Remove(empty)
-	os.Chmod(empty, 0o755) // after an error, the user cannot enter it
+	os.Chmod(empty, 0o755) // if this fails, the user cannot enter it
 
 	p.Sub = filepath.Base(empty)
 	b := &Box{Dir: dir, Project: &p}
@@ -77,14 +78,15 @@ func (o *order) showProject() error {
 	}
 	defer unix.Umask(umask)
 
-	// The directory above it belongs to the task's user, who could have put a link there.
+	// Don't follow a symlink here. The parent directory belongs to the task's user, who could have
+	// put one there.
 	source, err := os.OpenFile(path.Join(o.Box.Inside(), p.Sub), unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
 
-	// A stand-in for the root detaches the source, so all clones come first.
+	// Make all clones first, because replacing the root with a stand-in detaches the source.
 	var clones []*os.File
 	for range p.Paths {
 		clone, err := cloneMount(descriptorPath(int(source.Fd())), noRightsAttr)
@@ -110,10 +112,10 @@ func (o *order) showProject() error {
 	return nil
 }
 
-// location is a path, divided where it ends for the task's user.
+// location is a path, split into the part that the task's user can reach and the rest.
 type location struct {
-	dir      string   // exists, and has no links
-	missing  []string // the further elements
+	dir      string   // the leading part, which exists; symlinks are resolved
+	missing  []string // the remaining path elements
 	isClosed bool     // the user may not enter dir
 }
 
@@ -147,7 +149,7 @@ func (o *order) checkAccess(dir string, access uint64) error {
 	return unix.Close(fd)
 }
 
-// showAt attaches a mount at a location.
+// showAt mounts project at l, creating a mount point for it if necessary.
 func (o *order) showAt(l location, project *os.File) error {
 	if err := o.checkLocation(l); err != nil {
 		return err
@@ -186,7 +188,9 @@ func (o *order) checkLocation(l location) error {
 	return nil
 }
 
-// addMountPoint makes an empty directory appear in dir. The root of an image belongs to the task, so it may change.
+// addMountPoint creates an empty directory called name in dir. On the host it uses a stand-in, so
+// that nothing really changes. An image's root belongs to the task, so there it creates the
+// directory itself, unless dir is read-only.
 func (o *order) addMountPoint(dir, name string) error {
 	if o.Box.Image == nil {
 		return o.replaceByStandIn(dir, name)

@@ -1,12 +1,15 @@
 package sandbox
 
-// Protection forbids a program that has no Box to write to some directories. It needs Landlock, and no rights.
+// Protection keeps a program that has no Box from writing to certain directories. It needs
+// Landlock, but no privileges.
 //
-// Landlock can only allow whole trees. So the entries beside the path to a protected directory stay writable, but the
-// program can neither add nor remove an entry in a directory on that path. Set-id programs gain no rights.
+// Landlock can only allow access to whole trees. The other entries in the ancestors of a protected
+// directory therefore stay writable, but the program can neither add nor remove entries in those
+// ancestors. Set-id programs gain no privileges.
 type Protection struct {
 	// Dirs are the protected directories. Their paths are absolute and have no links.
 	Dirs []string
-	// Except has paths that stay writable even in a protected directory. One that contains such a directory is ignored.
+	// Except lists paths that stay writable even inside a protected directory. A path that contains
+	// a protected directory is ignored.
 	Except []string
 }

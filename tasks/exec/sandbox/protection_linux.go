@@ -13,7 +13,7 @@ import (
 
 // The versions of Landlock.
 const (
-	landlockWithRename   = 2 // before it, no file can move to another directory
+	landlockWithRename   = 2 // earlier versions don't let files move between directories
 	landlockWithTruncate = 3
 )
 
@@ -43,7 +43,8 @@ func landlockVersion() int {
 	return int(version)
 }
 
-// Start calls start on a thread with the protection, which the processes that it starts inherit. p may be nil.
+// Start calls start on a thread to which the protection has been applied, so that the processes it
+// starts inherit the protection. If p is nil, it simply calls start.
 func (p *Protection) Start(start func() (pid int, err error)) (pid int, err error) {
 	if p == nil {
 		return start()
@@ -52,7 +53,7 @@ func (p *Protection) Start(start func() (pid int, err error)) (pid int, err erro
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // without an unlock, so that the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
 
 		if err = p.restrictThread(); err != nil {
 			err = fmt.Errorf("forbid writes to %.200s: %w", p.Dirs[0], err)
@@ -110,7 +111,7 @@ func (p *Protection) writablePaths(closed []string) (paths []string) {
 			continue
 		}
 
-		entries, _ := os.ReadDir(dir) // after an error, its entries are read-only
+		entries, _ := os.ReadDir(dir) // if this fails, its entries stay read-only
 		for _, e := range entries {
 			paths = append(paths, filepath.Join(dir, e.Name()))
 		}
@@ -121,12 +122,13 @@ func (p *Protection) writablePaths(closed []string) (paths []string) {
 // ruleset is a set of Landlock's rules. It forbids all writes that no rule allows.
 type ruleset struct {
 	fd     int
-	rights uint64        // those that this kernel knows
-	closed []os.FileInfo // the directories that get no rule, under any name
+	rights uint64        // the write rights that this kernel supports
+	closed []os.FileInfo // directories that must get no rule, whatever path leads to them
 }
 
 func newRuleset() (*ruleset, error) {
-	// The kernel accepts the first field of unix.LandlockRulesetAttr alone. Its name differs between versions of that package.
+	// Pass only the first field of unix.LandlockRulesetAttr, which the kernel accepts. The field's
+	// name differs between versions of package unix.
 	var rights uint64 = fileWrites | dirWrites
 	if landlockVersion() < landlockWithTruncate {
 		rights &^= unix.LANDLOCK_ACCESS_FS_TRUNCATE

@@ -9,9 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file has the steps for the image of a snapshot: its view, and its files below the mounts of the task.
+// This file has the extra steps for an image made from a snapshot: mounting its View, and keeping
+// its files visible where the task's mounts would cover them.
 
-// attachView returns the mount for the order of a helper process, or nil.
+// attachView returns a mount of the image's View to send to the helper process with the given pid.
+// It returns nil if there is no View.
 func (b *Box) attachView(helper int) (*os.File, error) {
 	if b.Image == nil || b.Image.view == nil {
 		return nil, nil
@@ -19,7 +21,8 @@ func (b *Box) attachView(helper int) (*os.File, error) {
 	return b.Image.view.Attach(helper)
 }
 
-// layersWithView attaches the view, if there is one, and returns the layers with it.
+// layersWithView returns the image's layers. If there is a View, it mounts the View and adds it as
+// the lowest layer.
 func (o *order) layersWithView() ([]string, error) {
 	image := o.Box.Image
 	if o.view == nil {
@@ -37,7 +40,8 @@ func (o *order) layersWithView() ([]string, error) {
 	return append([]string{at}, image.Layers...), nil
 }
 
-// mountTmp mounts the /tmp of the Box at that of the image.
+// mountTmp mounts Image.Tmp over the image's own /tmp, which is at the path at. With KeepsTmp, the
+// covered entries stay visible.
 func (o *order) mountTmp(at string) error {
 	image := o.Box.Image
 	if err := os.MkdirAll(image.Tmp(), fs.ModeSticky|0o777); err != nil {
@@ -65,7 +69,9 @@ func (o *order) mountTmp(at string) error {
 	return keepVisible(kept, func() error { return bind(image.Tmp(), at, noRightsAttr) })
 }
 
-// makeStandIn makes a mount point for an entry, or a copy of a link. An earlier program may have put another kind of entry there.
+// makeStandIn creates a mount point for entry at the path at, or a copy if entry is a symlink.
+// needsMount is false for a symlink, and if an earlier program has left a different kind of file at
+// that path.
 func makeStandIn(entry, at string, kind fs.FileMode) (needsMount bool, err error) {
 	switch kind {
 	case fs.ModeSymlink:
@@ -84,7 +90,8 @@ func makeStandIn(entry, at string, kind fs.FileMode) (needsMount bool, err error
 	return statErr == nil && info.Mode().Type() == kind, err
 }
 
-// keepVisible calls cover, which mounts something above some paths, and then shows these again.
+// keepVisible calls cover, which mounts something over the given paths, and then mounts the
+// original contents of each path on top again.
 func keepVisible(paths []string, cover func() error) error {
 	var clones []*os.File
 	for _, at := range paths {
@@ -116,7 +123,8 @@ func (b *Box) inProject() []string {
 	return b.Image.InProject
 }
 
-// linkHome makes Image.HomeLinks. The process is in the image, with the rights of the task. An error costs only a cache.
+// linkHome creates the symlinks in Image.HomeLinks. It must run inside the image, with the task's
+// privileges. Errors are ignored, because the task then only loses a cache.
 func (i *Image) linkHome(home string) {
 	for _, name := range i.HomeLinks {
 		at := path.Join(home, name)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sshSettings are the places of the host's settings for ssh.
+// sshSettings are the possible paths of the host's ssh client configuration.
 var sshSettings = []string{"/etc/ssh/ssh_config", "/usr/etc/ssh/ssh_config"}
 
 // settingsFile is a file with settings for ssh.
@@ -21,15 +21,17 @@ type settingsFile struct {
 	mode fs.FileMode
 }
 
-// includedFiles has the files that the settings of ssh include, by their paths without links.
+// includedFiles are the files that the ssh configuration includes, keyed by path with symlinks
+// resolved.
 type includedFiles map[string]settingsFile
 
-// adoptSSHSettings covers the files that the host's settings for ssh include with copies that belong to the user. In a
-// user namespace the originals seem to belong to nobody, and ssh then refuses to start.
+// adoptSSHSettings mounts copies owned by the user over the files that the host's ssh configuration
+// includes. In a user namespace the originals appear to belong to nobody, and ssh then refuses to
+// start.
 func adoptSSHSettings() error {
 	files := includedFiles{}
 	for _, path := range sshSettings {
-		text, _ := os.ReadFile(path) // an error: ssh does not read it either
+		text, _ := os.ReadFile(path) // if this fails, ssh can't read it either
 		files.addIncludes(string(text), filepath.Dir(path))
 	}
 	if len(files) == 0 {
@@ -92,12 +94,13 @@ func (files includedFiles) add(path, dir string) {
 		return
 	}
 
-	// With its mode, ssh still rejects a file that others can write.
+	// Keep the mode, so that ssh still rejects a file that others can write.
 	files[path] = settingsFile{text: text, mode: info.Mode().Perm()}
 	files.addIncludes(string(text), dir)
 }
 
-// mountCopies returns a read-only mount of a copy of each file, by its path. The mounts are attached nowhere.
+// mountCopies copies each file to a tmpfs, and returns detached read-only mounts of the copies,
+// keyed by the original paths.
 func (files includedFiles) mountCopies() (map[string]*os.File, error) {
 	store, err := newTmpfs("700")
 	if err != nil {
@@ -105,7 +108,8 @@ func (files includedFiles) mountCopies() (map[string]*os.File, error) {
 	}
 	defer store.Close()
 
-	// Most kernels clone only from an attached mount, so it covers a directory for a moment.
+	// Most kernels can clone only from an attached mount, so attach the tmpfs briefly over one of
+	// the directories.
 	paths := slices.Sorted(maps.Keys(files))
 	dir := filepath.Dir(paths[0])
 	if err := attach(store, dir); err != nil {

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inventParents covers a directory with a read-only one that has only one path.
+// inventParents mounts a read-only tmpfs over dir, which contains only the nested directories given
+// by elements.
 func inventParents(dir string, elements []string) error {
 	top, err := newTmpfs("755")
 	if err != nil {
@@ -30,7 +31,8 @@ func inventParents(dir string, elements []string) error {
 	return attach(top, dir)
 }
 
-// replaceByStandIn covers a directory with one that has the same entries, and an empty directory called added.
+// replaceByStandIn mounts a stand-in over dir: a tmpfs with the same entries, plus an empty
+// directory whose name is added.
 func (o *order) replaceByStandIn(dir, added string) error {
 	original, err := o.openForListing(dir)
 	if err != nil {
@@ -77,7 +79,8 @@ func (o *order) replaceByStandIn(dir, added string) error {
 	return pivot(descriptorPath(int(standIn.Fd())))
 }
 
-// openForListing opens a directory that the task's user may enter. The helper's own rights decide whether it can be read.
+// openForListing opens dir so that its entries can be read. The task's user must be allowed to
+// enter it, but the helper reads it with its own privileges.
 func (o *order) openForListing(dir string) (*os.File, error) {
 	reached, err := o.openAsUser(dir, unix.O_PATH)
 	if err != nil {
@@ -106,7 +109,8 @@ func (o *order) modeOfStandIn(original *os.File) string {
 	return "755"
 }
 
-// repeatEntry shows an entry of one open directory in another. It follows no link, and wakes no automounter.
+// repeatEntry makes the entry e of the directory from appear in the directory to, by a bind mount
+// or a copy of a symlink. It doesn't follow symlinks or trigger an automounter.
 func repeatEntry(from, to int, e fs.DirEntry) error {
 	name := e.Name()
 	if e.Type() == fs.ModeSymlink {
@@ -136,7 +140,8 @@ func repeatEntry(from, to int, e fs.DirEntry) error {
 	return unix.MoveMount(clone, "", to, name, unix.MOVE_MOUNT_F_EMPTY_PATH)
 }
 
-// isUnusable reports whether an error is that of an entry which the task could not have opened anyway.
+// isUnusable reports whether err means that a directory entry is missing or inaccessible, so that
+// the task could not have opened it anyway.
 func isUnusable(err error) bool {
 	return slices.Contains([]error{unix.ENOENT, unix.EACCES, unix.ENOTCONN, unix.ESTALE}, err)
 }
@@ -163,7 +168,7 @@ func newTmpfs(mode string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "tmpfs"), nil
 }
 
-// makeReadOnly changes a mount, and not those below it.
+// makeReadOnly makes a mount read-only, without affecting the mounts below it.
 func makeReadOnly(mount *os.File) error {
 	attr := &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}
 	return os.NewSyscallError("mount_setattr", unix.MountSetattr(int(mount.Fd()), "", unix.AT_EMPTY_PATH, attr))

@@ -16,26 +16,28 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
-// reportWait bounds the wait for process 1 to report a program that was killed.
+// reportWait is how long KillProgram waits for process 1 to report the exit of the killed program.
 const reportWait = time.Second
 
 var errRootInImage = errors.New("a task in an image never runs as root")
 
-// ErrInterrupted is the error of Start after Request.Interrupt.
+// ErrInterrupted is returned by Start if Request.Interrupt is closed before the program runs.
 var ErrInterrupted = errors.New("the start was interrupted")
 
 // Request says what to start in a Box.
 type Request struct {
-	Program []byte // for the Launcher of Main
+	Program []byte // opaque data that is passed to the Launcher
 	User    *User  // nil: the agent's own
-	Home    string // the user's directory in /etc/passwd of an image
+	Home    string // the user's home directory, for /etc/passwd in an image
 
 	Joinable bool // further programs may run beside this one, see Box.Joined
 
-	// Interrupt ends a start in an image with a View, which waits for the files that it reads. It may be nil.
+	// Interrupt aborts the start when it is closed. It applies only to an image with a View, where
+	// the start may have to wait for the files that it reads. It may be nil.
 	Interrupt <-chan struct{}
 
-	// Files are the standard three, and any from the number 5 on. Sys has the process group and the cgroup, and no Credential.
+	// Files are the program's descriptors: the standard three, and any extra ones from number 5 on.
+	// Sys sets its process group and cgroup, and must have no Credential.
 	Files []uintptr
 	Sys   syscall.SysProcAttr
 
@@ -50,8 +52,9 @@ type Refused struct{ Reason []byte }
 // Error returns a fixed text, since only the Launcher's package can read the reason.
 func (*Refused) Error() string { return "the program was not started" }
 
-// Start starts a program in the Box, and returns when it runs. Without HasInit, the helper process has
-// become the program, and the Init is nil.
+// Start starts a program in the Box, and returns once it is running. If HasInit is true, Start
+// returns the Init that represents the helper process. Otherwise the helper has become the program,
+// and the Init is nil.
 func (b *Box) Start(r *Request) (*Init, error) {
 	h, err := b.mount(&order{User: r.User, Home: r.Home, Program: r.Program}, r)
 	if err != nil {
@@ -74,7 +77,8 @@ func (b *Box) Start(r *Request) (*Init, error) {
 	return &Init{socket: h.socket, pidfd: pidfd, Program: pidOf(pidfd), ended: make(chan struct{})}, nil
 }
 
-// mount starts a helper process with an order for the Box, and returns when that process is in the mounts.
+// mount starts a helper process and sends it the order o. It returns once the helper has made or
+// joined the Box's mounts.
 func (b *Box) mount(o *order, r *Request) (*helperProcess, error) {
 	b.Close() // two mounts must not share an upper directory
 
@@ -104,7 +108,7 @@ func (b *Box) mount(o *order, r *Request) (*helperProcess, error) {
 type helperProcess struct {
 	pid    int
 	socket *os.File
-	made   *namespaces // nil without Request.Joinable and without a Project
+	made   *namespaces // set only with Request.Joinable or a Project
 }
 
 // startHelper starts a helper process, and sends it the order. It has new namespaces unless the Box joins others.
@@ -159,9 +163,9 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 		h.abort()
 		return nil, err
 	}
-	defer view.Close() // an error: it is nil
+	defer view.Close() // harmless if it is nil
 
-	// An error: the helper has ended, which await reports.
+	// Sending fails only if the helper has ended, which await reports.
 	if joined := o.Box.joins; joined != nil {
 		joined.sendOrder(h.socket, o)
 	} else {
@@ -193,7 +197,8 @@ func (h *helperProcess) await() (*os.File, error) {
 	return file, nil
 }
 
-// interruptOf returns nil for a start that cannot take long.
+// interruptOf returns r.Interrupt if the image has a View. Otherwise the start cannot take long,
+// and it returns nil.
 func (b *Box) interruptOf(r *Request) <-chan struct{} {
 	if b.Image == nil || b.Image.view == nil {
 		return nil
@@ -201,7 +206,8 @@ func (b *Box) interruptOf(r *Request) <-chan struct{} {
 	return r.Interrupt
 }
 
-// awaitUnless is await that gives up when a channel is closed. The caller then aborts the process.
+// awaitUnless reads the helper's next answer, as await does, but returns ErrInterrupted if
+// interrupt is closed first. The caller must then abort the helper.
 func (h *helperProcess) awaitUnless(interrupt <-chan struct{}) (file *os.File, err error) {
 	if interrupt == nil {
 		return h.await()
@@ -221,7 +227,7 @@ func (h *helperProcess) awaitUnless(interrupt <-chan struct{}) (file *os.File, e
 
 	unix.Shutdown(int(h.socket.Fd()), unix.SHUT_RD)
 	<-answered
-	file.Close() // an error: it is nil
+	file.Close() // harmless if it is nil
 	return nil, ErrInterrupted
 }
 
@@ -255,7 +261,8 @@ func isolate(sys *syscall.SysProcAttr, image bool) {
 	}
 }
 
-// pidOf returns the id that the process of a pidfd has for this process; 0 if it has been reaped.
+// pidOf returns the pid of the process behind a pidfd, as seen from this process's namespace. It
+// returns 0 if the process has been reaped.
 func pidOf(pidfd *os.File) int {
 	info, _ := os.ReadFile(fmt.Sprintf("/proc/self/fdinfo/%d", pidfd.Fd()))
 	return pidIn(string(info))
@@ -290,15 +297,15 @@ type Init struct {
 func (i *Init) Wait() (status syscall.WaitStatus, usage syscall.Rusage, ok bool) {
 	i.once.Do(func() {
 		_, err := receive(i.socket, &i.end)
-		hasStatus := i.end.Failure == "" || i.end.Status.Signaled() // see joinOwner
+		hasStatus := i.end.Failure == "" || i.end.Status.Signaled() // joinOwner reports a killed helper as a Failure with a Status
 		i.reported = err == nil && hasStatus
 		close(i.ended)
 	})
 	return i.end.Status, i.end.Usage, i.reported
 }
 
-// KillProgram kills the program alone, and waits a bounded time until a call of Wait has returned. If process 1
-// were killed first, the CPU time of the program would be lost.
+// KillProgram kills only the program, and waits up to reportWait for a concurrent call of Wait to
+// return. If process 1 were killed first, the program's CPU time would be lost.
 func (i *Init) KillProgram() {
 	unix.PidfdSendSignal(int(i.pidfd.Fd()), unix.SIGKILL, nil, 0) // an error: it has ended
 

@@ -11,26 +11,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Program is what a starter executes.
+// Program describes a program that a starter (a long-lived helper process) executes.
 type Program struct {
 	Path, Dir string
 	Argv, Env []string
 	Limits    map[int]unix.Rlimit // by resource
 }
 
-// starterChild becomes a Program. Package syscall cannot start it, because it cannot combine CLONE_PARENT with a cgroup.
+// starterChild is the process that a starter forks in order to execute a Program. Package syscall
+// cannot start it, because it cannot combine CLONE_PARENT with a cgroup.
 //
-// The child has no Go runtime, so it must neither allocate nor grow its stack. It only makes a prepared list of system calls.
+// The child has no Go runtime, so it must neither allocate nor grow its stack. It only makes a
+// prepared list of system calls.
 type starterChild struct {
 	clone cloneArguments
 	calls []systemCall
 
-	pinned runtime.Pinner // the memory that the calls name
-	copies []int          // of descriptors, with numbers that no call replaces
-	err    error          // of the preparation
+	pinned runtime.Pinner // pins the memory that the calls point to
+	copies []int          // duplicated descriptors, numbered so that no call overwrites them
+	err    error          // an error from preparing the calls
 
-	gate uintptr // see forkProgram
-	word byte    // that is read or written there
+	gate uintptr // the child's end of the socket that forkProgram describes
+	word byte    // the byte that is read from or written to the gate
 }
 
 type systemCall struct {
@@ -45,8 +47,12 @@ type cloneArguments struct {
 	cgroup uint64
 }
 
-// forkProgram makes a child of the agent with the mounts of this thread. The child waits for a byte from the gate, and exits if
-// that is closed. So no program runs unless the agent knows its id. It answers with an error number, or closes the gate by its exec.
+// forkProgram forks a child of the agent that has this thread's mounts and will execute p. It
+// returns the child's pid, and the gate, a socket that is connected to the child.
+//
+// The child waits for a byte from the gate, and exits if the gate is closed instead, so no program
+// runs unless the agent knows its pid. If the child then fails, it writes an errno to the gate. A
+// successful exec closes the gate.
 func (o *startOrder) forkProgram(p *Program, files []*os.File) (pid int, gate *os.File, err error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -79,12 +85,13 @@ func (o *startOrder) forkProgram(p *Program, files []*os.File) (pid int, gate *o
 	return pid, os.NewFile(uintptr(pair[0]), "gate"), nil
 }
 
-// addUserNamespace keeps programs from sharing a keyring, and from tracing each other or the starter.
+// addUserNamespace gives the child its own user namespace. This keeps programs from sharing a
+// keyring, and from tracing each other or the starter.
 func (c *starterChild) addUserNamespace() {
 	c.clone.flags |= unix.CLONE_NEWUSER
 
 	write := func(path, text string) {
-		c.add(unix.SYS_CLOSE, 0) // so the file gets this number
+		c.add(unix.SYS_CLOSE, 0) // so that the file is opened as descriptor 0
 		c.add(unix.SYS_OPENAT, 0, c.text(path), unix.O_WRONLY|unix.O_CLOEXEC)
 		c.add(unix.SYS_WRITE, 0, c.text(text), uintptr(len(text)))
 	}
@@ -93,7 +100,8 @@ func (c *starterChild) addUserNamespace() {
 	write("/proc/self/uid_map", fmt.Sprintf("%d %[1]d 1", os.Geteuid()))
 }
 
-// addFiles takes the files of a startOrder.
+// addFiles adds the calls that give the child its descriptors. files has one entry for each true
+// element of isOpen, optionally followed by the cgroup to start in.
 func (c *starterChild) addFiles(isOpen []bool, files []*os.File) {
 	for number := range isOpen {
 		if isOpen[number] {
@@ -120,7 +128,8 @@ func (c *starterChild) addSession(o *startOrder) {
 	}
 }
 
-// addUser does what order.dropRights does in a helper process.
+// addUser adds the calls that switch the child to the user u and drop its capabilities, as
+// order.dropRights does in a helper process.
 func (c *starterChild) addUser(u *User) {
 	if isRoot() && u != nil {
 		groups := append(slices.Clone(u.Groups), 0) // an empty list needs an address too
@@ -174,7 +183,7 @@ func (c *starterChild) copyOf(fd uintptr) uintptr {
 	return uintptr(copied)
 }
 
-// start forks, and releases what the preparation has taken.
+// start forks the child, and then releases the pinned memory and the duplicated descriptors.
 func (c *starterChild) start() (int, error) {
 	defer c.pinned.Unpin()
 	for _, fd := range c.copies {
@@ -191,7 +200,7 @@ func (c *starterChild) start() (int, error) {
 	return int(pid), nil
 }
 
-// fork returns only in the parent.
+// fork clones the child, which runs the prepared calls. It returns only in the parent.
 //
 //go:nosplit
 //go:norace

@@ -17,20 +17,23 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
-// This file is the agent's side of the starters.
+// This file is the agent's side of the starters, the long-lived helper processes that start
+// programs in boxes without an image.
 
-// ErrNotStarted is wrapped by all errors of StartQuickly. The caller then uses Start, which explains a failure.
+// ErrNotStarted is wrapped by every error from StartQuickly. The caller should fall back on Start,
+// which gives a proper explanation if it fails too.
 var ErrNotStarted = errors.New("no starter has started the program")
 
-// starter is a lasting helper process. It serves one start at a time, so one that hangs delays no other.
+// starter is a long-lived helper process that mounts boxes and starts their programs. Each starter
+// handles one start at a time, so a start that hangs doesn't delay others.
 type starter struct {
 	process   *os.Process
 	socket    *os.File
 	ended     chan struct{}
-	inherited string // see inheritance
+	inherited string // the result of inheritance when the starter was created
 }
 
-// starterWait bounds the wait for a starter, which may be stopped.
+// starterWait is the timeout for each message to or from a starter, which may have been suspended.
 const starterWait = 3 * time.Second
 
 var starters struct {
@@ -39,10 +42,13 @@ var starters struct {
 	busy       int
 }
 
-// maxStarters bounds their memory. A start takes about a millisecond, so few overlap.
+// maxStarters limits the number of starters, to save memory. A start takes about a millisecond, so
+// few overlap.
 func maxStarters() int { return min(2*runtime.GOMAXPROCS(0), 8) }
 
-// StartQuickly is Start for a Box without HasInit, by a starter. It ignores Request.Spawn. The program is a child of this process.
+// StartQuickly starts a program in the Box through a starter (a long-lived helper process), which
+// is faster than Start. HasInit must be false, and Request.Spawn is ignored. The program becomes a
+// child of this process. Every error wraps ErrNotStarted.
 func (b *Box) StartQuickly(r *Request) (pid int, err error) {
 	if !canUseStarters() || len(r.Files) >= maxFiles {
 		return 0, ErrNotStarted
@@ -65,18 +71,21 @@ func (b *Box) StartQuickly(r *Request) (pid int, err error) {
 	return pid, nil
 }
 
-// canUseStarters is false without clone3(2), and where the system calls for users have only 16 bits.
+// canUseStarters reports whether this system supports starters. They need clone3(2) and a 64-bit
+// system, because elsewhere the system calls for user ids may take only 16 bits.
 func canUseStarters() bool {
 	_, _, errno := unix.RawSyscall(unix.SYS_CLONE3, 0, 0, 0)
 	return errno == unix.EINVAL && strconv.IntSize == 64
 }
 
-// inheritance describes what a child gets from this process, and what renice, ionice, chrt, taskset and prlimit can change.
+// inheritance returns a summary of the settings that a child inherits from this process, and that
+// renice, ionice, chrt, taskset and prlimit can change. If the summary changes, existing starters
+// are out of date.
 func inheritance() string {
 	const ofProcess = 1 // IOPRIO_WHO_PROCESS
 	self := os.Getpid()
 
-	// A value that cannot be read stays the same.
+	// Errors are ignored, because a value that cannot be read looks the same every time.
 	var processors unix.CPUSet
 	unix.SchedGetaffinity(self, &processors)
 	scheduling, _ := unix.SchedGetAttr(self, 0)
@@ -104,7 +113,8 @@ func takeStarter() (*starter, error) {
 	return s, err
 }
 
-// reserveStarter counts one more as busy. It returns nil if the caller must start that one.
+// reserveStarter takes an idle starter and counts it as busy. If none is idle, it reserves a place
+// and returns nil, and the caller must create the starter. It fails if maxStarters are busy.
 func reserveStarter() (s *starter, _ error) {
 	starters.Lock()
 	defer starters.Unlock()
@@ -137,7 +147,7 @@ func newStarter() (*starter, error) {
 
 	wait := unix.NsecToTimeval(starterWait.Nanoseconds())
 	for _, option := range []int{unix.SO_SNDTIMEO, unix.SO_RCVTIMEO} {
-		unix.SetsockoptTimeval(pair[0], unix.SOL_SOCKET, option, &wait) // the arguments are valid
+		unix.SetsockoptTimeval(pair[0], unix.SOL_SOCKET, option, &wait) // can't fail with these arguments
 	}
 
 	cmd.Env = []string{"GOMAXPROCS=1", starterVariable + "=1"}
@@ -145,7 +155,8 @@ func newStarter() (*starter, error) {
 	cmd.ExtraFiles = []*os.File{theirs}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // ^C in the agent's terminal must not reach it
 
-	// It stays among the mounts of the host, so each program gets a current copy of them.
+	// The starter stays in the host's mount namespace, so that each program gets an up-to-date copy
+	// of the mounts.
 	isolate(cmd.SysProcAttr, false)
 	cmd.SysProcAttr.Cloneflags &^= unix.CLONE_NEWNS
 
@@ -188,7 +199,7 @@ func (s *starter) release(isUsable bool) {
 
 func (s *starter) close() {
 	s.socket.Close()
-	s.process.Kill() // an error: it has ended
+	s.process.Kill() // fails if it has already ended
 	<-s.ended
 }
 

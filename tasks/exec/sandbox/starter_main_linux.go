@@ -9,12 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file is the process of a starter.
+// This file is the code that runs inside a starter process.
 
-// starterVariable tells a starter from the helper of one program.
+// starterVariable is the environment variable that makes a helper process act as a starter, rather
+// than serve a single program.
 const starterVariable = "SCAGENT_STARTER"
 
-// starterIdleTime is how long a starter waits for an order.
+// starterIdleTime is how long a starter waits for its next order before it exits.
 const starterIdleTime = 30 * time.Second
 
 // goAhead is the byte by which the agent lets a program begin.
@@ -23,16 +24,18 @@ const goAhead = 1
 // closedFile stands for a gap in syscall.ProcAttr.Files.
 const closedFile = ^uintptr(0)
 
-// startOrder comes with the files of the program, followed by its cgroup if it has one.
+// startOrder asks a starter to start a program. The program's open files are attached to the
+// message, followed by its cgroup if it has one.
 type startOrder struct {
 	Order   order
-	IsOpen  []bool // for each number of a file
+	IsOpen  []bool // by descriptor number: whether a file is attached for it
 	Setpgid bool
 	Setsid  bool
 	Setctty bool
 }
 
-// startAnswer comes with the mount namespace, Box.merged and the gate of forkProgram, unless it has a Failure.
+// startAnswer is a starter's reply to a startOrder. Unless Failure is set, three files are
+// attached: the mount namespace, the directory for Box.merged, and the gate from forkProgram.
 type startAnswer struct {
 	Failure string
 	Pid     int
@@ -58,7 +61,8 @@ func newStartOrder(b *Box, r *Request) (o *startOrder, descriptors []int) {
 	return o, descriptors
 }
 
-// Finder returns the Program for Request.Program. It runs on a thread that has the mounts, and the rights of the agent.
+// Finder turns Request.Program into the Program that a starter executes. It runs on a thread that
+// has the Box's mounts and the agent's privileges.
 type Finder func(program []byte) (*Program, error)
 
 // IsStarter reports whether this helper process must run StarterMain in place of Main.
@@ -66,10 +70,11 @@ func IsStarter() bool { return os.Getenv(starterVariable) != "" }
 
 // StarterMain is the main function of a starter. It ends with the agent.
 func StarterMain(find Finder) int {
-	runtime.LockOSThread() // the first thread cannot end, so it must serve no order
+	runtime.LockOSThread() // the main thread cannot exit, so keep orders off it
 	os.WriteFile("/proc/self/comm", []byte("scagent-starter"), 0)
 
-	// Go has raised the limit of open files. Exec restores it, even if it fails.
+	// Go raises the limit on open files at startup. Exec restores the original limit, even when it
+	// fails.
 	syscall.Exec("", nil, nil)
 
 	socket := os.NewFile(socketFile, "starter")
@@ -83,10 +88,10 @@ func StarterMain(find Finder) int {
 		answered := make(chan struct{})
 		go func() {
 			defer close(answered)
-			runtime.LockOSThread() // without an unlock, so that the thread ends with its mounts
+			runtime.LockOSThread() // never unlocked, so that the thread ends, and its mounts with it
 
 			if err := o.carryOut(socket, files, find); err != nil {
-				sendAll(socket, &startAnswer{Failure: err.Error()}, nil) // after an error, the next read fails
+				sendAll(socket, &startAnswer{Failure: err.Error()}, nil) // if this fails, so does the next read
 			}
 		}()
 

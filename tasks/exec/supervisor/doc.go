@@ -1,38 +1,39 @@
-// Package supervisor makes sure that no process and no directory of an agent's tasks remains when the agent has
-// ended, or was killed. It is no part of the stable API.
+// Package supervisor makes sure that an agent's tasks leave no processes or directories behind when
+// the agent ends or is killed. It is one of scagent's building blocks, and isn't meant for direct
+// use, though its exported names stay compatible.
 //
-// Each agent that is a worker or has hooks has a supervisor process, which ps shows as
-// "scagent __supervisor". The processes of hooks count as those of tasks here.
+// Each agent that is a worker or has hooks has a supervisor process, which ps shows as "scagent
+// __supervisor". This package treats hooks like tasks.
 //
 // # While the agent runs
 //
-// Open makes a new directory below Config.Root, for the work directories of this start of the
-// agent. It also calls process.OpenNets, which keeps track of the processes of the tasks. Then it
-// starts the program again as a helper, the supervisor process.
+// Open creates a new directory below Config.Root, for the work directories of this run of the
+// agent. It also calls process.OpenNets, which keeps track of the tasks' processes. Then it
+// re-executes the binary as a helper, the supervisor process.
 //
-// The supervisor process waits for the end of a pipe whose other end only the agent has. It does
-// nothing else, so tasks do not wake it. It has its own session and ignores the signals that end
-// agents. It does not have the agent's output open, so a reader of that output notices when the
+// The supervisor process waits for EOF on a pipe whose other end only the agent has. It does
+// nothing else, so tasks don't wake it. It has its own session and ignores the signals that end
+// agents. It doesn't have the agent's output open, so a reader of that output notices when the
 // agent ends. If the supervisor process is killed, the agent starts another one.
 //
 // # When the agent is killed
 //
-// The pipe ends. The supervisor process kills the processes of the tasks, removes the work
-// directories, and exits. When the agent ends by itself, Close kills and removes them, and then
-// kills the supervisor process.
+// The pipe closes. The supervisor process kills the tasks' processes, removes the work directories,
+// and exits. When the agent ends normally, Close does this cleanup itself, and then kills the
+// supervisor process.
 //
 // # When both are killed
 //
 // The directory remains, with a record that identifies the processes. The next Open with the same
-// Config.Root does the work of the supervisor process for each such directory. The caller of Open
-// must have the lock of the state directory. The supervisor process of a dead agent may still be
-// at work at the same time.
+// Config.Root cleans up each such directory, as the supervisor process would have. The caller of
+// Open must hold the lock on the state directory. A dead agent's supervisor process may still be
+// cleaning up at the same time.
 //
-// There is no supervisor process on windows, nor in programs that do not call agent.RunHelper.
-// There the next start of the agent removes what is left.
+// There is no supervisor process on Windows, or in programs that don't call agent.RunHelper. In
+// those cases, the next start of the agent removes what is left.
 //
 // # On a full disk
 //
-// Open removes the empty directories in Config.Reserve, and then those of dead agents, until there is
-// room for its own. Close makes the reserve again.
+// To make space for its own directory, Open removes the empty directories in Config.Reserve, and
+// then the directories of dead agents, until it succeeds. Close recreates the reserve.
 package supervisor

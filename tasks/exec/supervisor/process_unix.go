@@ -18,21 +18,22 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// order says what the supervisor process must kill and remove when the agent is killed, which ends the
-// pipe. It is the only line in the pipe.
+// order tells the supervisor process what to kill and remove if the agent is killed. It is the only
+// line that the agent writes to the pipe, which closes when the agent dies.
 type order struct {
 	Brood  process.Brood
-	Groups bool   // Brood.Groups is open, as groupsFile
+	Groups bool   // whether Brood.Groups is passed as descriptor groupsFile
 	Remove string // Config.Remove
 }
 
-// The files of the supervisor process, besides /dev/null.
+// The descriptors that the supervisor process inherits. Its standard three are /dev/null.
 const (
 	pipeFile = 3 + iota
 	groupsFile
 )
 
-// startChild starts the supervisor process. wait waits for its end, and kills it when s.ctx ends.
+// startChild starts the supervisor process. The returned function waits for the process to exit,
+// and kills it if s.ctx ends.
 func (s *Supervisor) startChild() (wait func() error, err error) {
 	cmd, err := helper.Command(Name)
 	if err != nil {
@@ -63,7 +64,7 @@ func (s *Supervisor) startChild() (wait func() error, err error) {
 
 	// The order is written before the start, since the agent may be killed just after it. Tasks
 	// may already run, if this process replaces another. The order fits into the pipe.
-	w.Write(append(text, '\n')) // an error: the process finds the pipe empty, and exits
+	w.Write(append(text, '\n')) // if this fails, the process finds the pipe empty, and exits
 	if err := cmd.Start(); err != nil {
 		w.Close()
 		return nil, err
@@ -95,8 +96,8 @@ func Main() int {
 	pipe.ReadByte() // waits for the end of the pipe
 
 	o.Brood.Kill()
-	o.Brood.Groups.Close()                                // NFS and libfuse do not remove open files; an error: there is none
-	workdir.RemoveRoot(context.Background(), o.Brood.Dir) // an error: the next start tries again
+	o.Brood.Groups.Close()                                // NFS and libfuse don't remove open files; harmless if it is nil
+	workdir.RemoveRoot(context.Background(), o.Brood.Dir) // if this fails, the next start tries again
 	if o.Remove != "" {
 		workdir.RemoveAll(o.Remove)
 	}

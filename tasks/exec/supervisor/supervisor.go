@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// restartPauses precede the restarts of the supervisor process.
+// restartPauses is the backoff between restarts of the supervisor process.
 var restartPauses = backoff.Pauses{First: 100 * time.Millisecond, Max: time.Minute}
 
 // Name is the name of the helper process that runs Main.
@@ -44,10 +44,11 @@ type Config struct {
 	// Mark returns process.Brood.Mark for the agent's directory: the beginning of an environment
 	// entry that only the processes of this agent's tasks have. nil: workdir.Mark and workdir.ViewMark.
 	Mark func(dir string) string
-	// Helper starts the supervisor process, if the program has helpers.
+	// Helper makes Open start the supervisor process, provided that the program supports helper
+	// processes (see agent.RunHelper).
 	Helper bool
-	// Reserve is a directory with some empty ones. If the disk is full or has no free inodes, Open
-	// removes it, and so has room for a directory of its own. Empty: there is none.
+	// Reserve, if set, is a directory in which a few empty directories are kept to reserve space.
+	// If the disk is full or out of inodes, Open removes it to make space for its own directory.
 	Reserve string
 	// Remove is a directory to remove when the agent has been killed, for example a temporary
 	// state directory; empty: none.
@@ -79,7 +80,7 @@ func Open(cfg Config) (*Supervisor, error) {
 		err = s.makeDir()
 	}
 
-	// On a full disk, the reserve makes room first, and then the directories of dead agents.
+	// If the disk is full, free the reserve first, and then the directories of dead agents.
 	reserveFreed := false
 	if fsutil.NoSpace(err) {
 		reserveFreed = os.RemoveAll(cfg.Reserve) == nil
@@ -107,7 +108,7 @@ func Open(cfg Config) (*Supervisor, error) {
 	return s, nil
 }
 
-// reserve makes the directories in Config.Reserve, as far as there is room.
+// reserve creates the directories in Config.Reserve, as far as free space allows.
 func (s *Supervisor) reserve() {
 	if s.cfg.Reserve == "" {
 		return
@@ -142,12 +143,13 @@ func (s *Supervisor) killDead() (dead []os.DirEntry, err error) {
 		b.Kill()
 		workdir.FreeStablePaths(dir)
 	}
-	return os.ReadDir(s.cfg.Root) // without the freed paths, which new tasks may get
+	return os.ReadDir(s.cfg.Root) // read again to omit the freed paths, which new tasks may get
 }
 
-// makeDir makes the directory of this agent, with the record, and opens the nets.
+// makeDir creates this agent's directory, calls process.OpenNets, and writes the record with which
+// a later agent can find the processes.
 func (s *Supervisor) makeDir() (err error) {
-	os.Remove(s.dir) // of a call that failed
+	os.Remove(s.dir) // left over if an earlier call failed
 	if s.dir, err = os.MkdirTemp(s.cfg.Root, "agent-"); err != nil {
 		return err
 	}
@@ -174,14 +176,15 @@ func (s *Supervisor) makeDir() (err error) {
 	return err
 }
 
-// broodOfTasks returns a brood with the marks of the tasks of the agent that has a directory.
+// broodOfTasks returns the default process.Brood for the agent that owns dir. It identifies the
+// processes by the environment entries that package workdir gives to tasks.
 func broodOfTasks(dir string) process.Brood {
 	return process.Brood{Dir: dir, Mark: workdir.Mark(dir), OtherMark: workdir.ViewMark(dir)}
 }
 
-// broodOf returns the brood of the agent that made a directory. It ignores a record that names
-// another directory: the directory was copied, and the agent of the original may still run, even
-// on this host.
+// broodOf reads the process.Brood that the owner of dir recorded, and falls back on broodOfTasks.
+// It ignores a record that refers to another directory. That means that dir is a copy, and the
+// original's agent may still be running, even on this host.
 func broodOf(dir string) process.Brood {
 	unrecorded := broodOfTasks(dir)
 	text, err := os.ReadFile(filepath.Join(dir, record))
@@ -199,7 +202,7 @@ func broodOf(dir string) process.Brood {
 // Dir returns the directory for the work directories of this agent.
 func (s *Supervisor) Dir() string { return s.dir }
 
-// Nets returns what the agent's tasks need for process.Spec.Nets.
+// Nets returns the process tracker that the agent's tasks should use as process.Spec.Nets.
 func (s *Supervisor) Nets() *process.Nets { return s.nets }
 
 // startFirst starts the supervisor process, if the program has helpers.
@@ -256,9 +259,9 @@ func (s *Supervisor) Close() error {
 		left = workdir.RemoveRoot(context.Background(), s.dir)
 	}
 
-	s.cancel() // kills the supervisor process, which would kill and remove the same
+	s.cancel() // kills the supervisor process, which would repeat this cleanup
 	s.wg.Wait()
-	if left != nil { // NFS and libfuse do not remove files that the supervisor process had open
+	if left != nil { // retry: NFS and libfuse don't remove files that the supervisor process had open
 		left = workdir.RemoveRoot(context.Background(), s.dir)
 	}
 

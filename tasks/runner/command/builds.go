@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// maxBuilds is how many files a runner remembers. It forgets all when it has more.
+// maxBuilds is how many hashes of programs a Runner caches. When the cache is full, it is emptied.
 const maxBuilds = 1000
 
-// programFile is a program of this host.
+// programFile is a program installed on this host.
 type programFile struct {
-	name string // as the task calls it
+	name string // the name by which the task calls it
 	path string
 }
 
@@ -29,8 +29,8 @@ type build struct {
 	hash func() string // reads the file once; "" if it is unreadable
 }
 
-// describe returns the value of tasks.Cause.Builds.
-// A build is identified by the hash of the executable alone, without its libraries.
+// describe returns a list such as "jq=HASH sort=HASH", for tasks.Cause.Builds. Each hash covers
+// only the executable, without its libraries.
 func (b *builds) describe(files []programFile) string {
 	var entries []string
 	for _, file := range files {

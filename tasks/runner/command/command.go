@@ -27,7 +27,9 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	return r.runInShell(ctx, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return run(ctx, s) })
 }
 
-// runInShell is workdir.Run with the shell that the task's line needs.
+// runInShell calls do in the attempt's work directory, through workdir.Run. If the task is a shell
+// command, it first chooses the shell that the command's syntax needs, and notes in the outcome if
+// the available shell misreads it.
 func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	constructs := programs.BashSyntax(a.Task)
 	if a.Task.Shell == "" {
@@ -44,7 +46,9 @@ func (r *Runner) runInShell(ctx context.Context, a *tasks.Attempt, do func(*work
 	return out
 }
 
-// checkAndRun is Run for a task whose submitter asks about its programs.
+// checkAndRun runs a task whose submitter has asked about its programs. It checks that the worker
+// has them, and reports their builds. If one is missing and the master allows it, the attempt is
+// declined instead.
 func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	var missing string
 	var files []programFile
@@ -58,7 +62,7 @@ func (r *Runner) checkAndRun(ctx context.Context, a *tasks.Attempt) tasks.Outcom
 		files = host.hostFiles()
 
 		out := run(ctx, s)
-		if lacked != "" && a.Task.Shell != "" { // only a line runs without its program, and it may have installed that
+		if lacked != "" && a.Task.Shell != "" { // check again, because the shell command may have installed it
 			missing = host.firstMissing()
 		}
 		return out

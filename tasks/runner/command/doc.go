@@ -1,9 +1,11 @@
-// Package command runs tasks of kind command: a program with its arguments, or a line for the shell. It is no part of
-// the stable API.
+// Package command runs tasks of kind command: a program with its arguments, or a shell command. It
+// is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// Each attempt has a new work directory and a clean environment (package workdir), and its own
-// process tree (package process). When Run returns, the processes have ended, the outputs are
-// collected, and the directory is removed.
+// Each attempt gets a new work directory and a clean environment (package workdir), and its own
+// process tree (package process). When Run returns, the processes have ended, the outputs have been
+// collected, and the directory has been removed.
 //
-// programs.go and builds.go are the worker's side of package programs.
+// A submitter can ask whether the worker has the programs that a command needs, and which builds
+// they are (package programs). programs.go and builds.go answer these requests.
 package command

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/programs"
 )
 
-// builtinsOfCmd are programs on Unix, and need none on Windows.
+// builtinsOfCmd are commands that are separate programs on Unix, but are built into cmd on Windows.
 var builtinsOfCmd = []string{"date", "dir", "mkdir", "rename", "rmdir"}
 
 // search finds programs as a task would.
@@ -24,7 +24,8 @@ type search struct {
 	spec *process.Spec
 }
 
-// seesHost reports whether the programs of a task are those of this host. An image or a setup may have others.
+// seesHost reports whether a task uses the programs installed on this host. An image or a setup may
+// provide others.
 func seesHost(t *tasks.Task) bool { return t.Image == nil && t.Setup == nil }
 
 // firstMissing returns an expected program that the task would not find, or "".
@@ -37,13 +38,14 @@ func (s search) firstMissing() string {
 	return ""
 }
 
-// locateScript returns where the agent finds a relative path of the task, or "" if that leaves the work directory.
+// locateScript turns a path relative to the task's directory into one that the agent can open. It
+// returns "" if the path leads outside the work directory.
 func (s search) locateScript(name string) string {
 	own, _ := s.inWorkDir(filepath.Join(s.spec.Dir, name))
 	return own
 }
 
-// hostFiles returns the files of this host whose builds the submitter asks for.
+// hostFiles returns the programs installed on this host whose builds the submitter has asked for.
 func (s search) hostFiles() (files []programFile) {
 	for _, name := range programs.ToIdentify(s.task) {
 		if path, _ := s.find(name); path != "" {
@@ -74,7 +76,8 @@ func (s search) find(name string) (hostPath string, found bool) {
 	return "", false
 }
 
-// mayBeProgram accepts any link, because its target may exist only for the task.
+// mayBeProgram reports whether path is an executable file or a symlink. Any symlink is accepted,
+// because its target may exist only in the task's mounts.
 func mayBeProgram(path string) bool {
 	if _, err := os.Readlink(path); err == nil {
 		return true
@@ -114,7 +117,8 @@ func (s search) pathVariable() string {
 	return ""
 }
 
-// inWorkDir returns where the agent finds a path that the task sees in its work directory.
+// inWorkDir translates a path as the task sees it into one that the agent can open. isOwn is false
+// if the path is outside the task's work directory and project.
 func (s search) inWorkDir(path string) (own string, isOwn bool) {
 	tops := []string{s.dir.Shown()}
 	if p := s.task.Project; p != nil {
@@ -129,7 +133,8 @@ func (s search) inWorkDir(path string) (own string, isOwn bool) {
 	return "", false
 }
 
-// declined returns the outcome of a shell line that has not started, because it should run on a worker with its program.
+// declined returns the outcome for a shell command that this worker doesn't start because it lacks
+// program, so that the master can try another worker.
 func declined(program string) tasks.Outcome {
 	return tasks.Outcome{
 		Code:  tasks.NotFound,

@@ -30,12 +30,12 @@ func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	t := *a.Task
-	if t.Setup != nil { // the setup does not see the file, so an edit of the file keeps the environment
+	if t.Setup != nil { // hide the file from the setup, so that editing it doesn't repeat the setup
 		t = workdir.SetupApart(a.Task)
 	}
 
 	name := baseName(t.Name)
-	if t.Project != nil && t.Name != "" { // it has its place in the project
+	if t.Project != nil && t.Name != "" { // in a project, it keeps its full path
 		name = t.Name
 	}
 
@@ -71,7 +71,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 
 	at := "./" + name // relative, so that messages of the program are the same on every worker
 	if start := project.StartOf(t); start != "" {
-		below, _ := filepath.Rel(start, name) // both are local
+		below, _ := filepath.Rel(start, name) // can't fail, since both paths are local
 		at = "./" + filepath.ToSlash(below)
 	}
 	if t.Dir != "" {
@@ -130,7 +130,8 @@ func isInstalled(program string) bool {
 	return err == nil
 }
 
-// words decodes the arguments. Each must be a word, see tasks.Word.
+// words converts the task's JSON arguments to command-line arguments, with tasks.Word. It rejects
+// any that contain a NUL byte.
 func words(args []json.RawMessage) ([]string, error) {
 	list := make([]string, len(args))
 	for i, a := range args {

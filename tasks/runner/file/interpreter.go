@@ -44,7 +44,8 @@ var known = []string{
 	"powershell", "pwsh", "python", "python3", "ruby", "sh", "tclsh", "zsh",
 }
 
-// usual are directories that are in every PATH. A program in one of them is known by its base name.
+// usual are directories that are in every PATH. An interpreter in one of them is identified by its
+// base name.
 var usual = []string{"/bin", "/usr/bin", "/usr/local/bin"}
 
 // Interpreter returns the interpreter that a worker must have to run a file. head is the beginning
@@ -78,8 +79,9 @@ func choose(name string, head []byte, interpreter string) []string {
 	return extensions[strings.ToLower(path.Ext(name))]
 }
 
-// onSystem returns the interpreter that choose has returned for a file, as a system calls it. installed reports
-// whether a program is in the PATH.
+// onSystem adapts argv, the interpreter command that choose returned for the file name, to the
+// operating system goos. Only Windows needs changes. installed reports whether a program is in the
+// PATH.
 func onSystem(goos, name string, argv []string, installed func(program string) bool) []string {
 	if goos != "windows" || len(argv) == 0 {
 		return argv
@@ -89,7 +91,7 @@ func onSystem(goos, name string, argv []string, installed func(program string) b
 	if strings.HasPrefix(program, "/") { // there is no /bin/sh
 		program = path.Base(program)
 	}
-	if program == "pwsh" && !installed(program) { // Windows comes with the predecessor
+	if program == "pwsh" && !installed(program) { // Windows includes only the older powershell
 		program = "powershell"
 	}
 
@@ -99,7 +101,7 @@ func onSystem(goos, name string, argv []string, installed func(program string) b
 	switch {
 	case program == "cmd" && cmdline.IsBatchFile(name):
 		return []string{} // package process starts cmd, with the quotes that it needs
-	case isPowerShell && !hasOwnOptions: // the default policy of Windows for desktops runs no script
+	case isPowerShell && !hasOwnOptions: // the default execution policy on Windows desktops forbids scripts
 		options = []string{"-NoProfile", "-NonInteractive", "-ExecutionPolicy", "Bypass", "-File"}
 	}
 	return append([]string{program}, options...)

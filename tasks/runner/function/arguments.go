@@ -20,8 +20,8 @@ func arguments(ctx context.Context, a *tasks.Attempt) ([]byte, tasks.Encoding, e
 	return list(args), tasks.JSON, err
 }
 
-// Packed returns the arguments in msgpack, or nil if they are in JSON. It fetches those that are too large to travel inside
-// the task.
+// Packed returns the task's arguments in msgpack, or nil if they are in JSON. Arguments that were
+// too large to include in the task are fetched from its Content.
 func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	if a.Task.Content == nil || a.Task.ArgInBlob {
 		return a.Task.Packed, nil
@@ -29,7 +29,8 @@ func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	return fetchArguments(ctx, a)
 }
 
-// JSONArgs is Packed for arguments in JSON.
+// JSONArgs returns the task's arguments if they are in JSON. An argument that was too large to
+// include in the task is fetched from its Content.
 func JSONArgs(ctx context.Context, a *tasks.Attempt) ([]json.RawMessage, error) {
 	if !a.Task.ArgInBlob {
 		return a.Task.Args, nil

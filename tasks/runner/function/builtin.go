@@ -36,5 +36,6 @@ func echo(_ context.Context, _ *tasks.Attempt, args []byte, enc tasks.Encoding) 
 	return args, nil
 }
 
-// IsUsers reports whether a function was registered by the program, and not by the agent.
+// IsUsers reports whether name belongs to a user's function rather than to one of the agent's
+// built-in ones.
 func IsUsers(name string) bool { return !strings.HasPrefix(name, ownPrefix) }

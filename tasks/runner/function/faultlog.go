@@ -38,7 +38,7 @@ type faultKey struct{ function, message string }
 
 type faultBudget struct {
 	lines      *rate.Limiter
-	suppressed int // since the last line
+	suppressed int // faults not logged since the last one that was
 }
 
 // panicked logs a panic. It must be called by the deferred function that recovered the value, while
@@ -70,7 +70,8 @@ func (f *faultLog) watchTimeout(a *tasks.Attempt) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// loggerFor returns the logger for a fault of an attempt, or nil if the function has had too many.
+// loggerFor returns the logger with which to report a fault. It returns nil if the attempt has no
+// logger, or if this kind of fault has been logged too often for the function.
 func (f *faultLog) loggerFor(a *tasks.Attempt, message string) *slog.Logger {
 	if a.Logger == nil {
 		return nil

@@ -19,12 +19,12 @@ const MaxTextBytes = 4 << 10
 
 const maxNameBytes = 128
 
-var goodName = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} would take milliseconds to compile
+var goodName = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // the length is checked separately: {0,127} takes milliseconds to compile
 
 // Registry holds functions by name and runs them. It is safe for concurrent use.
 // Functions can be added at any time.
 type Registry struct {
-	Middleware []tasks.Middleware // the outermost first; constant from the first Run on
+	Middleware []tasks.Middleware // outermost first; must not change after the first Run
 	funcs      sync.Map           // a tasks.Handler for each name
 	faults     faultLog
 }
@@ -143,8 +143,8 @@ func (r *Registry) call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, 
 	return value, err, false
 }
 
-// stopped returns the outcome after ctx has ended. err is the error of the function, which the text
-// contains unless it only repeats the reason.
+// stopped returns the outcome for a function whose ctx has ended. err is the function's error,
+// which is appended to the text unless it only repeats why ctx ended.
 func stopped(ctx context.Context, err error) tasks.Outcome {
 	out := process.Failure(ctx, ctx.Err())
 	if err != nil && !errors.Is(err, ctx.Err()) && !errors.Is(err, context.Cause(ctx)) {

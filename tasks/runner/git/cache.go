@@ -26,26 +26,28 @@ func newMirrors(cfg *Config) *dircache.Cache {
 	})
 }
 
-// Clear removes the mirrors that a dead agent was updating, and those of release 4 and earlier with their locks.
+// Clear removes the mirrors that a dead agent was updating. It also removes the mirrors and lock
+// files left by release 4 and earlier.
 func (r *Runner) Clear() {
-	entries, _ := os.ReadDir(r.cfg.MirrorRoot) // an error: there are no mirrors yet
+	entries, _ := os.ReadDir(r.cfg.MirrorRoot) // fails if there are no mirrors yet
 	for _, e := range entries {
 		name := e.Name()
 		if name == "own" || strings.HasPrefix(name, "uid-") || strings.HasSuffix(name, ".lock") {
-			workdir.RemoveAll(filepath.Join(r.cfg.MirrorRoot, name)) // an error: the next agent tries again
+			workdir.RemoveAll(filepath.Join(r.cfg.MirrorRoot, name)) // if this fails, the next agent tries again
 		}
 	}
 
 	r.mirrors.Sweep()
 }
 
-// Close waits for the removal of mirrors. No attempt may run any more.
+// Close waits for any removal of mirrors that is in progress. It must be called only after all
+// attempts have ended.
 func (r *Runner) Close() { r.mirrors.Close() }
 
-// locate returns the commit that ref names in a repository, and a mirror that has it. The job holds the mirror until
-// releaseMirrors.
+// locate resolves ref to a commit in the repository at url, and returns it with the mirror that
+// contains it. The mirror stays in the cache until releaseMirrors is called.
 func (j *job) locate(url, ref string) (m *mirror, commit string, err error) {
-	for range 2 { // a user may have deleted the first mirror
+	for range 2 { // retry once, because a user may have deleted the mirror
 		if m, err = j.holdMirror(url); err != nil {
 			return nil, "", err
 		}
@@ -61,7 +63,8 @@ func (j *job) locate(url, ref string) (m *mirror, commit string, err error) {
 	return nil, "", err
 }
 
-// holdMirror returns the mirror of a URL. A new one is an empty entry of the cache until its first update.
+// holdMirror returns the mirror for url, and keeps it from being removed until releaseMirrors is
+// called. A new mirror is an empty cache entry until its first update.
 func (j *job) holdMirror(url string) (*mirror, error) {
 	scheme, _, err := parse(url)
 	if err != nil {
@@ -98,7 +101,8 @@ func (r *Runner) mirrorKey(url string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// giveToUser lets the user of the tasks make a mirror in a new entry.
+// giveToUser makes the tasks' user the owner of a new cache entry, so that git can create a mirror
+// in it.
 func (r *Runner) giveToUser(_ context.Context, b *dircache.Build) error {
 	u := r.cfg.User
 	if u == nil {
@@ -107,7 +111,7 @@ func (r *Runner) giveToUser(_ context.Context, b *dircache.Build) error {
 	return os.Lchown(dircache.Kept(b.Dir()), int(u.UID), int(u.GID))
 }
 
-// labelOf describes a repository to people. The query of a URL may contain a token.
+// labelOf returns a repository's URL for display. It drops the query, which may contain a token.
 func labelOf(url string) string {
 	url, _, _ = strings.Cut(url, "?")
 	return tasks.OneLine(url, 100)

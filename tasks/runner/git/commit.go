@@ -33,7 +33,8 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 	return id, err
 }
 
-// fetchCommit is the part of commit that may change the mirror. An update that has begun after asked is recent enough.
+// fetchCommit updates the mirror and resolves ref in it. It runs within Hold.Change. It skips the
+// update if another attempt began a successful one after the time asked.
 func (j *job) fetchCommit(m *mirror, ref string, asked time.Time) (string, error) {
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil { // another attempt has fetched it
 		return id, err
@@ -55,7 +56,7 @@ func (j *job) fetchCommit(m *mirror, ref string, asked time.Time) (string, error
 	case fullID(ref) && m.scheme == schemeFile:
 		return "", &process.Error{
 			Code:  tasks.BadInput,
-			Fault: tasks.FaultStart, // each host has its own repository at a path, and this one may be behind
+			Fault: tasks.FaultStart, // a path refers to a different repository on each host, and this one may be behind
 			Text:  fmt.Sprintf("repository %.200s has no branch, tag or commit %q", m.url, ref),
 		}
 	case ref == "":

@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// runInEnvironment runs an attempt in its copy of an environment that begins with the clone. started reports
-// whether the environment was ready, so that a command of the task may have run.
+// runInEnvironment runs an attempt in its own copy of a cached environment that is built on the
+// clone. started reports whether the environment became ready, in which case one of the task's
+// commands may have run.
 func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url string, do inClone) (out tasks.Outcome, started bool) {
 	if r.cfg.Cache == nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker doesn't support setups or images"}, false
@@ -33,7 +34,8 @@ func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url str
 	return out, started
 }
 
-// findCommit returns the commit that the task's ref names now, or the outcome of a failure. A complete id needs no git.
+// findCommit returns the commit that the task's ref currently points to, or the outcome of a
+// failure. If the ref is a full commit id, it doesn't run git.
 func (r *Runner) findCommit(ctx context.Context, a *tasks.Attempt, url string) (commit string, out tasks.Outcome) {
 	if fullID(a.Task.Ref) {
 		return a.Task.Ref, out
@@ -46,7 +48,7 @@ func (r *Runner) findCommit(ctx context.Context, a *tasks.Attempt, url string) (
 	return commit, out
 }
 
-// source returns the clone of a commit as the beginning of an environment.
+// source returns the environment.Source that fills a new environment with a clone of commit.
 func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 	sub := repoName(url)
 	if t.Image != nil {
@@ -72,12 +74,14 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "is cloning the repository", Fill: fill, Update: update}
 }
 
-// cloningTask returns the task that clones for the environment of t. The build may outlive the attempt, and serves other tasks.
+// cloningTask returns a minimal task with only the fields of t that cloning needs. The build of an
+// environment may outlive t's attempt, and serves other tasks too.
 func cloningTask(t *tasks.Task) *tasks.Task {
 	return &tasks.Task{Kind: tasks.Git, NoSubmodules: t.NoSubmodules, Setup: t.Setup}
 }
 
-// filler returns an environment.Source.Fill that runs a job.
+// filler returns a function for environment.Source.Fill that calls do with a new job, and returns
+// the clones that the job has kept.
 func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context, *tasks.Attempt, *workdir.Dir) ([]environment.Clone, error) {
 	kept := cloningTask(t)
 
@@ -96,15 +100,18 @@ func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context
 	}
 }
 
-// keepCommands prepare a clone for an environment. All refs go into one file, which a layer can replace. A copy has other
-// inodes and change times than the index records, so "git diff-index" would report each file.
+// keepCommands are the git commands that prepare a clone to be cached in an environment. The first
+// packs all refs into one file, which a later layer can replace. The others make git ignore inodes
+// and change times. These differ in each copy of the clone, so "git diff-index" would otherwise
+// report every file.
 var keepCommands = [][]string{
 	{"pack-refs", "--all"},
 	{"config", "core.checkStat", "minimal"},
 	{"config", "core.trustctime", "false"},
 }
 
-// keep prepares a work tree for an environment, and adds the completed c to j.kept.
+// keep prepares a work tree to be cached in an environment. It fills in the path, branch and refs
+// of c, and appends c to j.kept.
 func (j *job) keep(tree string, c environment.Clone) error {
 	if err := j.dissociate(tree); err != nil {
 		return err
@@ -134,8 +141,8 @@ func (j *job) keep(tree string, c environment.Clone) error {
 	return nil
 }
 
-// dissociate gives a work tree its own copy of the objects that it shares with the mirror. An image does not show
-// the mirror, and an environment may outlast it.
+// dissociate gives a work tree its own copy of the objects that it shares with the mirror. This is
+// needed because the mirror isn't mounted in an image, and an environment may outlive it.
 func (j *job) dissociate(tree string) error {
 	if _, err := j.gitIn(tree, "repack", "-a", "-d", "-q"); err != nil {
 		return err

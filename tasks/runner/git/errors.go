@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// outcomeError is an error with the whole outcome of the attempt that it ends.
+// outcomeError is an error that carries the complete outcome of the attempt that it ends.
 type outcomeError tasks.Outcome
 
 func (e *outcomeError) Error() string { return e.Text }
@@ -43,7 +43,7 @@ func (e *gitError) Outcome() tasks.Outcome {
 	return tasks.Outcome{Code: tasks.Internal, Text: fmt.Sprintf("git %s: %s%s", e.verb, e.line(), e.hint)}
 }
 
-// Is lets the cache make room for a git that has lacked space.
+// Is matches dircache.ErrFull if git ran out of disk space, so that the cache frees some.
 func (e *gitError) Is(target error) bool { return target == dircache.ErrFull && e.isFull() }
 
 func (e *gitError) isFull() bool {
@@ -119,7 +119,7 @@ func (e *gitError) explain(url string) error {
 	case e.says(noRepositoryMessages...):
 		return &process.Error{
 			Code:  tasks.BadInput,
-			Fault: tasks.FaultStart, // another worker may have the path, or a key for which the server shows the repository
+			Fault: tasks.FaultStart, // another worker may have this path, or a key that gives access
 			Text:  fmt.Sprintf("repository %.200s doesn't exist: %s", url, e.line()),
 		}
 	case e.unreachable():

@@ -15,10 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// configuration is the only configuration that the runner's git reads. It sets
-// safe.directory, because a repository may belong to another user than the one that
-// reads it. It allows ten silent minutes, because a server prepares the pack of a large repository
-// for that long. It turns gc off, because clones use the objects of the mirrors.
+// configuration is the only configuration that the runner's git reads. It sets safe.directory,
+// because a repository may belong to a different user than the one that reads it. It lets a
+// transfer stall for ten minutes, because a server may take that long to prepare the pack of a
+// large repository. It turns gc off, because clones depend on the mirrors' objects.
 const configuration = `[safe]
 	directory = *
 [core]
@@ -72,22 +72,23 @@ var fromAgent = []string{
 	"SystemRoot", "ComSpec", "PATHEXT",
 }
 
-// job is the work of one attempt. It belongs to the goroutine of the attempt.
+// job is the state of the git operations for one attempt. It is unrelated to a job on the command
+// line, and belongs to the attempt's goroutine.
 type job struct {
 	r   *Runner
 	ctx context.Context
 	a   *tasks.Attempt
 	dir *workdir.Dir // the attempt's directory, in which the runner's git runs
 
-	mirrors []*mirror // that the job holds
+	mirrors []*mirror // kept in the cache until releaseMirrors
 
-	keptTree string              // the top work tree, if it is for an environment
-	kept     []environment.Clone // that tree and its submodules
+	keptTree string              // the top-level work tree, if it is being cached in an environment
+	kept     []environment.Clone // keptTree and its submodules
 
-	subs          int  // submodules that were checked out
+	subs          int  // how many submodules have been checked out
 	hasLargeFiles bool // one of the work trees uses LFS
 
-	misread string // the first result of bashrun.Choose
+	misread string // the first construct that the shell will misread (bashrun.Choose)
 }
 
 func (r *Runner) newJob(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) *job {
@@ -108,7 +109,7 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	cfg := &j.r.cfg
 	env := []string{
 		"LC_ALL=C",
-		"SCAGENT_WORKDIR=" + j.dir.Tmp(), // for workdir.Mark; the path of an environment is outside of the root
+		"SCAGENT_WORKDIR=" + j.dir.Tmp(), // must match workdir.Mark, which an environment's path wouldn't
 		"HOME=" + j.r.gitHome(),
 		"TMPDIR=" + j.dir.Tmp(),
 		"GIT_CONFIG_NOSYSTEM=1",

@@ -24,12 +24,12 @@ import (
 
 // Config configures a Runner.
 type Config struct {
-	workdir.Config // of the work directories
+	workdir.Config // configures the work directories
 
-	// MirrorRoot is the directory of the mirrors. The rules for Root hold for it too. It belongs
-	// to this Runner alone.
+	// MirrorRoot is the directory for the mirrors. It has the same requirements as Root, and only
+	// this Runner may use it.
 	MirrorRoot string
-	// Budget removes unused mirrors. nil: they stay.
+	// Budget removes unused mirrors. If it is nil, they are kept.
 	Budget *budget.Budget
 	// Git is the git program. Default: git, from the agent's PATH.
 	Git string
@@ -43,11 +43,13 @@ type Config struct {
 	// Default: none, so that git cannot clone from a server that wants credentials.
 	Credentials string
 
-	// Cache has the environments of tasks with a setup or an image. nil: such tasks are refused.
+	// Cache stores the environments of tasks with a setup or an image. If it is nil, such tasks are
+	// refused.
 	Cache *environment.Cache
-	// Overlays reports whether Cache mounts overlays. nil: it does not.
+	// Overlays reports whether Cache mounts overlays. A nil function counts as false.
 	Overlays func() bool
-	// NoLargeFiles leaves the pointers of LFS. A repository can make git-lfs use ssh or a path of this machine.
+	// NoLargeFiles leaves Git LFS pointer files in place instead of downloading their contents. It
+	// exists because a repository can make git-lfs use ssh or a path on this machine.
 	NoLargeFiles bool
 }
 
@@ -96,7 +98,8 @@ type inClone = func(*workdir.Dir, *process.Spec) tasks.Outcome
 // IsCommit reports whether a ref always names the same commit.
 func IsCommit(ref string) bool { return fullID(ref) }
 
-// Enter is workdir.Run in a clone of the task's repository.
+// Enter checks out the task's repository, and calls do in the clone. As in workdir.Run, the inputs
+// are placed first, and the outputs are collected afterwards.
 func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.Outcome {
 	url, err := r.check(a.Task)
 	if err != nil {
@@ -114,7 +117,8 @@ func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.
 			return out
 		}
 
-		// The task can do without the environment that has failed.
+		// The shared clone has failed, but the task doesn't need it, so fall back on a private
+		// clone.
 		if a.Preparing != nil {
 			a.Preparing("")
 		}
@@ -139,8 +143,8 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 	})
 }
 
-// withoutFiles returns a copy of t for the directory around its clone. The inputs go into the work tree, and the outputs
-// come from there.
+// withoutFiles returns a copy of t without inputs and outputs, for setting up the directory that
+// contains the clone. The inputs go into the work tree instead, and the outputs come from there.
 func withoutFiles(t *tasks.Task) *tasks.Task {
 	bare := *t
 	bare.Inputs = nil
@@ -150,8 +154,9 @@ func withoutFiles(t *tasks.Task) *tasks.Task {
 	return &bare
 }
 
-// failure returns the outcome of an attempt whose work tree could not be made. If another worker may succeed,
-// a task with a setup gets SetupFailed, so that this worker receives no more tasks of the run.
+// failure returns the outcome of an attempt whose work tree could not be made. If the task has a
+// setup and another worker might succeed, the code is SetupFailed, so that this worker receives no
+// more tasks of the run.
 func failure(ctx context.Context, t *tasks.Task, err error) tasks.Outcome {
 	out := process.Failure(ctx, err)
 	lacksRepository := out.Fault == tasks.FaultStart && out.Code != tasks.Busy
@@ -214,7 +219,7 @@ func isHost(allowed, host string) bool {
 // run checks the task's repository out and calls do in it.
 func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, err error) {
 	remains := kept.Of(j.ctx, j.a)
-	defer remains.CleanUp(j.releaseMirrors) // the clone uses their objects
+	defer remains.CleanUp(j.releaseMirrors) // not earlier, because the clone uses the mirrors' objects
 
 	t := j.a.Task
 	name := repoName(url)
@@ -234,7 +239,7 @@ func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, e
 		return do(j.dir, s), nil
 	}
 
-	if !j.hasLargeFiles { // they may have remained pointers, which each task must be told
+	if !j.hasLargeFiles { // LFS pointers may remain, and each task must get that warning
 		j.r.clones.remember(j.a, s.Dir)
 	}
 

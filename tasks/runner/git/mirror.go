@@ -19,7 +19,8 @@ const headRef = "refs/scagent/HEAD"
 // update, an earlier update was killed.
 const fetching = "scagent-fetching"
 
-// fetched is the name of that file after the update has succeeded. Its time is the start of the update.
+// fetched is the name that the fetching file gets when an update succeeds. Its modification time is
+// when the update started.
 const fetched = "scagent-fetched"
 
 // freshSuffix is the suffix of a mirror's directory until the first fetch has succeeded.
@@ -38,7 +39,7 @@ func (m *mirror) exists() bool {
 	return err == nil && st.IsDir()
 }
 
-// updatedSince reports whether an update has begun after a time, and succeeded.
+// updatedSince reports whether a successful update of the mirror began after t.
 func (m *mirror) updatedSince(t time.Time) bool {
 	st, err := os.Lstat(filepath.Join(m.dir, fetched))
 	return err == nil && st.ModTime().After(t) && !st.ModTime().After(time.Now())
@@ -83,7 +84,7 @@ func (j *job) update(m *mirror) error {
 
 	// A new mirror gets its name only after the first fetch has succeeded.
 	fresh := name + freshSuffix
-	if err := root.RemoveAll(fresh); err != nil { // of an attempt that was killed
+	if err := root.RemoveAll(fresh); err != nil { // left over from an attempt that was killed
 		return err
 	}
 	defer root.RemoveAll(fresh)
@@ -97,7 +98,8 @@ func (j *job) update(m *mirror) error {
 	return root.Rename(fresh, name)
 }
 
-// refresh fetches into the directory of a mirror with the given name.
+// refresh fetches all refs into the directory name below root. It creates the fetching file there
+// first, and renames it to fetched on success.
 func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 	mark := filepath.Join(name, fetching)
 	// O_EXCL: a task may have put a pipe there, which would block.
@@ -109,7 +111,7 @@ func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 
 	err = j.fetchAll(m, filepath.Join(filepath.Dir(m.dir), name))
 	if err == nil {
-		root.Rename(mark, filepath.Join(name, fetched)) // an error: the next attempt fetches again
+		root.Rename(mark, filepath.Join(name, fetched)) // if this fails, the next attempt fetches again
 		return nil
 	}
 
@@ -118,7 +120,7 @@ func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 	case dircache.IsFull(err):
 		clean(root, name) // git leaves the part of the pack that it has received
 	case errors.As(err, &failed) && failed.signal == "":
-		root.Remove(mark) // an error: the next update calls clean without need
+		root.Remove(mark) // if this fails, the next update calls clean needlessly
 	}
 	return err
 }
@@ -133,10 +135,10 @@ func clean(root *os.Root, name string) {
 	defer dir.Close()
 
 	fs.WalkDir(dir.FS(), ".", func(p string, e fs.DirEntry, err error) error {
-		part := strings.HasPrefix(p, "objects/") && strings.HasPrefix(e.Name(), "tmp_") // below refs, it is the name of a ref
+		part := strings.HasPrefix(p, "objects/") && strings.HasPrefix(e.Name(), "tmp_") // below refs/, such a name would be a ref
 		leftOver := strings.HasSuffix(p, ".lock") || part
 		if err == nil && !e.IsDir() && leftOver {
-			dir.Remove(filepath.FromSlash(p)) // an error: git reports the file
+			dir.Remove(filepath.FromSlash(p)) // if this fails, git reports the file
 		}
 		return nil
 	})
@@ -149,7 +151,7 @@ func (j *job) fetchAll(m *mirror, dir string) error {
 	refs := []string{"+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"}
 	err := j.fetch(m, dir, append(refs, "+HEAD:"+headRef)...)
 
-	// The HEAD of a repository may lead nowhere.
+	// A repository's HEAD may point to a branch that doesn't exist.
 	var failed *gitError
 	if errors.As(err, &failed) && failed.says("couldn't find remote ref head") {
 		if err = j.fetch(m, dir, refs...); err == nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// PinnedKey is a key of the metadata of a task. It says that the submitter has replaced a branch or tag by its commit, so
-// the task expects current refs although its commit needs no fetch. The value is a digest of the refs that the submitter saw.
+// PinnedKey is the task metadata key that a submitter sets when it has replaced a branch or tag
+// with its commit id. The task then expects up-to-date refs, even though the commit itself may need
+// no fetch. The value is a digest of the refs that the submitter saw.
 const PinnedKey = taskmeta.GitRefs
 
 // runUpdates remembers the runs for which a mirror was updated.
@@ -23,7 +24,7 @@ type runUpdates struct {
 }
 
 type runUpdate struct {
-	turn chan struct{} // has a token while an attempt uses the fields below
+	turn chan struct{} // a lock for the fields below; full while held
 
 	done    bool
 	outcome tasks.Outcome
@@ -45,8 +46,8 @@ func (u *runUpdates) lookUp(key cloneKey) *runUpdate {
 	return update
 }
 
-// updateForRun updates the mirror of a pinned task, once for its run. A failure is only a note, because the worker may
-// have the commit.
+// updateForRun updates the mirror for a task with PinnedKey, once for all tasks of its run. A
+// failure only causes a warning, because the worker may already have the commit.
 func (r *Runner) updateForRun(ctx context.Context, a *tasks.Attempt, url string) {
 	update := r.updates.lookUp(keyOf(a))
 	select {

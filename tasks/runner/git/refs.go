@@ -16,7 +16,8 @@ const (
 	remoteBranches = "refs/remotes/origin/"
 )
 
-// listRefs returns the tags of a repository, and its branches below a prefix, as environment.Clone.Refs.
+// listRefs lists the tags of the repository in dir, and its branches below the prefix branches, in
+// the format of environment.Clone.Refs.
 func (j *job) listRefs(dir, branches string) (string, error) {
 	out, err := j.gitIn(dir, "for-each-ref", "--format=%(objectname) %(refname)", branches, "refs/tags/")
 	if err != nil {
@@ -43,11 +44,11 @@ type mirrorRefs struct {
 }
 
 type refList struct {
-	turn chan struct{} // has a token while an attempt uses the fields below
+	turn chan struct{} // a lock for the fields below; full while held
 
 	known   bool
 	refs    string
-	failure tasks.Outcome // counts only for run
+	failure tasks.Outcome // reused only for attempts of the run below
 	run     tasks.ID
 }
 
@@ -101,7 +102,8 @@ func (r *Runner) currentRefs(ctx context.Context, a *tasks.Attempt, c *environme
 	return list.refs, list.failure
 }
 
-// withMirrors runs a job that needs no work tree.
+// withMirrors calls do with a job that uses only mirrors, and needs no work tree. It returns the
+// zero Outcome on success.
 func (r *Runner) withMirrors(ctx context.Context, a *tasks.Attempt, do func(*job) error) tasks.Outcome {
 	bare := *a
 	bare.Task = &tasks.Task{Kind: tasks.Git}

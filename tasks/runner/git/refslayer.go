@@ -15,9 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 )
 
-// Branches and tags change while an environment keeps its clone. The task then gets a further layer, with the file of
-// the refs and a pack of the new objects. It is made from the mirror alone: a git of the runner must never
-// read a configuration that a setup may have written.
+// A repository's branches and tags may change while a clone of it is cached in an environment. The
+// task then gets an extra layer, with a new packed-refs file and a pack of the new objects. The
+// layer is made from the mirror alone, because the runner's git must never read a configuration
+// that a setup may have written.
 
 const packedRefs = "packed-refs"
 
@@ -27,7 +28,9 @@ type outdatedClone struct {
 	wanted string
 }
 
-// refsLayer is environment.Source.Update for clones in the directory sub.
+// refsLayer returns the source of a layer that updates the branches and tags of the cached clones
+// in the directory sub. It returns the zero Source if they are current. It implements
+// environment.Source.Update.
 func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environment.Kept, sub string) environment.Source {
 	outdated := r.findOutdated(ctx, a, kept)
 	if len(outdated) == 0 {
@@ -55,8 +58,9 @@ func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environme
 	}
 }
 
-// findOutdated returns the clones whose refs differ from those of a new clone, unless the setup has rewritten them.
-// Refs that the setup wrote keep their values. After a git gc in the setup, which rewrites packedRefs, all refs do.
+// findOutdated returns the cached clones whose refs differ from what a new clone would have. Refs
+// that the setup wrote keep their values. A clone is skipped entirely if the setup rewrote
+// packedRefs, as git gc does.
 func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept environment.Kept) (outdated []outdatedClone) {
 	for _, c := range kept.Clones {
 		refs, out := r.currentRefs(ctx, a, &c)
@@ -71,7 +75,8 @@ func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept enviro
 			continue
 		}
 
-		// A branch that the setup may have checked out must stay with the files.
+		// If the setup may have checked out the local branch, don't move it, so that it still
+		// matches the files.
 		local := localBranch(c.Branch, c.Refs)
 		if kept.IsUntouched(path.Join(c.Path, ".git", "HEAD")) {
 			local = localBranch(c.Branch, refs)
@@ -81,7 +86,8 @@ func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept enviro
 	return outdated
 }
 
-// localBranch returns the line of a local branch that is at its remote branch in refs, or "".
+// localBranch returns a packed-refs line that puts the local branch name at the same commit as its
+// remote branch in refs. It returns "" if refs has no such remote branch.
 func localBranch(name, refs string) string {
 	suffix := " " + remoteBranches + name + "\n"
 	for line := range strings.Lines(refs) {
@@ -155,7 +161,8 @@ func idsOf(refs string) string {
 	return ids.String()
 }
 
-// keepOnlyPacks removes the files of a new clone that would cover those of the kept one.
+// keepOnlyPacks removes everything but the objects from a new clone's .git directory, so that the
+// layer doesn't cover the cached clone's other files.
 func keepOnlyPacks(gitDir *os.Root) error {
 	entries, err := fs.ReadDir(gitDir.FS(), ".")
 	if err != nil {

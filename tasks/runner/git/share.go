@@ -19,18 +19,20 @@ type cloneKey struct {
 	noSubmodules bool
 }
 
-// clones remembers the clones that were made for tasks without a setup. Only later tasks of the same run share
-// one, because an environment costs more than it saves for a single task.
+// clones remembers the clones that were made for tasks without a setup. Only later tasks of the
+// same run use a shared clone, because caching it in an environment costs more than it saves for a
+// single task.
 type clones struct {
 	mu    sync.Mutex            // guards names
-	names map[cloneKey][]string // of the files at the top of the work tree
+	names map[cloneKey][]string // the top-level file names in each work tree
 }
 
 func keyOf(a *tasks.Attempt) cloneKey {
 	return cloneKey{run: a.Run, url: a.Task.URL, commit: a.Task.Ref, noSubmodules: a.Task.NoSubmodules}
 }
 
-// remember records the new work tree of an attempt, before it has inputs.
+// remember records the top-level files of an attempt's new work tree. It must be called before the
+// inputs are placed.
 func (c *clones) remember(a *tasks.Attempt, tree string) {
 	if !fullID(a.Task.Ref) {
 		return
@@ -54,8 +56,9 @@ func (c *clones) remember(a *tasks.Attempt, tree string) {
 	c.names[keyOf(a)] = names
 }
 
-// canShare reports whether an earlier task of the run had this clone, and no input can collide with its files. In an
-// environment such an input would replace the file, whereas a task without a setup must fail.
+// canShare reports whether a may use a shared clone. That requires that an earlier task of the run
+// made the same clone, and that no input can collide with its files. In a shared clone such an
+// input would replace the file, whereas a task without a setup must fail.
 func (c *clones) canShare(a *tasks.Attempt) bool {
 	t := a.Task
 	if t.Dir != "" || t.Tree != nil {
@@ -73,8 +76,8 @@ func (c *clones) canShare(a *tasks.Attempt) bool {
 	return known && !slices.ContainsFunc(t.Inputs, mayCollide)
 }
 
-// sharesClone reports whether an attempt without a setup or an image gets an overlay on a clone. Without overlays,
-// a clone of its own is as cheap as a copy.
+// sharesClone reports whether an attempt without a setup or an image should run in an overlay on a
+// shared clone. Without overlays there is no gain, because a new clone is as cheap as a copy.
 func (r *Runner) sharesClone(a *tasks.Attempt) bool {
 	return r.cfg.Overlays != nil && r.clones.canShare(a) && r.cfg.Overlays()
 }

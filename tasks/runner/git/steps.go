@@ -60,7 +60,7 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 	}
 	if stage != stageCmd && s.Terminal != nil {
 		one.Terminal = nil
-		one.Stdout = s.Stderr // standard output is that of the terminal alone
+		one.Stdout = s.Stderr // the task's standard output is reserved for the terminal
 	}
 
 	misread := bashrun.Choose(j.ctx, j.a.Task, &one, j.bashSyntax(stage, argv))
@@ -117,8 +117,8 @@ func merge(out tasks.Outcome, sum *tasks.Outcome) tasks.Outcome {
 	return *sum
 }
 
-// withOwnShell returns a step for the shell of a system. Submitters send the lines of -pre and -post as calls of sh,
-// which Windows does not have.
+// withOwnShell adapts a pre or post command to the operating system goos. Submitters send -pre and
+// -post as "sh -c COMMAND", which becomes "cmd /C COMMAND" on Windows.
 func withOwnShell(goos string, argv []string) []string {
 	isLine := len(argv) == 3 && argv[0] == "sh" && argv[1] == "-c"
 	if goos == "windows" && isLine {

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// Limits of one task.
+// Limits on the submodules of one task.
 const (
 	maxSubmodules     = 1000
 	maxSubmoduleDepth = 16
@@ -19,7 +19,7 @@ const (
 
 // submodule is a submodule of a work tree.
 type submodule struct {
-	section           string // of its settings: submodule.NAME
+	section           string // its section in .gitmodules: submodule.NAME
 	path, url, commit string
 }
 
@@ -59,8 +59,8 @@ func (j *job) submodule(url, tree string, s *submodule, depth int) error {
 	return err
 }
 
-// submoduleError adds the path of the submodule and the remedy to an error, except to that
-// of a stopped attempt.
+// submoduleError adds the submodule's path and a hint to err. It returns err unchanged if the
+// attempt was cancelled or timed out.
 func submoduleError(path string, err error) error {
 	var o interface{ Outcome() tasks.Outcome }
 	if !errors.As(err, &o) {
@@ -138,8 +138,8 @@ func (s submoduleSettings) sectionAt(at string) (string, bool) {
 	return "", false
 }
 
-// relativeURL returns the URL of a submodule, which may be relative to that of its
-// repository.
+// relativeURL resolves the submodule URL s against base, the URL of its parent repository. Unless s
+// starts with ./ or ../, it is returned unchanged.
 func relativeURL(base, s string) string {
 	if !strings.HasPrefix(s, "./") && !strings.HasPrefix(s, "../") {
 		return s

@@ -101,7 +101,7 @@ func safeHost(host string) bool {
 	return !strings.HasPrefix(host, "-") && !strings.ContainsFunc(host, isSpecial)
 }
 
-// parseURL is parse for the form SCHEME://….
+// parseURL checks a URL of the form SCHEME://…, and returns its scheme and host.
 func parseURL(s string) (scheme, host string, err error) {
 	u, err := url.Parse(s)
 	if err != nil {

@@ -73,9 +73,9 @@ func writeNote(a *tasks.Attempt, note string) {
 	}
 }
 
-// largeFiles replaces the pointers of Git LFS with the contents of the files. It leaves the
-// pointers if the policy bounds the hosts, because the repository names the host that has the
-// contents. It also leaves them on a worker without git-lfs. The note then says so.
+// largeFiles replaces Git LFS pointers with the contents of the files. It leaves the pointers if
+// the policy restricts hosts, because the repository chooses where the contents come from. It also
+// leaves them on a worker without git-lfs. In those cases, note is a warning for the user.
 func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 	pointers, err := j.gitIn(tree, "ls-files", "-z", "--", ":(attr:filter=lfs)")
 	if err != nil || pointers == "" {
@@ -100,7 +100,7 @@ func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 			return "", err
 		case failed.says("'lfs' is not a git command"):
 			reason = "git-lfs isn't installed on this worker"
-		case j.keptTree != "": // an environment would keep the pointers after the fault has passed
+		case j.keptTree != "": // fail, or the cached environment would keep the pointers for good
 			return "", &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("can't download the LFS files of repository %.200s: %s", m.url, failed.line())}
 		default:
 			reason = failed.line()

@@ -12,13 +12,15 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// No further call of a group starts beyond these limits.
+// Once a group of calls exceeds either of these limits, callGroup starts no more of its calls.
 const (
 	maxGroupTime  = 50 * time.Millisecond
-	maxGroupBytes = 256 << 10 // of values and output
+	maxGroupBytes = 256 << 10 // total size of the values and output
 )
 
-// callGroup makes the calls of a group, see package opaque. Each finds a clean directory.
+// callGroup runs a task that is a group of calls (see opaque.IsGroup), with one call for each
+// element of Args. It cleans the directory between calls, and returns their values as a JSON array.
+// It stops early after a failure, or at maxGroupTime or maxGroupBytes.
 func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt) tasks.Outcome {
 	env, err := encodeEnv(a)
 	if err != nil {
@@ -32,7 +34,7 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 		if !hasValue(&out) && (i == 0 || ctx.Err() != nil) {
 			return out
 		}
-		if i > 0 && out.Cause.Is(opaque.CauseNoModule) { // it moves to another worker as the first call of a group
+		if i > 0 && out.Cause.Is(opaque.CauseNoModule) { // left for a later group, whose first call can move to another worker
 			break
 		}
 		if out.Code != tasks.OK {
@@ -41,7 +43,7 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 
 		addUsage(&group, &out)
 		group.MaxRSS = max(group.MaxRSS, out.MaxRSS)
-		group.Cost = out.Cost // a call that is sampled is the last one
+		group.Cost = out.Cost // a call long enough to be sampled ends the group
 		group.Value = append(append(group.Value, elementOf(&out)...), ',')
 
 		size := int64(len(group.Value)) + group.StdoutBytes + group.StderrBytes
@@ -58,7 +60,8 @@ func (h *home) callGroup(ctx context.Context, w *children.Warm, a *tasks.Attempt
 	return group
 }
 
-// failGroup gives a group the failure of its last call. The values of the others stay.
+// failGroup marks a group as failed because of its last call. The values of the earlier calls are
+// kept.
 func failGroup(group, last *tasks.Outcome) {
 	group.Code = tasks.Failed
 	group.Text = last.Text
@@ -75,6 +78,6 @@ func elementOf(out *tasks.Outcome) []byte {
 		return out.Value
 	}
 
-	failure, _ := json.Marshal(opaque.Failure{Reason: out.Code.String(), Message: out.Text}) // texts cannot fail
+	failure, _ := json.Marshal(opaque.Failure{Reason: out.Code.String(), Message: out.Text}) // can't fail for strings
 	return failure
 }

@@ -9,18 +9,21 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// The calls of a graph must agree on hash(), so they set hashSeedVariable to the seed of their run. All processes of an executor
-// start with that seed, and hide the variable. So a graph needs no processes of its own, unless the user has set a seed.
+// The calls of a graph must agree on Python's hash(), so they set hashSeedVariable to a seed
+// derived from their run. Every process that serves a Python executor starts with that seed anyway,
+// and hides the variable from user code. A graph can therefore use the same processes as other
+// calls, unless the user has set a seed.
 
 const (
 	hashSeedVariable = "PYTHONHASHSEED"
-	// hideVariable names a variable that loop.py removes.
+	// hideVariable is the environment variable that tells loop.py which other variable to remove.
 	hideVariable = "SCAGENT_HIDE"
 )
 
 func isHashSeed(entry string) bool { return strings.HasPrefix(entry, hashSeedVariable+"=") }
 
-// addHashSeed gives the process of h the seed of its run, unless it has one.
+// addHashSeed sets PYTHONHASHSEED for the process of h to the seed of a's run. It does so only for
+// calls from a Python executor, and only if no seed is set yet.
 func (r *Runner) addHashSeed(h *home, a *tasks.Attempt) {
 	if r.usesSeedOfRun(a.Task) && !slices.ContainsFunc(h.spec.Env, isHashSeed) {
 		h.spec.Env = append(h.spec.Env, hashSeedVariable+"="+opaque.HashSeed(a.Run), hideVariable+"="+hashSeedVariable)
@@ -40,8 +43,9 @@ func (r *Runner) usesSeedOfRun(t *tasks.Task) bool {
 	return variant != nil && !slices.ContainsFunc(variant.Env, isHashSeed)
 }
 
-// withSeedAsOwnVariable returns a, unless it sets the seed that its process has anyway. It then returns a copy in which that
-// variable needs no new process.
+// withSeedAsOwnVariable keeps a task's PYTHONHASHSEED from forcing a new process. If the task sets
+// the seed that its process would have anyway, it returns a copy of a that treats the variable as
+// per-call (Callee.OwnEnv). Otherwise it returns a.
 func (r *Runner) withSeedAsOwnVariable(a *tasks.Attempt) *tasks.Attempt {
 	seed, isSet := a.Task.Env[hashSeedVariable]
 	if !isSet || seed != opaque.HashSeed(a.Run) || !r.usesSeedOfRun(a.Task) {

@@ -19,14 +19,14 @@ import (
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
-// home is the directory of a process. A goroutine waits inside of workdir.Run until Close, so the directory, its setup and
-// its image outlast the attempt that has asked for them.
+// home is the work directory of an interpreter process. A goroutine waits inside workdir.Run until
+// Close, so that the directory, its setup and its image outlive the attempt that asked for them.
 type home struct {
 	dir   *workdir.Dir
-	spec  *process.Spec     // of a command in dir
+	spec  *process.Spec     // the spec for running a command in dir
 	files *workdir.Resident // nil until the file is loaded
-	units []string          // see unitsOf
-	door  process.Door      // to the process
+	units []string          // the numbered resources that the process uses, such as "GPU 1"
+	door  process.Door      // lets scagent exec run commands beside the process
 
 	values *valuePipes // nil if the process keeps no values
 
@@ -66,7 +66,8 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 	case <-entered:
 	}
 
-	// The marks of a task change with each call, so they cannot identify the child processes.
+	// Give the process a mark of its own. A task's marks change with each call, so they cannot
+	// identify the interpreter's child processes.
 	mark := "SCAGENT_PROCESS=" + rand.Text()
 	h.spec.Env = append(h.spec.Env, mark)
 	h.spec.Marks = []string{mark}
@@ -98,18 +99,19 @@ func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, inp
 	return withException(watch.Explain(a.Task, h.send(ctx, w, &watched, input)))
 }
 
-// send is Warm.Call, whose result counts only if the process could read all files of its image.
+// send passes input to w and returns the outcome. The result is accepted only if the process was
+// able to read all the files that it needed from its image.
 func (h *home) send(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
 	return environment.GuardReads(ctx, a, h.spec, func() tasks.Outcome { return w.Call(ctx, a, input) })
 }
 
-// workFor shows the load of the process as that of a.
+// workFor makes process.Measure report the process's CPU and memory use as belonging to a.
 func (h *home) workFor(a *tasks.Attempt) {
 	marks := workdir.Marks(a)
 	h.task.Store(&marks)
 }
 
-// Close removes the directory. Its process has ended.
+// Close removes the directory. The process must already have ended.
 func (h *home) Close() {
 	if h.files != nil {
 		h.files.Close()
@@ -119,7 +121,8 @@ func (h *home) Close() {
 	<-h.left
 }
 
-// sharedPart returns a copy of a without the parts that belong to its call alone.
+// sharedPart returns a copy of a with only what all calls in a process share. It removes the
+// arguments, the outputs, and the call's own inputs and variables.
 func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t := *a.Task
 	t.PackOutputs = packsOutputs(&t)
@@ -129,7 +132,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
 
-	if t.Setup != nil && slices.ContainsFunc(t.Setup.Inputs, project.IsPart) { // the first call updates these
+	if t.Setup != nil && slices.ContainsFunc(t.Setup.Inputs, project.IsPart) { // leave out the project's files, which the first call updates
 		_, t.Inputs = project.Divide(&t)
 	}
 	t.Env = maps.Clone(t.Env)
@@ -140,13 +143,15 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	return &shared
 }
 
-// packsOutputs reports whether a task returns a tree, which says for each input in it whether it has changed.
+// packsOutputs reports whether a task returns its outputs packed into a tree. Such a tree also
+// records whether each input in it has changed.
 func packsOutputs(t *tasks.Task) bool { return t.PackOutputs && len(t.AllOutputs()) > 0 }
 
 func isOwnVariable(t *tasks.Task, name string) bool { return slices.Contains(t.Callee.OwnEnv, name) }
 
-// withSeparableInputs returns a, unless its own inputs are needed before the call: by the setup, or as the file to load.
-// It then returns a copy in which all inputs are shared.
+// withSeparableInputs checks whether the call's own inputs (Callee.OwnInputs) are needed before the
+// call starts, by the setup or as the file to load. If so, it returns a copy of a in which all
+// inputs are shared. Otherwise it returns a.
 func withSeparableInputs(a *tasks.Attempt) *tasks.Attempt {
 	callee := a.Task.Callee
 	setupSeesThem := a.Task.Setup != nil && !a.Task.Setup.Apart && len(callee.OwnInputs) > 0

@@ -9,14 +9,16 @@ import (
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
-// closeAfterFailure is Close, unless the attempt keeps the directory. Commands then get the variables of its call.
+// closeAfterFailure removes the directory after a failed call, unless the attempt keeps it for
+// inspection (Task.KeepFailed). Commands that are run in a kept directory get the failed call's
+// variables.
 func (h *home) closeAfterFailure(ctx context.Context, a *tasks.Attempt) {
-	if h.files != nil { // a user has few instances of inotify
+	if h.files != nil { // close it now, because each user gets only a few inotify instances
 		h.files.Close()
 		h.files = nil
 	}
 
-	ofCall, _ := workdir.CallEnv(a) // Run has checked them
+	ofCall, _ := workdir.CallEnv(a) // can't fail, since Run has already checked the variables
 	spec := *h.spec
 	spec.Env = process.WithVariables(spec.Env, ofCall)
 

@@ -16,12 +16,14 @@ import (
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
-// seed is for the hashes of contents inside a task, which are computed for each call. SHA-256 would take longer than the call.
-// The seed never leaves this process, and a key has its owner in full.
+// seed is the maphash seed for hashing a task's inline contents. That is done for each call, and
+// SHA-256 would take longer than the call itself. The weaker hash is enough because the seed never
+// leaves this process, and each key contains its owner's name in full.
 var seed = maphash.MakeSeed()
 
-// keyOf returns a key that is equal for attempts that one process can serve. It also reports whether the task's tree has
-// own inputs of the call. The key covers secret variables, so a process serves only calls with the same values.
+// keyOf returns a key that is equal for all attempts that the same process can serve. The key
+// includes secret variables, so a process serves only calls with the same secrets. ownInTree
+// reports whether Task.Tree contains any inputs that belong only to this call.
 func (r *Runner) keyOf(ctx context.Context, a *tasks.Attempt) (_ string, ownInTree bool, err error) {
 	t := a.Task
 	k := make(key, 0, 512)
@@ -30,11 +32,12 @@ func (r *Runner) keyOf(ctx context.Context, a *tasks.Attempt) (_ string, ownInTr
 	k.addTexts(strconv.FormatBool(packsOutputs(t)))
 	k.addNumber(uint64(t.Grace))
 	k.addNumber(uint64(a.MemoryBytes))
-	k.addVariables(a.Env, nil) // they name its GPUs
+	k.addVariables(a.Env, nil) // these select its GPUs
 	k.addVariables(t.Env, t.Callee.OwnEnv)
 	k.addEnvironment(a)
 
-	// The parts of a project may change while a process lives. A later job must not see what it has read from them.
+	// A project's files may change while a process is alive, so tie the process to one run. A later
+	// job must not see what the process has already read from them.
 	if p := t.Project; p != nil {
 		k.addTexts("project", a.Run.String(), p.Path, p.Alias, p.Start)
 	}
@@ -112,7 +115,7 @@ func (k *key) addEnvironment(a *tasks.Attempt) {
 		k.addImage(t.Image)
 	}
 	if t.Image.IsSnapshot() {
-		k.addTexts(a.CallerID) // the process fetches its files there
+		k.addTexts(a.CallerID) // the process fetches the snapshot's files from this caller
 	}
 	if t.Setup != nil {
 		k.addSetup(t.Setup)

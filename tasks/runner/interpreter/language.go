@@ -20,15 +20,17 @@ var (
 	nodeLoop string
 )
 
-// pythonStart runs the loop. It first takes the work directory out of the path, where a file such as token.py would replace
-// a module of the loop.
+// pythonStart is the Python code that reads the loop from standard input and runs it. It first
+// removes the work directory from sys.path, because a file there such as token.py would shadow a
+// module that the loop imports.
 const pythonStart = "import sys; sys.path[:] = filter(None, sys.path); exec(compile(sys.stdin.read(), '<scagent>', 'exec'))"
 
-// language says how the loop of a kind is started.
+// language describes how to start an interpreter for one kind of task, and the driver script (the
+// loop) that it runs.
 type language struct {
 	name    string
 	loop    string
-	options []string // make an interpreter run its standard input
+	options []string // make the interpreter run the script on its standard input
 
 	// programs returns the interpreters to try, the best first. It may add variables to the spec of the home.
 	programs func(*tasks.Task, *home) []string
@@ -39,7 +41,8 @@ var languages = map[tasks.Kind]*language{
 	tasks.Node:   {name: "Node.js", loop: nodeLoop, options: []string{"-"}, programs: nodes},
 }
 
-// program describes one process of an interpreter, given the spec of a command.
+// program returns the children.Program that runs the loop in the given interpreter. command is the
+// spec that a command would have in the same directory.
 func (l *language) program(interpreter string, command *process.Spec) *children.Program {
 	spec := *command
 	spec.Argv = append([]string{interpreter}, l.options...)
@@ -57,7 +60,7 @@ func (l *language) program(interpreter string, command *process.Spec) *children.
 
 func nodes(*tasks.Task, *home) []string { return []string{"node"} }
 
-// venv is the virtual environment that a setup may leave.
+// venv is the directory in which a setup may create a Python virtual environment.
 const venv = ".venv"
 
 func pythons(t *tasks.Task, h *home) []string {

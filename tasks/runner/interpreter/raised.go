@@ -5,7 +5,9 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// withException returns the outcome of a call, with a cause if it has failed with a value.
+// withException adds a Cause to the outcome of a call that failed and returned a description of its
+// exception. The cause is CauseNoModule if the function could not be loaded, and otherwise
+// CauseRaised.
 func withException(out tasks.Outcome) tasks.Outcome {
 	switch {
 	case out.Encoding != tasks.JSON:

@@ -27,7 +27,7 @@ type Runner struct {
 
 // New returns a Runner. Its processes and their directories end with the pool.
 func New(cfg workdir.Config, processes *children.Pool, repositories *git.Runner) *Runner {
-	cfg.Spares = nil // they are for short programs
+	cfg.Spares = nil // spare directories help only short programs
 	return &Runner{cfg: cfg, processes: processes, git: repositories}
 }
 
@@ -105,7 +105,8 @@ func (r *Runner) callAndCollect(ctx context.Context, w *children.Warm, a *tasks.
 	return out
 }
 
-// acquire returns an idle process, or else a new one with the outcome of its load. After a failure the process is nil.
+// acquire returns an idle process with the given key. If there is none, it starts one, and also
+// returns the outcome of loading the task's file. If that fails, the process is nil.
 func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
 	w := r.processes.TakeBest(key, func(w *children.Warm) int64 { return r.keptBytes(a.Task, w.Home.(*home)) })
 	if w == nil {
@@ -113,7 +114,7 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 	}
 
 	h := w.Home.(*home)
-	if err := h.files.UpdateProject(ctx, a); err != nil { // as in a read-only directory; a new process gets a new one
+	if err := h.files.UpdateProject(ctx, a); err != nil { // e.g. a read-only directory; a new process starts afresh
 		w.End()
 		return r.start(ctx, a, key)
 	}
@@ -125,11 +126,12 @@ func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*ch
 	return w, tasks.Outcome{}
 }
 
-// release keeps a process for later calls if the call of a has left no trace in its directory.
+// release returns w to the pool after the call of a, provided that the process is still usable and
+// its directory can be reset. Otherwise it ends the process.
 func release(ctx context.Context, w *children.Warm, a *tasks.Attempt, out *tasks.Outcome) {
 	if kept.IsFailure(out.Code) && kept.Of(ctx, a) != nil {
 		h := w.Home.(*home)
-		w.Home = nil // it outlasts the process
+		w.Home = nil // so that End doesn't remove the directory
 		w.End()
 		h.closeAfterFailure(ctx, a)
 		return
@@ -164,7 +166,8 @@ func addUsage(to, from *tasks.Outcome) {
 // separator stands between the fields of a call.
 const separator = "\x00"
 
-// encodeEnv returns the end of the input of a call.
+// encodeEnv encodes the call's environment variables, which form the last fields of the input for
+// the loop.
 func encodeEnv(a *tasks.Attempt) ([]byte, error) {
 	env, err := workdir.CallEnv(a)
 	if err != nil {
@@ -202,8 +205,10 @@ func (r *Runner) AllowIdle(allowed bool) { r.processes.AllowIdle(allowed) }
 // EndIdle ends all idle processes, and waits until they have released their files.
 func (r *Runner) EndIdle() { r.processes.Evict(func(*children.Warm) bool { return true }) }
 
-// MakeRoom ends the idle processes that hold a GPU or another unit of an attempt of any kind. If the attempt needs memory,
-// it also ends those that do not fit into freeMemoryBytes. Processes that can serve the attempt stay.
+// MakeRoom ends idle interpreters that occupy resources which a needs. a may be an attempt of any
+// kind. It ends the ones that use one of a's GPUs or other numbered resources and, if a needs
+// memory, the ones that don't fit into freeMemoryBytes. Interpreters that could serve a itself are
+// kept.
 func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64) {
 	var key string
 	if a.Task.Callee != nil {

@@ -14,13 +14,16 @@ import (
 )
 
 const (
-	// maxCalls bounds the memory that a process loses: the C library never frees the value of a variable.
+	// maxCalls is how many calls a process serves before it is replaced. This limits a memory leak:
+	// the C library never frees the old values of environment variables.
 	maxCalls = 200_000
-	// maxFrameBytes bounds a result with its head.
+	// maxFrameBytes is the largest frame that an interpreter may send. It allows for a value plus
+	// the text of a result.
 	maxFrameBytes = tasks.MaxCalleeValueBytes + children.MaxTextBytes
 )
 
-// start returns a new process that has loaded the task's file, and the outcome of that. After a failure the process is nil.
+// start starts a new process and has it load the task's file. It returns the process and the
+// outcome of loading. If that fails, the process is nil.
 func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
 	h, out := r.enter(ctx, a)
 	if h == nil {
@@ -46,7 +49,9 @@ func (r *Runner) start(ctx context.Context, a *tasks.Attempt, key string) (*chil
 	return w, out
 }
 
-// loadInFirstFitting tries the interpreters for a task in turn. If none fits, the fault is the worker's.
+// loadInFirstFitting tries each candidate interpreter in turn, and loads the task's file in the
+// first that exists and has the right version. If there is none, the outcome blames the worker
+// rather than the task.
 func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *home) (*children.Warm, tasks.Outcome) {
 	lang := languages[a.Task.Kind]
 	programs := lang.programs(a.Task, h)
@@ -110,7 +115,8 @@ func (r *Runner) load(ctx context.Context, a *tasks.Attempt, h *home, g *childre
 	return w, out
 }
 
-// checkResults returns the Check of one process. It accepts only the results that a loop sends.
+// checkResults returns a children.Program.Check function for a single process. It accepts only
+// results that loop.py or loop.cjs could send.
 func checkResults() func(*children.Result) error {
 	loaded := false
 	return func(r *children.Result) error {

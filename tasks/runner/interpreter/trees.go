@@ -16,15 +16,18 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// One tree has both the shared directories of a task and those of its call, so its hash cannot be in the key of a process.
+// Task.Tree contains both the shared directories and the call's own, so the hash of the whole tree
+// cannot be part of a process's key. This file computes a hash of only the shared entries.
 
 // maxIndexedNames bounds the names in all remembered indexes. All are forgotten when there are more.
 const maxIndexedNames = 100_000
 
-// treeIndex has for each name in a tree the sum of the hashes of that entry and all below it. Times do not count.
+// treeIndex maps each name in a tree to the sum of the hashes of that entry and everything below
+// it. The hashes ignore modification times.
 type treeIndex map[string]uint64
 
-// sharedSum returns the sum for the entries that are not own inputs, and reports whether there are others.
+// sharedSum returns the sum of the hashes of the entries that all calls share, leaving out
+// c.OwnInputs. hasOwn reports whether the tree contains any of c.OwnInputs.
 func (x treeIndex) sharedSum(c *tasks.Callee) (sum uint64, hasOwn bool) {
 	var names []string
 	for _, name := range c.OwnInputs {
@@ -126,7 +129,7 @@ func readIndex(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
 
 // hashEntry returns the hash of the current entry of r with its content.
 func hashEntry(ctx context.Context, r *tree.Reader, e *tree.Entry) (uint64, error) {
-	const pieceBytes = 1 << 20 // the holes of a file can be of any size, so ctx is checked between pieces
+	const pieceBytes = 1 << 20 // a sparse file can be of any size, so check ctx between pieces
 
 	var h maphash.Hash
 	h.SetSeed(seed)

@@ -9,23 +9,25 @@ import (
 	"time"
 )
 
-// valuePipes lead to the thread of a process that serves its values, see _kept.py. A request is a line:
+// valuePipes connect the agent to the thread in a Python process that serves the results kept in
+// that process (see _kept.py). Each request is one line:
 //
 //	send NAME   the answer is the byte 1 and the value, or the byte 0 if the process lacks it
 //	free NAME   has no answer
 type valuePipes struct {
 	requests *os.File
 	answers  *os.File
-	theirs   []*os.File // the other ends, in this order
+	theirs   []*os.File // the process's ends of requests and answers
 
 	reading sync.Mutex // held during Read, because the answers share a pipe
 
-	mu       sync.Mutex // guards isClosed, and the start of freeing
+	mu       sync.Mutex // guards isClosed, and calls of freeing.Go
 	isClosed bool
 	freeing  sync.WaitGroup
 }
 
-// lastReadsTimeout bounds the wait for all values of a process that is about to end.
+// lastReadsTimeout is how long the agent may spend reading the remaining values from a process that
+// is about to end.
 const lastReadsTimeout = 30 * time.Second
 
 var errValueIsGone = errors.New("its process no longer has the value")
@@ -42,7 +44,8 @@ func openValuePipes() (*valuePipes, error) {
 	return p, nil
 }
 
-// Read implements inprocess.Process. It waits while a call holds the lock of the interpreter.
+// Read passes the named value to use. It implements inprocess.Process, and blocks while a running
+// call holds Python's global interpreter lock.
 func (p *valuePipes) Read(name string, size int64, use func(io.Reader) error) error {
 	p.reading.Lock()
 	defer p.reading.Unlock()
@@ -61,7 +64,7 @@ func (p *valuePipes) Read(name string, size int64, use func(io.Reader) error) er
 
 	value := &io.LimitedReader{R: p.answers, N: size}
 	if err := use(value); err != nil {
-		io.Copy(io.Discard, value) // the next answer follows; after an error the next Read fails too
+		io.Copy(io.Discard, value) // skip to the next answer; if this fails, so does the next Read
 		return err
 	}
 	if value.N > 0 {
@@ -87,7 +90,8 @@ func (p *valuePipes) endReadsAfter(d time.Duration) {
 	p.answers.SetDeadline(deadline)
 }
 
-// close ends the writes of Free, and waits for them. It may be called twice.
+// close closes the pipes, which aborts any writes that Free has started, and waits for those
+// writes. It may be called twice.
 func (p *valuePipes) close() {
 	p.mu.Lock()
 	p.isClosed = true

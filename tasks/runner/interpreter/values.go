@@ -15,21 +15,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/inprocess"
 )
 
-// This file lets the values of calls stay in their processes, see package inprocess.
+// This file lets the result of a call stay in the Python process that computed it, so that the next
+// call in that process can use it without a file. Package inprocess tracks these values.
 
-// KeepValuesIn names the table of such values. Without one, they are files. It must be called before Run.
+// KeepValuesIn lets results stay in the processes that computed them, and sets the table that
+// tracks them. Without a table, all results are written to files. It must be called before Run.
 func (r *Runner) KeepValuesIn(values *inprocess.Table) { r.values = values }
 
-// mayKeepValues reports whether the process for a may keep values. They would count toward a limit of its memory.
+// mayKeepValues reports whether the process for a may keep results in memory. It may not if it has
+// a memory limit, because they would count toward it.
 func (r *Runner) mayKeepValues(a *tasks.Attempt) bool {
 	hasMemoryLimit := a.MemoryBytes > 0 || r.cfg.Limits.Memory > 0
 	if r.values == nil || hasMemoryLimit {
 		return false
 	}
-	return opaque.IsOfPythonPackage(a.Task) && runtime.GOOS != "windows" // it passes no further pipes
+	return opaque.IsOfPythonPackage(a.Task) && runtime.GOOS != "windows" // Windows ignores ExtraFiles
 }
 
-// startProcess is Pool.Start. It adds the pipes for values if the process may keep any.
+// startProcess starts an interpreter for g. If the process may keep results in memory, it also gets
+// the pipes through which the agent reads them.
 func (r *Runner) startProcess(a *tasks.Attempt, h *home, g *children.Program) (*children.Warm, error) {
 	if !r.mayKeepValues(a) {
 		return r.processes.Start(g)
@@ -56,7 +60,7 @@ func (r *Runner) startProcess(a *tasks.Attempt, h *home, g *children.Program) (*
 	return w, nil
 }
 
-// keptBytes returns the size of the inputs of t that the process of h has.
+// keptBytes returns the total size of t's inputs that are already in memory in the process of h.
 func (r *Runner) keptBytes(t *tasks.Task, h *home) (n int64) {
 	for i := range t.Inputs {
 		if r.isKept(&t.Inputs[i], h) {
@@ -73,8 +77,9 @@ func (r *Runner) isKept(in *tasks.Input, h *home) bool {
 	return r.values.ProcessOf(in.Blob) == h.values
 }
 
-// takeKept returns a without the inputs that its process has, and their names. It first waits for the other inputs, because
-// the task may move to another worker until then.
+// takeKept claims the inputs of a that are already in memory in the process of h. It returns a copy
+// of a without those inputs, and their blob names. It waits for the other inputs first, because the
+// task may still move to another worker until they are here.
 func (r *Runner) takeKept(ctx context.Context, a *tasks.Attempt, h *home) (_ *tasks.Attempt, taken []string, _ error) {
 	if r.keptBytes(a.Task, h) == 0 {
 		return a, nil, nil
@@ -98,7 +103,8 @@ func (r *Runner) takeKept(ctx context.Context, a *tasks.Attempt, h *home) (_ *ta
 	return &rest, taken, nil
 }
 
-// awaitOtherInputs brings the own inputs of a call into the cache, unless its process has them.
+// awaitOtherInputs downloads the call's own inputs into the cache, except for any that are in
+// memory in the process of h.
 func (r *Runner) awaitOtherInputs(ctx context.Context, a *tasks.Attempt, h *home) error {
 	for _, in := range a.Task.Inputs {
 		isOwnFile := in.Blob != "" && slices.Contains(a.Task.Callee.OwnInputs, in.Name)
@@ -110,12 +116,13 @@ func (r *Runner) awaitOtherInputs(ctx context.Context, a *tasks.Attempt, h *home
 		if err != nil {
 			return fmt.Errorf("fetch input %q: %w", in.Name, err)
 		}
-		content.Close() // it stays for the run
+		content.Close() // the cache keeps it for the rest of the run
 	}
 	return nil
 }
 
-// freeTaken frees the inputs that a failed call has not loaded.
+// freeTaken tells the process to free the in-memory inputs that takeKept claimed, if the call has
+// failed and so may not have loaded them.
 func (h *home) freeTaken(names []string, out *tasks.Outcome) {
 	if out.Code == tasks.OK {
 		return
@@ -125,14 +132,17 @@ func (h *home) freeTaken(names []string, out *tasks.Outcome) {
 	}
 }
 
-// writeOutUnlessLazy saves the values of a graph from an unrelated call, which may crash or hold the lock of the interpreter.
+// writeOutUnlessLazy moves the results kept in the process of h to the store before t runs, unless
+// t is part of a graph, so that its own result stays on the worker too. An unrelated call could
+// crash the process, or hold its interpreter lock while the values are needed.
 func (r *Runner) writeOutUnlessLazy(t *tasks.Task, h *home) {
 	if h.values != nil && !opaque.ModeOf(t).Holds() {
 		r.values.WriteOutAll(h.values)
 	}
 }
 
-// callAndKeep is home.call for a value that may stay in the process. It returns that value, or else nil.
+// callAndKeep runs a call whose result may stay in the process's memory. It returns the outcome
+// and, if the process kept the result, the result's name and size.
 func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) (tasks.Outcome, *tasks.Content) {
 	h := w.Home.(*home)
 	name := blob.NewUnhashedName()
@@ -154,7 +164,8 @@ func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *tasks.Att
 		return out, &tasks.Content{Blob: name, Size: size}
 	}
 
-	// A lost value is made again, which would repeat the changes.
+	// The call has changed the project, so write its result to a file. If the result were lost, the
+	// call would be repeated, and so would its changes.
 	defer h.values.Free(name)
 	if err := h.values.Read(name, size, h.files.WriteResultFile); err != nil {
 		return process.Failure(ctx, fmt.Errorf("store the result: %w", err)), nil
@@ -162,7 +173,8 @@ func (r *Runner) callAndKeep(ctx context.Context, w *children.Warm, a *tasks.Att
 	return out, nil
 }
 
-// publishKept adds a value to the outcome of its call, as a temporary file.
+// publishKept registers a result that stayed in the process, and lists it in the outcome as a
+// temporary file. If the outcome is a failure, it frees the result instead.
 func (r *Runner) publishKept(h *home, value *tasks.Content, out *tasks.Outcome) {
 	if out.Code != tasks.OK {
 		h.values.Free(value.Blob)

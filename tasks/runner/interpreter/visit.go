@@ -8,8 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// admitVisits leads the visits of an attempt to the process of h, with the variables of its call. shut ends them, so
-// that none sees the files of the next call.
+// admitVisits lets scagent exec run commands beside the process of h during a call, with that
+// call's variables. shut kills these commands, so that none of them sees the next call's files.
 func (h *home) admitVisits(ctx context.Context, a *tasks.Attempt) (shut func()) {
 	return process.DoorOf(ctx).Open(func(ctx context.Context, v *process.Visit) (process.Exit, error) {
 		env, err := workdir.CallEnv(a)

@@ -8,11 +8,11 @@ const (
 	maxSourceBytes = 16 << 20
 )
 
-// cache stores the results of Compile by their sources, also errors. When it is full, it is emptied.
+// cache stores the results of Compile, including errors, by source. When it is full, it is emptied.
 type cache struct {
 	mu      sync.Mutex // guards the fields below; not held while compiling
 	results map[string]func() (*Program, error)
-	bytes   int // of all sources
+	bytes   int // total length of the sources
 }
 
 // get returns the compiled source. If several callers need a new source at the same time, one of

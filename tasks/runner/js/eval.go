@@ -55,8 +55,8 @@ func eval(ctx context.Context, p *Program, s *child.Script, stdout, stderr io.Wr
 	return tasks.Outcome{Value: value, Encoding: tasks.JSON}
 }
 
-// tooLong are the panics of Go for lengths that exceed the address space. The engine
-// does not check them.
+// tooLong are the messages with which Go panics when a length exceeds the address space. The engine
+// doesn't check for such lengths itself.
 var tooLong = []string{"strings.Builder.Grow: negative count", "runtime error: makeslice: len out of range"}
 
 // panicked returns the outcome of an evaluation that ended with the panic p. It writes the stack
@@ -80,7 +80,7 @@ func stopped(ctx context.Context) tasks.Outcome { return process.Failure(ctx, ct
 // evaluation is the state of one call of eval. Only its goroutine uses it.
 type evaluation struct {
 	rt             *goja.Runtime
-	shift          int // see Program
+	shift          int // copied from Program.shift
 	stdout, stderr io.Writer
 
 	rejected   map[*goja.Promise]int // rejections without a handler, with their order
@@ -163,8 +163,8 @@ func (e *evaluation) arguments(list []json.RawMessage) ([]goja.Value, error) {
 
 var promiseType = reflect.TypeFor[*goja.Promise]()
 
-// await returns the result of a promise, and any other value unchanged. All jobs
-// have run before.
+// await returns the result of a promise, or v itself if it isn't one. The engine has already run
+// all pending jobs, so a promise that hasn't settled is an error.
 func (e *evaluation) await(v goja.Value) (goja.Value, error) {
 	o, ok := v.(*goja.Object)
 	if !ok || o.ExportType() != promiseType {

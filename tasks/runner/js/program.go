@@ -60,7 +60,8 @@ func Compile(source string) (p *Program, err error) {
 		return p, nil
 	}
 
-	// The later error belongs to the form that the user meant.
+	// Report the error that comes later in the source. The form that parsed further is the one that
+	// the user meant.
 	order := cmp.Or(asExpression.Line-asProgram.Line, asExpression.Column-asProgram.Column)
 	if order > 0 {
 		return nil, explain(source, asExpression)
@@ -76,7 +77,7 @@ func compileExpression(source string) (*Program, *SyntaxError) {
 	tree, err := parse(before + source + after)
 	if err != nil {
 		switch lines := 1 + strings.Count(source, "\n"); {
-		case err.Line > lines: // in after
+		case err.Line > lines: // the error is in the closing bracket that was added
 			err = &SyntaxError{
 				Line:   lines,
 				Column: len(source) - strings.LastIndexByte(source, '\n'),
@@ -115,7 +116,8 @@ func compileProgram(source string) (*Program, *SyntaxError) {
 	return compileTree(tree, 0)
 }
 
-// parse ignores source maps, because the parser would read them from files.
+// parse parses text as a program. It disables source maps, because the parser would read them from
+// files.
 func parse(text string) (*ast.Program, *SyntaxError) {
 	tree, err := parser.ParseFile(nil, fileName, text, 0, parser.WithDisableSourceMaps)
 	if err == nil {

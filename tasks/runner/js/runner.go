@@ -12,13 +12,14 @@ import (
 // DefaultMemoryBytes is the default of Config.MemoryBytes.
 const DefaultMemoryBytes = 512 << 20
 
-// Config configures the child processes. New sets Helper, and the default of MemoryBytes.
+// Config configures the child processes. New sets its Helper field, and MemoryBytes defaults to
+// DefaultMemoryBytes.
 type Config = child.Config
 
 // Runner runs JavaScript. It is safe for concurrent use.
 type Runner struct {
 	children *child.Pool // nil: scripts are evaluated in this process, without limits
-	programs cache       // used only in this process
+	programs cache       // used only if children is nil
 }
 
 // New returns a Runner. It evaluates scripts in child processes if the program

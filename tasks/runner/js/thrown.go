@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxLineBytes = 4 << 10 // of the line of an error
-	maxFrames    = 20      // of the stack of an error
+	maxLineBytes = 4 << 10 // the longest text of an outcome
+	maxFrames    = 20      // the most frames shown in a stack trace
 
 	frameStart = "\n    at " // separates the error from its stack
 )
@@ -28,8 +28,8 @@ type rejection struct {
 
 func (e *rejection) Error() string { return "rejected: " + e.reason.String() }
 
-// describe returns the line of the outcome and the text for standard error, for an
-// error that a script ended with.
+// describe formats the error that ended a script. It returns one line for the outcome's text, and
+// the full message with its stack for standard error.
 func (e *evaluation) describe(err error) (line, stack string) {
 	var head, frames string
 	switch err := err.(type) { // not errors.As, because unwrapping an Exception runs code of the script
@@ -150,8 +150,9 @@ func (e *evaluation) tidy(stack string) string {
 	return strings.Join(kept, "\n")
 }
 
-// place removes the instruction from a position. In the first line of the source it also corrects
-// the column, see Program.shift.
+// place rewrites a position from the engine's stack trace as FILE:LINE:COLUMN, dropping the
+// instruction number. On the first line of the source, it also subtracts Program.shift from the
+// column.
 func (e *evaluation) place(s string) string {
 	m := frame.FindStringSubmatch(s)
 	file, line := m[1], m[2]
@@ -209,5 +210,5 @@ func explain(source string, err *SyntaxError) *SyntaxError {
 	return err
 }
 
-// oneLine returns s as the line of an outcome.
+// oneLine converts s to a single line of at most maxLineBytes, for the text of an outcome.
 func oneLine(s string) string { return tasks.OneLine(s, maxLineBytes) }

@@ -17,7 +17,7 @@ import (
 // MaxDepth is how deep lists and objects may nest in a result.
 const MaxDepth = 1000
 
-// maxShownDepth is how deep they may nest in the output of console.
+// maxShownDepth is how deep lists and objects may nest in the output of console.
 const maxShownDepth = 100
 
 var proxyType = reflect.TypeFor[goja.Proxy]()
@@ -28,7 +28,7 @@ var proxyType = reflect.TypeFor[goja.Proxy]()
 // engine expects of functions that a script calls.
 type encoder struct {
 	rt   *goja.Runtime
-	show *evaluation // not nil: for people, including values that JSON does not have
+	show *evaluation // set for console output, which includes values that JSON lacks
 	buf  []byte
 	path []level // the lists and objects around the current value, the outermost first
 	at   string  // after an error: the keys of the value that caused it
@@ -39,7 +39,8 @@ type level struct {
 	of  *goja.Object
 }
 
-// Errors about a result. They follow the name of the value.
+// Errors in encoding a result. Each is a predicate that follows the name of the value, as in "the
+// result is larger than…".
 var (
 	errTooLarge = fmt.Errorf("is larger than %d bytes as JSON; hint: return less data", tasks.MaxValueBytes)
 	errTooDeep  = fmt.Errorf("is nested more than %d levels deep", MaxDepth)
@@ -64,8 +65,8 @@ func encodeResult(rt *goja.Runtime, v goja.Value) ([]byte, error) {
 	return nil, fmt.Errorf("the result is %s, which JSON cannot represent", kindOf(v))
 }
 
-// show returns v for people, cut if it is too long. If a getter throws, show panics with
-// the exception.
+// show formats v for console output, and truncates it if it is too long. If a getter throws, show
+// panics with the exception.
 func show(e *evaluation, v goja.Value) []byte {
 	enc := &encoder{rt: e.rt, show: e}
 	if _, err := enc.put("", v); err != nil {
@@ -74,8 +75,8 @@ func show(e *evaluation, v goja.Value) []byte {
 	return enc.buf
 }
 
-// put appends v. It leaves out a value that JSON does not have, and returns false for present. With
-// e.show it appends such values too.
+// put appends v to e.buf. If JSON cannot represent v, as with undefined, it appends nothing and
+// present is false. When e.show is set, such values are appended too.
 func (e *encoder) put(key string, v goja.Value) (present bool, err error) {
 	if err := e.bounded(); err != nil {
 		return false, err
@@ -216,7 +217,8 @@ func (e *encoder) members(o *goja.Object) error {
 	return e.bounded()
 }
 
-// special appends an object for which JSON has no useful form, and returns false for others.
+// special appends a readable form of an object that has no useful JSON form, such as a function, an
+// error or a Map. For other objects, it appends nothing and returns false.
 func (e *encoder) special(o *goja.Object) bool {
 	if _, ok := goja.AssertFunction(o); ok {
 		e.buf = append(e.buf, "[Function"...)
@@ -248,7 +250,7 @@ func (e *encoder) special(o *goja.Object) bool {
 	return false
 }
 
-// unfit returns err after it has stored the keys that lead to the value.
+// unfit records in e.at the path of keys to a value that cannot be encoded, and returns err.
 func (e *encoder) unfit(key string, err error) error {
 	if len(e.path) == 0 {
 		return err

@@ -1,12 +1,15 @@
-// Package shipped runs Go functions of a program that has travelled with its call, see tasks.CallOptions.Ship. It is
-// no part of the stable API.
+// Package shipped runs Go functions in a binary that the caller has uploaded together with its call
+// (see tasks.CallOptions.Ship). It is one of scagent's building blocks, and isn't meant for direct
+// use, though its exported names stay compatible.
 //
-// The worker copies the program from its cache to a file that only the agent can change, and starts a process of it for
-// each busy slot: with one argument, only the variables of -task-env, and the user and limits of other tasks. The process calls
-// Serve early in main, and then makes one call at a time; see package children. The file is removed a minute after the last
+// The worker copies the binary from its cache to a file that only the agent can change, and starts
+// one process for each busy slot. The process gets a single argument, only the variables from
+// -task-env, and the same user and limits as other tasks. It calls Serve early in main, and then
+// handles one call at a time (see package children). The file is removed a minute after the last
 // call.
 //
-// The input of a call is a request. The program may have another version of scagent than the worker, so its fields are
-// only added. The standard output of a call carries the records of the function's log. What the process prints goes to
-// the log of the agent.
+// The input of a call is an encoded request. The binary may be built with a different version of
+// scagent than the worker, so fields may be added to a request but never changed or removed. The
+// standard output of a call carries the function's log records. Anything that the process prints
+// goes to the agent's log.
 package shipped

@@ -26,7 +26,7 @@ type lines struct {
 func (l *lines) Write(b []byte) (int, error) {
 	l.line = append(l.line, b...)
 
-	// The runtime prints word by word.
+	// Wait for the end of the line, because the Go runtime prints a word at a time.
 	if bytes.HasSuffix(b, []byte("\n")) || len(l.line) > maxLineBytes {
 		text := fmt.Sprintf("%.*s", maxLineBytes, bytes.TrimSpace(l.line))
 		l.logger.Info("worker: output of a shipped program", "program", shortHash(l.hash), logs.Quoted("text", text))
@@ -38,7 +38,8 @@ func (l *lines) Write(b []byte) (int, error) {
 // shortHash returns the beginning of a program's hash, by which the log names the program.
 func shortHash(hash string) string { return hash[:min(len(hash), 12)] }
 
-// records passes the records of a function's logger to that of its attempt, which may be nil.
+// records forwards the log records of a shipped function to its attempt's logger. If that logger is
+// nil, they are dropped.
 type records struct{ to *slog.Logger }
 
 // Write takes one record, as slog.JSONHandler writes it.
@@ -58,7 +59,7 @@ func (r records) Write(record []byte) (int, error) {
 	}
 
 	var level slog.Level
-	level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) // after an error it is Info
+	level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) // on an error, the level stays Info
 	r.to.Log(context.Background(), level, tasks.Clean(fmt.Sprint(fields[slog.MessageKey])), attrs...)
 	return len(record), nil
 }

@@ -12,10 +12,12 @@ import (
 // Task.Ship names an architecture, but a program may need instructions that only its newer processors have. The Go runtime
 // checks that before any code of the program runs, so the worker needs no table of processors.
 
-// processorComplaint matches what the Go runtime prints after that check, or after an unknown instruction.
+// processorComplaint matches what the Go runtime prints when the processor lacks a feature that the
+// binary needs, or after an illegal instruction.
 var processorComplaint = text.MustCompile(`(?m)^(This program can only (be )?run on |runtime: this CPU has no |SIGILL: )`)
 
-// lowestLevels has the build settings that select processors, each with the value for the most of them.
+// lowestLevels maps each build setting that selects a processor level to the value that runs on the
+// most processors.
 var lowestLevels = map[string]string{"GOAMD64": "v1", "GOARM": "6", "GOARM64": "v8.0", "GO386": "softfloat"}
 
 // needsNewerProcessor reports whether a process has ended at its start because the processor cannot execute it.
@@ -23,7 +25,8 @@ func needsNewerProcessor(c *children.Crash) bool {
 	return !c.Ready && (c.Signal == "SIGILL" || processorComplaint.MatchString(c.Output))
 }
 
-// wrongProcessor returns the outcome of a call of such a program. The master then tries another worker.
+// wrongProcessor returns the outcome of a call whose binary, at path, needs a newer processor than
+// this worker has. The master then tries another worker.
 func wrongProcessor(path string) tasks.Outcome {
 	out := tasks.Outcome{
 		Code:  tasks.NotExecutable,

@@ -25,16 +25,17 @@ import (
 // maxFrameBytes bounds a frame of a process.
 const maxFrameBytes = tasks.MaxLargeValueBytes + tasks.MaxSpecBytes
 
-// program is a shipped program on this worker.
+// program is a binary that a caller has uploaded to this worker, together with the settings for
+// running it.
 type program struct {
 	// These fields are constant.
 	children.Program
 	hash, path string
 	expiry     *time.Timer
-	installing chan struct{} // has a token while installed is read or set
+	installing chan struct{} // a lock for installed; full while held
 
 	installed bool
-	calls     int // that run; Runner.mu guards it
+	calls     int // calls in progress; guarded by Runner.mu
 }
 
 func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program {
@@ -59,7 +60,8 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 	}
 }
 
-// install copies the program to its file, unless that was done.
+// install copies the binary from the cache to g.path and verifies its hash, unless an earlier call
+// has done so.
 func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Content) error {
 	select {
 	case g.installing <- struct{}{}:
@@ -82,7 +84,7 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 		return err
 	}
 
-	sum := sha256.New() // the store does not check it for the first user, and the file serves all masters
+	sum := sha256.New() // the store doesn't verify it for its first reader, and all masters share this file
 	_, err = io.Copy(to, io.TeeReader(from, sum))
 	if err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
 		err = errors.New("its hash doesn't match the one in the task")

@@ -16,7 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
-// Runner runs functions: those of shipped programs, and the registered ones. It is safe for concurrent use.
+// Runner runs Go functions, either in a binary that the caller has uploaded or from this agent's
+// registry. It is safe for concurrent use.
 type Runner struct {
 	registered *function.Registry
 	cfg        workdir.Config
@@ -24,7 +25,7 @@ type Runner struct {
 	processes  *children.Pool
 
 	mu       sync.Mutex
-	programs map[string]*program // by hash: those that were called within children.MaxIdle
+	programs map[string]*program // by hash; each is removed after children.MaxIdle without a call
 }
 
 // New returns a Runner. Its programs are files in cfg.Root.

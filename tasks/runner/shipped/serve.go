@@ -17,7 +17,8 @@ import (
 // argument is the only argument of a process that a worker has started.
 const argument = "__scagent_shipped"
 
-// request is the input of a call. It travels as a list, which is faster than a map. So new fields must come last.
+// request is the input of a call. It is encoded as an array, which is faster than a map, so new
+// fields must be added at the end.
 type request struct {
 	_struct                struct{} `codec:",toarray"` //lint:ignore U1000 the encoder reads the tag
 	Function               string
@@ -27,7 +28,7 @@ type request struct {
 	Task, Run              []byte
 	Attempt                uint32
 	Node, Caller, CallerID string
-	Timeout                time.Duration // from now; 0: none
+	Timeout                time.Duration // the time remaining; 0 means no timeout
 }
 
 // packRequest returns the input of the call for an attempt.

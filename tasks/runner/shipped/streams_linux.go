@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// takeStreams returns the pipes to the worker, and keeps functions and their processes away from them. Standard input is
-// then empty, and standard output goes to standard error.
+// takeStreams moves the pipes to the worker off standard input and output, so that functions and
+// their child processes cannot disturb them, and returns the pipes. Afterwards, standard input is
+// empty, and standard output goes to standard error.
 func takeStreams() (in, out *os.File, err error) {
 	inFD, errIn := unix.FcntlInt(uintptr(unix.Stdin), unix.F_DUPFD_CLOEXEC, 0)
 	outFD, errOut := unix.FcntlInt(uintptr(unix.Stdout), unix.F_DUPFD_CLOEXEC, 0)

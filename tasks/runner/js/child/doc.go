@@ -1,43 +1,46 @@
-// Package child evaluates scripts in child processes, which can be killed. It is no part of the stable API.
+// Package child evaluates scripts in child processes, which can be killed. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// A script can use all memory of its process, fill the stack or never return. Then
-// the process has to end. Here that is a child process of the agent: the same
-// program, started as a helper (see package helper). The package does not know the
-// JavaScript engine: Serve, the main function of a child, gets the function that
-// evaluates scripts. ps shows a child as "scagent __js".
+// A script can use up all memory, overflow the stack or never return, and its process then has to
+// end. Scripts therefore run in children of the agent, which are the same binary started as a
+// helper (see package helper). ps shows a child as "scagent __js". This package doesn't depend on
+// the JavaScript engine: Serve, the main function of a child, is given the function that evaluates
+// scripts.
 //
 // # The life of a child
 //
-// Package children starts, reuses and stops the children. The first call starts a child, which takes some 10 ms. From then on
-// the pool keeps one idle child more than are in use, so that a call does not have to wait for a start, not even after a
-// child was killed. A child is replaced after 10,000 calls, and if after a script it uses 64 MiB more than at its start,
-// or half of the memory limit of scripts.
+// Package children starts, reuses and stops the children. The first call starts a child, which
+// takes about 10 ms. From then on the pool keeps one spare child idle, so that a call doesn't have
+// to wait for a start, even after a child was killed. A child is replaced after 10,000 calls. It is
+// also replaced if, after a script, its memory has grown since its start by more than 64 MiB, or by
+// more than half of the scripts' memory limit.
 //
-// A child has no environment, no network, and no files except three pipes. It
-// closes the files that the agent has inherited, and cannot open others. It runs in
-// a process group of its own, in /, as Config.User. A script can use
-// Config.MemoryBytes in addition to the memory of the process itself (RLIMIT_DATA).
-// The stack of the engine can have 64 MiB. If the machine runs out of memory, the
-// kernel ends a child first. All this holds on Linux. On other systems a child is only
-// a separate process with its own user, and ends with the agent. When the agent dies,
-// the child reads the end of its standard input and exits, even in the middle of a
+// On Linux, a child has no environment, no network, and no files except three pipes. It closes the
+// files that the agent has inherited, and cannot open others. It runs in its own process group, in
+// /, as Config.User. A script can use Config.MemoryBytes in addition to the memory of the process
+// itself (RLIMIT_DATA), and the engine's stack can grow to 64 MiB. If the machine runs out of
+// memory, the kernel kills a child first. On other systems, a child is merely a separate process
+// with its own user.
+//
+// When the agent dies, the child reads EOF on its standard input and exits, even in the middle of a
 // script.
 //
 // # The end of a call
 //
-// When the context of a call ends, the script is interrupted. A child that has not answered a second later is killed.
+// When the context of a call ends, the script is interrupted. A child that hasn't answered a second
+// later is killed.
 //
-// If a child dies by itself, the last output of the Go runtime has the reason. If it
-// had no more memory, or a full stack, the code is Failed. After a signal that the
-// pool did not send, it is Signalled. Otherwise it is Panic, and the output goes to
-// the attempt's standard error. None of these counts as the loss of a worker,
-// because the script would end in the same way on other workers.
+// If a child dies by itself, the Go runtime's last output gives the reason. If it ran out of memory
+// or overflowed its stack, the code is Failed. After a signal that the pool didn't send, it is
+// Signalled. Otherwise it is Panic, and the output goes to the attempt's standard error. None of
+// these counts as the loss of a worker, because the script would end in the same way on other
+// workers.
 //
 // # Trust
 //
-// A script that breaks out of the engine controls its child, and sees the scripts
-// that the child gets later. It cannot harm the agent: the agent checks the length of a frame
-// before it allocates memory, and accepts only the codes that a script can end with, and a value in JSON
-// of at most tasks.MaxValueBytes. It makes the text one line of at most 8 KiB. It kills a child that sends
-// anything else.
+// A script that breaks out of the engine controls its child, and sees the scripts that the child
+// gets later. It cannot harm the agent. The agent checks the length of a frame before it allocates
+// memory, and accepts only the codes that a script can end with, and a JSON value of at most
+// tasks.MaxValueBytes. It reduces the text to one line of at most 8 KiB, and kills a child that
+// sends anything else.
 package child

@@ -66,9 +66,10 @@ func dataBytes() (uint64, error) {
 // program can recover from. A fault in the engine is a panic instead.
 var faultAt = text.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\d+ sigcode=\d+ addr=0x([0-9a-f]+)$`)
 
-// starved reports whether a process with that memory limit crashed because it got no more memory.
-// The garbage collector does not always check that, and then uses a nil pointer. A fault at any
-// other address counts only if the process had used half of its limit.
+// starved reports whether a crash with a segmentation fault was caused by reaching the memory
+// limit, memoryBytes. The garbage collector doesn't always check for a failed allocation, and then
+// dereferences a nil pointer. A fault at any other address counts only if the process had used half
+// of its limit.
 func starved(c *children.Crash, memoryBytes int64) bool {
 	m := faultAt.FindStringSubmatch(c.Output)
 	if m == nil {

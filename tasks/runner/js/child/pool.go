@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxCalls is the number of scripts that a child evaluates. The start of another child
-	// takes as much CPU time as some hundred small scripts.
+	// maxCalls is how many scripts a child evaluates before it is replaced. Starting a new child
+	// takes as much CPU time as a few hundred small scripts.
 	maxCalls = 10_000
 	// maxFrameBytes bounds a frame. A whole task has at most tasks.MaxSpecBytes.
 	maxFrameBytes = 2 * tasks.MaxSpecBytes
@@ -30,7 +30,7 @@ var answerTimeout = time.Second
 
 // Config configures a Pool.
 type Config struct {
-	Pool        *children.Pool // has the children, and ends them with its Close
+	Pool        *children.Pool // runs the children; closing it ends them
 	Helper      string         // the name of the helper that calls Serve, see package helper
 	User        *process.User  // nil: the agent's own user
 	MemoryBytes int64          // how much memory a script may use; only Linux enforces it
@@ -40,7 +40,7 @@ type Config struct {
 type Script struct {
 	Source string
 	Args   []json.RawMessage
-	Seed   [2]uint64 // of Math.random
+	Seed   [2]uint64 // seeds Math.random
 }
 
 // Pool evaluates scripts in child processes. It is safe for concurrent use.

@@ -23,11 +23,13 @@ const (
 	// maxStack bounds the stack. Without it, endless recursion in the engine would look like a
 	// script that uses too much memory.
 	maxStack = 64 << 20
-	// maxHeld is how much more memory than at its start a child may use after a script.
+	// maxHeld is how much a child's memory may have grown since its start, measured after each
+	// script, before the child is replaced.
 	maxHeld = 64 << 20
 	// maxOutputBytes bounds the output in one frame.
 	maxOutputBytes = 32 << 10
-	// memoryEnv is the only variable that a child is started with. It has Config.MemoryBytes.
+	// memoryEnv is the environment variable that passes Config.MemoryBytes to a child. A child is
+	// started with no other variable.
 	memoryEnv = "SCAGENT_SCRIPT_MEMORY"
 )
 
@@ -35,8 +37,9 @@ const (
 // Value and Encoding of the outcome.
 type Evaluate func(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Outcome
 
-// Serve is the main function of a child, see children.Serve. It returns only if the child cannot start. start returns the
-// function that evaluates scripts, and warms it up.
+// Serve is the main function of a child, and evaluates the agent's scripts through children.Serve.
+// It returns only if the child cannot start. It calls start once, which should warm up the engine
+// and return the function that evaluates scripts.
 func Serve(start func() Evaluate) int {
 	memoryBytes, err := strconv.ParseInt(os.Getenv(memoryEnv), 10, 64)
 	if err != nil {
@@ -63,7 +66,7 @@ func Serve(start func() Evaluate) int {
 
 	children.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) children.Result {
 		var s Script
-		tasks.Unpack(input, &s) // the agent is the same program, and has packed a Script
+		tasks.Unpack(input, &s) // can't fail: the agent is the same binary, and packed a Script
 		o := evaluate(ctx, &s, pieces{stdout}, pieces{stderr})
 
 		spent := memoryInUse() > atStart+min(maxHeld, uint64(memoryBytes)/2)
@@ -78,7 +81,7 @@ func Serve(start func() Evaluate) int {
 	return 0
 }
 
-// pieces is a stream of the script. It writes at most maxOutputBytes at once.
+// pieces is a script's output stream. It splits each write into pieces of at most maxOutputBytes.
 type pieces struct{ to io.Writer }
 
 // Write returns when the agent, or the pipe to it, has accepted all of p.
