@@ -19,8 +19,8 @@ const (
 	// sessionInterval is a little more than the time that the kernel requires between two changes of any
 	// autogroup, if the caller lacks CAP_SYS_ADMIN.
 	sessionInterval = 110 * time.Millisecond
-	// sessionTries is how often a change to one session is retried. After that, LowerNewSessions
-	// tries again.
+	// sessionTries is the most retries of a change to one session. After that, LowerNewSessions
+	// starts over.
 	sessionTries = 40
 )
 

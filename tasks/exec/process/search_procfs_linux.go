@@ -66,15 +66,15 @@ func statOf(pid int) (f [statFields]string) {
 	return f
 }
 
-// fieldsOf finds the line in /proc/PID/file that begins with the prefix line, and returns the words
-// after the prefix.
+// fieldsOf returns the words that follow a label, such as "Pid:", at the start of a line in
+// /proc/PID/file. The argument line is the label.
 func fieldsOf(pid int, file, line string) []string {
 	b, _ := readProc(pid, file)
 	return fieldsIn(b, line)
 }
 
-// fieldsIn finds the line in text that begins with the prefix line, and returns the words after the
-// prefix. It skips the first line of text.
+// fieldsIn returns the words that follow a label, such as "Pid:", at the start of a line in text.
+// The argument line is the label. The first line of text is never matched.
 func fieldsIn(text []byte, line string) []string {
 	_, rest, _ := strings.Cut(string(text), "\n"+line)
 	rest, _, _ = strings.Cut(rest, "\n")

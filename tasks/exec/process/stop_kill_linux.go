@@ -26,8 +26,8 @@ const (
 	lockPatience = 30 * time.Second
 )
 
-// Kill kills all processes that the agent's tasks started, and removes the agent's cgroup. If the
-// agent is still alive, Kill leaves the cgroup alone.
+// Kill kills all processes that the agent's tasks started, and removes b.Cgroup, the parent of the
+// tasks' cgroups. If the agent is still alive, Kill leaves that cgroup alone.
 func (b *Brood) Kill() {
 	if strings.HasPrefix(filepath.Base(b.Cgroup), cgroupPrefix) {
 		if lock := awaitLock(b.Cgroup); lock != nil {

@@ -43,14 +43,15 @@ func timesOf(stat [statFields]string) (user, system time.Duration) {
 	return timeAt(0) + timeAt(2), timeAt(1) + timeAt(3)
 }
 
-// statusNumber returns the number in /proc/PID/status that follows the prefix line, such as
-// "VmHWM:". It returns 0 if the process has ended.
+// statusNumber returns the number that follows a label, such as "VmHWM:", in /proc/PID/status. line
+// is the label. It returns 0 if the process has ended.
 func statusNumber(pid int, line string) int64 {
 	status, _ := readProc(pid, "status")
 	return numberIn(status, line)
 }
 
-// numberIn returns the number that follows the prefix line in the text of /proc/PID/status, or 0.
+// numberIn returns the number that follows a label in status, the text of /proc/PID/status, or 0 if
+// there is none. line is the label, such as "VmRSS:".
 func numberIn(status []byte, line string) (n int64) {
 	if f := fieldsIn(status, line); len(f) > 0 {
 		n, _ = strconv.ParseInt(f[0], 10, 64)

@@ -45,7 +45,7 @@
 // View as its lowest layer, and its own files stay visible in /tmp and inside the project
 // (snapshot_linux.go).
 //
-// If the image has a symlink or file at one of these paths, or at /proc, it is replaced with a
+// If the image has a symlink or file at /task, /tmp, /sys, /dev or /proc, it is replaced with a
 // directory. /etc gets copies of the host's resolv.conf and hosts, and entries for the task's user
 // in passwd and group. The program has no capabilities, cannot gain any, and never runs as root.
 //

@@ -31,8 +31,8 @@ func inventParents(dir string, elements []string) error {
 	return attach(top, dir)
 }
 
-// replaceByStandIn mounts a stand-in over dir: a tmpfs with the same entries, plus an empty
-// directory whose name is added.
+// replaceByStandIn mounts a stand-in over dir: a tmpfs with the same entries, plus one empty
+// directory. added is the name of that directory.
 func (o *order) replaceByStandIn(dir, added string) error {
 	original, err := o.openForListing(dir)
 	if err != nil {

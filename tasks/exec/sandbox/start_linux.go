@@ -21,7 +21,7 @@ const reportWait = time.Second
 
 var errRootInImage = errors.New("a task in an image never runs as root")
 
-// ErrInterrupted is returned by Start if Request.Interrupt is closed before the program runs.
+// ErrInterrupted is returned by Start if Request.Interrupt has aborted the start.
 var ErrInterrupted = errors.New("the start was interrupted")
 
 // Request says what to start in a Box.

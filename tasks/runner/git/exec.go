@@ -109,7 +109,7 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	cfg := &j.r.cfg
 	env := []string{
 		"LC_ALL=C",
-		"SCAGENT_WORKDIR=" + j.dir.Tmp(), // must match workdir.Mark, which an environment's path wouldn't
+		"SCAGENT_WORKDIR=" + j.dir.Tmp(), // workdir.Mark needs a path below the root, and an environment is outside it
 		"HOME=" + j.r.gitHome(),
 		"TMPDIR=" + j.dir.Tmp(),
 		"GIT_CONFIG_NOSYSTEM=1",

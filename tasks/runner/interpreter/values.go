@@ -132,9 +132,10 @@ func (h *home) freeTaken(names []string, out *tasks.Outcome) {
 	}
 }
 
-// writeOutUnlessLazy moves the results kept in the process of h to the store before t runs, unless
-// t is part of a graph, so that its own result stays on the worker too. An unrelated call could
-// crash the process, or hold its interpreter lock while the values are needed.
+// writeOutUnlessLazy moves the results kept in the process of h to the store, before t runs there.
+// They belong to a graph of calls, and an unrelated call could crash the process or hold its
+// interpreter lock while they are needed. It does nothing if t's own result is to stay on the
+// worker, as in a graph.
 func (r *Runner) writeOutUnlessLazy(t *tasks.Task, h *home) {
 	if h.values != nil && !opaque.ModeOf(t).Holds() {
 		r.values.WriteOutAll(h.values)

@@ -39,7 +39,7 @@ type level struct {
 	of  *goja.Object
 }
 
-// Errors in encoding a result. Each is a predicate that follows the name of the value, as in "the
+// Errors in encoding a result. Their texts are written to follow the name of the value, as in "the
 // result is larger than…".
 var (
 	errTooLarge = fmt.Errorf("is larger than %d bytes as JSON; hint: return less data", tasks.MaxValueBytes)
