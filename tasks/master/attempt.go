@@ -13,39 +13,41 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// attempt is an open attempt: it was sent to a worker, and has not ended. Master.mu guards it.
+// attempt is one execution of a task on a worker. It is open from the time it is offered until its
+// result arrives, the worker's agent is known to have ended, or the master gives up on it
+// (attempt_outcome.go, attempt_loss.go, worker_giveup.go). Master.mu guards it.
 type attempt struct {
 	t      *task
-	seat   *schedule.Task  // its place on the worker: the task's own, or a detached copy
+	seat   *schedule.Task  // the scheduler's entry for it: t.Task, or a detached copy of t.Task
 	next   *attempt        // the next older open attempt of t
-	output *output.Attempt // nil: it has written nothing
-	extra  *attemptExtra   // nil if all of it is zero
-	sentAt schedule.Stamp  // 0 unless the task resumes
+	output *output.Attempt // nil until it writes something
+	extra  *attemptExtra   // nil until one of its fields is needed
+	sentAt schedule.Stamp  // when it was sent; 0 unless the run survives a restart
 
 	number   uint32
 	started  bool // its worker has reported the start
-	prepared bool // its setup or image is ready
-	restored bool // an earlier start of the master has sent it
-	leased   bool // its offer had a long lease
-	unheard  bool // its worker has been silent, and has not reported it since
+	prepared bool // its setup or image is ready on the worker
+	restored bool // it was sent before the master restarted
+	leased   bool // it was offered with a long lease (attempt_lease.go)
+	unheard  bool // its worker went silent, and hasn't reported the attempt since
 }
 
 // attemptExtra has the fields that few attempts need.
 type attemptExtra struct {
-	preparation *preparation   // nil unless the worker prepares it now
-	failure     *tasks.Outcome // it has failed, and stays open until the other attempts have ended
-	transcript  *transcript    // nil before its first output, or if its run has none
-	restarting  bool           // see awaitRestart
+	preparation *preparation   // nil unless the worker is preparing the attempt
+	failure     *tasks.Outcome // set if it failed, but stays open until the task's other attempts end
+	transcript  *transcript    // nil before the first output, or if the run keeps no transcripts
+	restarting  bool           // it stopped its worker's agent, see awaitRestart
 	limits      attemptLimits
 
-	windowGrowth uint64 // its part of Master.windowGrowth
+	windowGrowth uint64 // its share of Master.windowGrowth
 
-	stopFetch    context.CancelFunc // cancels the transfer of its files; nil unless they travel
-	fetchesSaved bool               // it was stopped, so its files are what it has saved
-	stalled      bool               // the transfer broke off, and waits for the worker
-	forgotten    bool               // its worker no longer knows it
-	agentEnded   bool               // a later start of its worker's agent has reported it
-	ran          time.Duration      // from its start to its result
+	stopFetch    context.CancelFunc // cancels the download of its files; nil if none is in progress
+	fetchesSaved bool               // it was cancelled or timed out, so the files are its saved state
+	stalled      bool               // the download was interrupted, and is waiting for the worker
+	forgotten    bool               // its worker no longer knows the attempt
+	agentEnded   bool               // it was reported by a worker whose agent has since restarted
+	ran          time.Duration      // its running time, set when the download starts
 }
 
 // allocExtra returns a.extra, and allocates it if it is nil.
@@ -62,7 +64,8 @@ func (a *attempt) worker() *worker { return ownerOf(a.seat.Worker) }
 // advance moves a to its next step.
 func (a *attempt) advance(to schedule.Step) { a.t.run.m.sched.Advance(a.seat, to) }
 
-// free is called when the result of a has arrived. Its room on the worker, and under its limits, is free from then on.
+// free releases the resources that a occupies on its worker and under its shared limits. It is
+// called when the result of a arrives.
 func (a *attempt) free() {
 	a.t.run.m.sched.Free(a.seat)
 	a.stopCounting()
@@ -71,10 +74,11 @@ func (a *attempt) free() {
 // hasRun reports whether the result of a has arrived.
 func (a *attempt) hasRun() bool { return a.seat.Step == schedule.Ending }
 
-// fetches reports whether the files of a travel now.
+// fetches reports whether the output files of a are being downloaded.
 func (a *attempt) fetches() bool { return a.extra != nil && a.extra.stopFetch != nil }
 
-// hasFailed reports whether a only stays open for its failure.
+// hasFailed reports whether a has failed, and is only kept open until the task's other attempts
+// end.
 func (a *attempt) hasFailed() bool { return a.extra != nil && a.extra.failure != nil }
 
 // hasRivals reports whether the task has other open attempts.
@@ -99,7 +103,7 @@ func (t *task) attempts(yield func(*attempt) bool) {
 	}
 }
 
-// attemptNumbered returns an open attempt of t, or nil.
+// attemptNumbered returns the open attempt of t with the given number, or nil.
 func (t *task) attemptNumbered(number uint32) *attempt {
 	for a := range t.attempts {
 		if a.number == number {
@@ -109,7 +113,7 @@ func (t *task) attemptNumbered(number uint32) *attempt {
 	return nil
 }
 
-// attemptIn returns the open attempt that has a seat, or nil if none was sent yet.
+// attemptIn returns the open attempt that occupies seat, or nil if none has been sent yet.
 func attemptIn(seat *schedule.Task) *attempt {
 	for a := range taskOf(seat).attempts {
 		if a.seat == seat {
@@ -147,7 +151,8 @@ func (w *worker) unsent() (ts []*task) {
 	return ts
 }
 
-// openAttempt opens an attempt in the task's own seat, which has a worker.
+// openAttempt creates the newest open attempt of t. The scheduler must already have assigned t to a
+// worker.
 func (t *task) openAttempt(number uint32) *attempt {
 	t.open = &attempt{t: t, seat: &t.Task, next: t.open, number: number}
 	t.open.inheritHold()
@@ -157,7 +162,8 @@ func (t *task) openAttempt(number uint32) *attempt {
 	return t.open
 }
 
-// close removes a from its task and its worker. Unless the task ends, only finish may do that.
+// close removes a from its task and its worker. Only finish may call it, except when the whole task
+// is ending.
 func (a *attempt) close() {
 	t := a.t
 	for link := &t.open; *link != nil; link = &(*link).next {
@@ -173,7 +179,8 @@ func (a *attempt) close() {
 	t.run.m.sched.Release(a.seat)
 }
 
-// release ends what a has in progress, and acknowledges a failure that it has kept.
+// release frees the resources of a, and cancels its preparation and its download. If a failure was
+// kept, it acknowledges that result.
 func (a *attempt) release() {
 	m := a.t.run.m
 	a.dropPreparation()
@@ -193,7 +200,8 @@ func (a *attempt) release() {
 	}
 }
 
-// acknowledgeLater sends the ack for the result of a, after the records that the present change writes.
+// acknowledgeLater acknowledges the result of a from a timer, so that the ack follows the journal
+// records that the caller is about to write.
 func (a *attempt) acknowledgeLater() {
 	t, w, key := a.t, a.worker(), a.key()
 	t.run.m.after(0, func() {

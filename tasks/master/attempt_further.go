@@ -10,10 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A task gets a further attempt while all its open ones are on workers that have been silent for too long. Its
-// attempts then move to detached seats, and its own seat enters the queue as the entry for the further attempt.
+// When all open attempts of a task are on workers that have been silent for too long, the task gets
+// a further attempt in parallel. The scheduler tracks each attempt by a schedule.Task, called its
+// seat. The open attempts move to detached copies of the task's seat, so that the original can be
+// queued again. That queued seat is the task's "entry".
 
-// situation describes t and its open attempts to package patience.
+// situation describes t and its open attempts for the decisions of package patience.
 func (t *task) situation() *patience.Task {
 	cfg, opt := &t.run.m.cfg, t.run.Options
 	s := &patience.Task{
@@ -30,7 +32,7 @@ func (t *task) situation() *patience.Task {
 	return s
 }
 
-// isMovable reports whether a worker without an attempt of t may run it.
+// isMovable reports whether t could run on a worker that doesn't have an attempt of it yet.
 func (t *task) isMovable() bool {
 	return t.Bound == nil && t.run.m.sched.HasOtherWorker(&t.Task)
 }
@@ -69,7 +71,7 @@ func (a *attempt) phase() patience.Phase {
 	return patience.Sent
 }
 
-// ageAt returns how long a had run at a time.
+// ageAt returns how long a had been running at the given time.
 func (a *attempt) ageAt(at time.Time) time.Duration {
 	switch {
 	case a.hasRun() && a.extra != nil:
@@ -84,12 +86,14 @@ func (a *attempt) ageAt(at time.Time) time.Duration {
 	return 0
 }
 
-// mayWait reports whether a may still wait in the queue of its worker.
+// mayWait reports whether a may still be waiting in its worker's queue.
 func (a *attempt) mayWait() bool {
 	return a.seat.Step == schedule.Offered || a.seat.Step == schedule.Accepted
 }
 
-// review acts on a change of the open attempts of t, of which there is at least one.
+// review updates t after one of its open attempts has changed. It applies a kept failure if no
+// other attempt is left, chooses the attempt that clients see, and queues or withdraws a further
+// attempt. t must have at least one open attempt.
 func (t *task) review() {
 	if t.hasEnded() {
 		return
@@ -105,9 +109,9 @@ func (t *task) review() {
 	isDue := wanted && left <= 0
 
 	switch failed := t.failedAttempt(); {
-	case isDue && failed != nil: // the further attempt is the retry of that failure
+	case isDue && failed != nil: // the further attempt doubles as the retry of that failure
 		failed.finish(life.Conclude(failed.extra.failure, failed.facts()))
-	case isDue && t.takeLastTurn() != nil: // it is reviewed again while its worker is silent
+	case isDue && t.takeLastTurn() != nil: // not its turn yet; review is repeated while the worker is silent
 	case isDue:
 		t.queueEntry()
 	case t.Queued() || t.waitsForLimits() || !t.run.Options.Hedge:
@@ -115,8 +119,8 @@ func (t *task) review() {
 	}
 }
 
-// furtherIn returns how much more silence it takes until t gets a further attempt, including the
-// delay of a retry. wanted is false if it gets none.
+// furtherIn returns how much longer the workers must stay silent before t gets a further attempt,
+// including any retry delay. wanted is false if t won't get one.
 func (t *task) furtherIn() (left time.Duration, wanted bool) {
 	if !t.mayGetFurther() {
 		return 0, false
@@ -129,7 +133,8 @@ func (t *task) furtherIn() (left time.Duration, wanted bool) {
 	return max(left, t.delayLeft()), wanted
 }
 
-// mayGetFurther reports whether the options and the state of t allow an attempt beside the open ones.
+// mayGetFurther reports whether the options and state of t allow another attempt in parallel with
+// the open ones.
 func (t *task) mayGetFurther() bool {
 	isPoison := t.extra != nil && t.extra.deaths >= life.MaxDeaths
 	if t.Bound != nil || t.Stop != 0 || isPoison || t.run.onHoldLocked() {
@@ -145,8 +150,9 @@ func (t *task) mayGetFurther() bool {
 	return t.hasAttemptsLeft()
 }
 
-// hasEntry reports whether t is queued, or has a worker to which no attempt was sent yet. The entry for a further attempt
-// may also wait for its limits.
+// hasEntry reports whether t is waiting for its next attempt to be sent: it is queued, or is
+// assigned to a worker but not yet offered. A further attempt that is waiting for shared limits
+// also counts.
 func (t *task) hasEntry() bool {
 	if t.open != nil && t.waitsForLimits() {
 		return true
@@ -169,14 +175,16 @@ func (t *task) queueEntry() {
 	}
 }
 
-// vacateSeat moves the attempt in the task's own seat to a detached one.
+// vacateSeat frees t.Task for another attempt, by moving the attempt that occupies it to a detached
+// copy.
 func (t *task) vacateSeat() {
 	if a := attemptIn(&t.Task); a != nil {
 		a.seat = t.run.m.sched.Detach(&t.Task)
 	}
 }
 
-// withdrawEntry takes t from its queue, or from a worker to which no attempt was sent yet.
+// withdrawEntry cancels the next attempt of t if it hasn't been sent yet. It removes t from its
+// queue, or from the worker to which it was assigned.
 func (t *task) withdrawEntry() {
 	if !t.hasEntry() {
 		return
@@ -190,7 +198,8 @@ func (t *task) withdrawEntry() {
 	}
 }
 
-// recallUnstarted takes back the further attempts that wait at their workers, because a runs.
+// recallUnstarted recalls the newer attempts of the task that are still queued on their workers. It
+// is called when a turns out to be running, which makes them unnecessary.
 func (a *attempt) recallUnstarted() {
 	for rival := range a.t.attempts {
 		if l := rival.worker().link; l != nil && rival.number > a.number && rival.mayWait() {
@@ -199,7 +208,8 @@ func (a *attempt) recallUnstarted() {
 	}
 }
 
-// failEntry ends t because it cannot be given to a worker. Open attempts go on instead.
+// failEntry handles a task that can't be sent to a worker. It ends t with s and o, unless t has
+// open attempts. In that case it only withdraws the unsent attempt, and the others continue.
 func (t *task) failEntry(s tasks.State, o *tasks.Outcome) {
 	if t.open == nil {
 		t.end(s, o)

@@ -9,23 +9,26 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// With Options.Hedge, idle slots at the end of a list give further attempts to its stragglers.
+// With Options.Hedge, once all tasks of a run have been handed out, idle slots are used to start
+// second attempts of unusually slow tasks (stragglers).
 
 const (
-	// stragglerFactor is the multiple of the median running time from which a task is a straggler.
+	// stragglerFactor defines a straggler: a task that has run this many times longer than the
+	// median.
 	stragglerFactor = 3
-	// maxRunTimes is how many recent running times give the median.
+	// maxRunTimes is the number of recent running times from which the median is computed.
 	maxRunTimes = 255
 	// The search for stragglers repeats after a quarter of the median, within these bounds.
 	minHedgeInterval = 50 * time.Millisecond
 	maxHedgeInterval = 500 * time.Millisecond
-	// A success at the end of a list brings the search forward, but leaves this much time after the last one.
+	// minHedgePause is the minimum time between searches. It applies when a success near the end of
+	// a run triggers an early search.
 	minHedgePause = 10 * time.Millisecond
 )
 
 // hedging is the state of a run with Options.Hedge. Master.mu guards it.
 type hedging struct {
-	runTimes  []time.Duration // of recent successful attempts; a ring
+	runTimes  []time.Duration // ring buffer with the times of recent successful attempts
 	successes int
 
 	timer    *time.Timer // starts the next search
@@ -40,14 +43,15 @@ func (h *hedging) median() time.Duration {
 	return slices.Sorted(slices.Values(h.runTimes))[len(h.runTimes)/2]
 }
 
-// startHedgingLocked starts the search for stragglers of r, unless it runs.
+// startHedgingLocked starts the periodic search for stragglers of r, unless it has already started.
 func (r *Run) startHedgingLocked() {
 	if e := r.allocExtraLocked(); e.hedging == nil {
 		e.hedging = &hedging{timer: r.m.after(minHedgeInterval, r.hedgeLocked)}
 	}
 }
 
-// noteSuccessLocked stores the running time of a successful attempt, whose slot a straggler may get.
+// noteSuccessLocked records the running time of a successful attempt. Near the end of the run it
+// also triggers a search, because a straggler could use the freed slot.
 func (r *Run) noteSuccessLocked(o *tasks.Outcome) {
 	if !r.Options.Hedge {
 		return
@@ -110,10 +114,11 @@ func (r *Run) hedgeLocked() {
 	}
 }
 
-// isUntried reports whether w has no link because no task has needed one.
+// isUntried reports whether w is unconnected only because no task has needed it yet.
 func (w *worker) isUntried() bool { return w.isIdle() && w.dialErr == nil }
 
-// isAtEndLocked reports whether all tasks of r so far have been given to workers. Its client may wait for them before it adds more.
+// isAtEndLocked reports whether all tasks that r has received so far have been assigned to workers.
+// r needn't be sealed, because its client may wait for results before adding more tasks.
 func (r *Run) isAtEndLocked() bool {
 	if r.extra.pacing.len() > 0 || r.m.sched.First(r.id) != nil {
 		return false
@@ -158,8 +163,8 @@ func (t *task) isStraggler(median time.Duration) bool {
 	return a.ageAt(a.t.run.m.readClockLocked()) >= stragglerFactor*median
 }
 
-// resumeHedgingLocked starts the search for stragglers of a restored run. The running times from before the restart
-// are in its results, which are read in the background.
+// resumeHedgingLocked starts the search for stragglers of a restored run. It reads the running
+// times from before the restart from the run's results, in the background.
 func (r *Run) resumeHedgingLocked() {
 	if r.extra != nil && r.extra.hedging != nil {
 		return

@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// noteKeptHere tells the followers why t runs on the submitter's host and not on another worker.
+// noteKeptHere tells the followers why t runs on the submitter's host rather than on other, and how
+// to change that.
 func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 	name := other.Info.Name
 	reason := name + " is busy"
@@ -37,7 +38,8 @@ func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 	t.run.noticeKeptHereLocked()
 }
 
-// describeUseOfPath returns the part of a task that contains its project's path, and how to do without it.
+// describeUseOfPath says which part of a task contains its project's absolute path, and how the
+// user can avoid that.
 func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 	for _, name := range slices.Sorted(maps.Keys(what.Env)) {
 		if project.NeedsPath(&tasks.Task{Project: what.Project, Env: map[string]string{name: what.Env[name]}}) {
@@ -55,8 +57,8 @@ func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 	return fmt.Sprintf("%q", file), "delete the file, and let the task create it"
 }
 
-// noticeKeptHereLocked sends the text of noteKeptHere, if there is one. The submitter usually
-// asks for notices only after the task was assigned.
+// noticeKeptHereLocked sends the followers the notice that noteKeptHere stored, if any. The notice
+// is stored because the submitter usually asks for notices only after the task has been assigned.
 func (r *Run) noticeKeptHereLocked() {
 	if r.extra != nil && r.extra.keptHere != "" {
 		r.noticeLocked("path", r.extra.keptHere)

@@ -8,25 +8,27 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
-// A Go function runs in its worker's process. If it crashes the process, for example by using up its memory, all
-// the functions beside it are lost too. They would restart together, and crash together until none has an attempt
-// left. So jobs that were lost twice take turns for their last attempt, and only the guilty one fails.
+// A Go function runs inside its worker's process. If it crashes the process, for example by
+// exhausting its memory, all other functions there are lost too. They would all restart together
+// and crash together, until none had an attempt left. So tasks that were lost twice take turns for
+// their last attempt, and only the culprit fails.
 
 // maxTurnWait is how long a task waits for the last attempts of others before it starts anyway.
 const maxTurnWait = time.Minute
 
-// lastTurns is the blocker of the tasks that were lost on one worker, and wait to make their last attempt alone.
+// lastTurns is the blocker for tasks that were lost on the same worker, and are waiting to make
+// their last attempt one at a time.
 type lastTurns struct {
 	m       *Master
-	worker  string // its id, and the key in Master.lastTurns
-	holder  *task  // whose turn it is; nil for a moment after each turn
+	worker  string // the worker's id, which is the key in Master.lastTurns
+	holder  *task  // the task whose turn it is; briefly nil between turns
 	waiting []*task
 }
 
-// lastTurn is what a task remembers of its lastTurns.
+// lastTurn is a task's own state in the queue for last attempts (lastTurns).
 type lastTurn struct {
 	held     *lastTurns // nil unless it is this task's turn
-	deadline time.Time  // of its wait; zero before it had to wait
+	deadline time.Time  // when it stops waiting for its turn; zero until it has to wait
 }
 
 // lostTwiceOn returns the worker that last lost t, if the next attempt of t must take its turn. Otherwise it
@@ -51,7 +53,8 @@ func (t *task) lostTwiceOn() (worker string) {
 	return worker
 }
 
-// takeLastTurn is called when t is about to get an attempt. It returns what t must wait for first, or nil.
+// takeLastTurn is called before t gets an attempt. If t must wait its turn to make a last attempt
+// alone, it returns the blocker to wait for. Otherwise it returns nil.
 func (t *task) takeLastTurn() *lastTurns {
 	worker := t.lostTwiceOn()
 	if worker == "" {
@@ -92,7 +95,7 @@ func (l *lastTurns) give(t *task) {
 	t.extra.lastTurn.held = l
 }
 
-// endLastTurn lets the next task have its turn, if t has it.
+// endLastTurn passes the turn on to the next waiting task, if it is currently t's turn.
 func (t *task) endLastTurn() {
 	if t.extra == nil || t.extra.lastTurn.held == nil {
 		return
@@ -101,7 +104,7 @@ func (t *task) endLastTurn() {
 	l := t.extra.lastTurn.held
 	t.extra.lastTurn.held = nil
 	l.holder = nil
-	l.m.after(0, l.advance) // t is still in the middle of its move
+	l.m.after(0, l.advance) // deferred, because task.move is still updating t
 }
 
 func (l *lastTurns) advance() {

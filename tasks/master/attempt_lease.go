@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The attempt of an at-most-once task may get a long lease, for which its worker runs it without a link. The master
-// calls it lost only after that.
+// An at-most-once attempt may get a long lease, which lets its worker keep running it while
+// disconnected. The master doesn't declare the attempt lost until that lease has expired.
 
-// single describes t, which runs at most once, to package patience.
+// single describes the at-most-once task t for the decisions of package patience.
 func (t *task) single() patience.Single {
 	o := t.run.Options
 	s := patience.Single{Detached: t.run.isDetachedLocked() && !o.Ephemeral, GiveUp: o.GiveUp, Grace: cmp.Or(o.Grace, usualGrace)}
@@ -25,14 +25,16 @@ func (t *task) single() patience.Single {
 	return s
 }
 
-// offeredLease returns the long lease for the next offer of t, or 0.
+// offeredLease returns the long lease to include in the next offer of t, or 0 if the usual lease
+// applies.
 func (t *task) offeredLease() time.Duration {
 	cfg := &t.run.m.cfg
 	if !t.run.Options.AtMostOnce() || cfg.FixedLease {
 		return 0
 	}
 
-	// An older keeper may lead next, and would call the attempt lost while it runs.
+	// An older keeper could become the next leader, and would declare the attempt lost while it is
+	// still running.
 	if cfg.CheckNeed(release.LongLeases.Need()) != nil {
 		return 0
 	}
@@ -48,14 +50,15 @@ func (a *attempt) hasLongLease() bool {
 	switch {
 	case !isGranted, isOlderWorker:
 		return false
-	case a.restored: // the journal has no terms, and the earlier master may have had other settings
+	case a.restored: // the journal doesn't store the lease, and the previous master may have had other settings
 		return a.t.single().LongLease() > 0
 	}
 	return a.leased
 }
 
-// stoppedIn returns how much more silence it takes until the worker has stopped a, which has a long lease. An outage
-// of the master counts too, because it makes no difference to the worker.
+// stoppedIn returns how much longer the silence must last before the worker has certainly stopped
+// a, which has a long lease. An outage of the master itself counts too, because the worker can't
+// tell the difference.
 func (a *attempt) stoppedIn() time.Duration {
 	since := cmp.Or(a.worker().silentSince, time.Now())
 	return a.t.single().StoppedAfter() - time.Since(since)

@@ -11,8 +11,8 @@ import (
 
 // This file ends attempts that will have no result.
 
-// lose ends a, because its worker is lost or no longer has it. If it was the last open attempt, the task is queued again
-// or ends.
+// lose ends a because its worker is lost or no longer knows it. If a was the last open attempt, the
+// task is requeued or ends.
 func (a *attempt) lose(cause error) {
 	t, w := a.t, a.worker()
 	m := t.run.m
@@ -52,7 +52,8 @@ func (a *attempt) lose(cause error) {
 	a.finish(life.AfterLoss(cause, a.facts()))
 }
 
-// loseAttempts ends all attempts on w that have not run, whatever their patience.
+// loseAttempts declares all attempts on w lost whose results haven't arrived, without consulting
+// package patience.
 func (w *worker) loseAttempts(cause error) {
 	for a := range w.attempts() {
 		if !a.hasRun() {

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Accept handles a worker's answer to an offer. If queued is set, the attempt waits for slots.
-// Otherwise it has slots, and waits for its grant if it is an at-most-once attempt.
+// Accept handles a worker's acceptance of an offer. If queued is set, the attempt is waiting for
+// free slots. Otherwise it has its slots, and an at-most-once attempt now waits for its grant.
 func (m *Master) Accept(l *wire.Link, k wire.Key, queued bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -36,7 +36,7 @@ func (m *Master) Accept(l *wire.Link, k wire.Key, queued bool) {
 		a.addHistory(history.Accepted)
 	}
 
-	if queued && t.run.onHoldLocked() { // it had no link when the run was buffered
+	if queued && t.run.onHoldLocked() { // the worker was disconnected when the run was put on hold
 		l.SendRecall([]wire.Key{k})
 	}
 	if queued || !t.run.Options.AtMostOnce() {
@@ -55,7 +55,8 @@ func (m *Master) Accept(l *wire.Link, k wire.Key, queued bool) {
 	t.run.attempts.record(t, schedule.Granting, (*task).grant)
 }
 
-// grant lets the attempt of an at-most-once task start. Such a task has no other.
+// grant permits the attempt of an at-most-once task to start. Such a task has only one open
+// attempt.
 func (t *task) grant() {
 	a := t.open
 	a.advance(schedule.Granted)
@@ -91,7 +92,7 @@ func (m *Master) Started(l *wire.Link, k wire.Key) {
 	}
 }
 
-// begin marks a as started, unless it is further already.
+// begin marks a as started. It does nothing if a has already started or finished.
 func (a *attempt) begin() {
 	if a.seat.Step >= schedule.Started {
 		return
@@ -133,7 +134,8 @@ func (m *Master) Result(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	m.resultLocked(l, k, o)
 }
 
-// Results is Result for a burst.
+// Results handles several results at once. It is like calling Result for each, but takes the lock
+// only once.
 func (m *Master) Results(l *wire.Link, burst *wire.Burst) {
 	m.lockForResults()
 	defer m.unlockAndAnswer()
@@ -146,7 +148,7 @@ func (m *Master) Results(l *wire.Link, burst *wire.Burst) {
 func (m *Master) lockForResults() {
 	m.mu.Lock()
 	m.handlesResult = true
-	m.now = time.Time{} // see endTimeLocked
+	m.now = time.Time{} // makes endTimeLocked read the clock again
 }
 
 // unlockAndAnswer releases the lock after results, and then wakes the callers that wait for them.
@@ -185,7 +187,7 @@ func (m *Master) resultLocked(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 		m.sendAck(l, k, weigh(o))
 	case a == nil || t.phase == life.Ending:
 		t.run.attempts.ack(t, l, k, weigh(o))
-	case a.hasRun(): // a new link repeats the result while its files travel, or while its failure is kept
+	case a.hasRun(): // a new link repeated the result during the download, or while the failure is kept
 	default:
 		a.handleResult(l, o)
 	}
@@ -199,7 +201,7 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 		return
 	}
 
-	needsTrust := len(o.Outputs)+len(o.Temp)+len(o.TempDirs) > 0 || t.Class.Kind() == tasks.Python // its value may be a pickle
+	needsTrust := len(o.Outputs)+len(o.Temp)+len(o.TempDirs) > 0 || t.Class.Kind() == tasks.Python // a Python task's value may be a pickle
 	o.TrustedWorker = needsTrust && !hasOnlyToken(l)
 
 	if t.Class.Kind() == tasks.Python {
@@ -258,7 +260,7 @@ func (m *Master) sendAck(l *wire.Link, k wire.Key, weight int) {
 	l.SendAck(k, weight)
 }
 
-// weigh returns the approximate memory that a worker needs to keep an outcome.
+// weigh estimates how many bytes of memory a worker uses to keep o until it is acknowledged.
 func weigh(o *tasks.Outcome) int {
 	n := 128 + len(o.Text) + len(o.Value)
 	for i := range o.Outputs {
@@ -267,7 +269,8 @@ func weigh(o *tasks.Outcome) int {
 	return n
 }
 
-// cloneBytes replaces the byte slices of an outcome, which refer to memory of the link, by copies.
+// cloneBytes replaces the byte slices in o with copies, because the originals point into the link's
+// buffer.
 func cloneBytes(o *tasks.Outcome) {
 	o.Value = bytes.Clone(o.Value)
 	o.Outputs = slices.Clone(o.Outputs)
@@ -276,8 +279,8 @@ func cloneBytes(o *tasks.Outcome) {
 	}
 }
 
-// State handles a worker's report of the attempts that the master has listed. If the worker does not
-// know an attempt, it has never received it, or has lost it in a restart.
+// State handles a worker's report on the attempts that the master asked about. If the worker
+// doesn't know an attempt, it either never received it or lost it in a restart.
 func (m *Master) State(l *wire.Link, ss []wire.AttemptState) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -305,7 +308,7 @@ func (m *Master) State(l *wire.Link, ss []wire.AttemptState) {
 		case a.hasRun(): // its files may still arrive
 			a.allocExtra().forgotten = true
 			a.addHistory(history.Reattached)
-		case a.extra != nil && a.extra.agentEnded: // the worker knew it only to deliver its checkpoint
+		case a.extra != nil && a.extra.agentEnded: // the restarted worker only remembered it to deliver its checkpoint
 			a.lose(errRestarted)
 		case restarted || a.seat.Step >= schedule.Granted:
 			a.lose(unknown)
@@ -322,7 +325,8 @@ func (m *Master) State(l *wire.Link, ss []wire.AttemptState) {
 	}
 }
 
-// reattach continues a on a new link. An Accept, Started or Result follows.
+// reattach continues a after its worker has reported it on a new link. The worker then sends
+// Accept, Started or Result.
 func (a *attempt) reattach(s wire.AttemptState) {
 	a.unheard = false
 	a.countAgain(s.State)
@@ -336,7 +340,7 @@ func (a *attempt) reattach(s wire.AttemptState) {
 	}
 }
 
-// Holders handles a worker's report of the owners whose tasks take its slots.
+// Holders handles a worker's report of which users' tasks occupy its slots.
 func (m *Master) Holders(l *wire.Link, holders []wire.Holder) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -352,7 +356,8 @@ func (m *Master) Holders(l *wire.Link, holders []wire.Holder) {
 	}
 }
 
-// Dropped handles a gap in the output of a detached attempt, which has written more than its worker keeps without a link.
+// Dropped handles a gap in the output of a detached attempt. Gaps occur when the attempt writes
+// more than its worker can buffer while disconnected.
 func (m *Master) Dropped(l *wire.Link, k wire.Key, s wire.Stream, total int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

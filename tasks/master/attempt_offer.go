@@ -16,13 +16,14 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// scheduleAndUnlock ends a change under the lock.
+// scheduleAndUnlock carries out the scheduler's pending decisions, and then releases the lock.
 func (m *Master) scheduleAndUnlock() {
 	defer m.mu.Unlock()
 	m.scheduleLocked()
 }
 
-// scheduleLocked carries out what the scheduler decides after the changes under the lock.
+// scheduleLocked carries out the decisions that the scheduler makes in response to the latest
+// changes.
 func (m *Master) scheduleLocked() {
 	// A caller that has just read the clock leaves the time in m.now, which saves a second reading.
 	now := m.now
@@ -31,7 +32,8 @@ func (m *Master) scheduleLocked() {
 		return
 	}
 
-	// Tasks with limits are queued one by one, so that each sees what the one before has taken.
+	// Tasks with shared limits are admitted one at a time, so that each sees how much of the limit
+	// the previous one used.
 	for m.sched.Due() || m.admitLocked() {
 		if now.IsZero() {
 			now = time.Now()
@@ -127,14 +129,15 @@ func (t *task) offer() {
 	t.run.attempts.record(t, schedule.Recording, (*task).sendOffer)
 }
 
-// sendOffer sends the newest attempt of t to its worker, where Worker.Offer of package worker receives it.
+// sendOffer sends the newest attempt of t to its worker, where Worker.Offer in package worker
+// receives it.
 func (t *task) sendOffer() {
 	w, opt := ownerOf(t.Worker), t.options()
-	if w.link == nil { // it broke meanwhile, and the worker is dialled again
+	if w.link == nil { // the link broke in the meantime, and the worker is being redialled
 		t.run.m.sched.Advance(&t.Task, schedule.Assigned)
 		return
 	}
-	if t.distrusts(w.link) { // it was replaced meanwhile
+	if t.distrusts(w.link) { // the link was replaced in the meantime
 		t.leaveUntrusted()
 		return
 	}
@@ -201,7 +204,8 @@ func (t *task) sendOffer() {
 	})
 }
 
-// withoutBlock returns a spec that has a blob in place of a block of -pipe.
+// withoutBlock adapts a spec for workers that don't support -pipe blocks. If the task's standard
+// input is such a block, the returned spec refers to it as an ordinary blob.
 func (m *Master) withoutBlock(spec []byte) ([]byte, error) {
 	what, err := wire.DecodeTask(spec)
 	if err != nil || what.Stdin == nil || !block.IsName(what.Stdin.Blob) || m.cfg.HashBlock == nil {
@@ -212,7 +216,8 @@ func (m *Master) withoutBlock(spec []byte) ([]byte, error) {
 	return specOf(&what)
 }
 
-// addOffered adds the offer of a to the history, after the silent attempts that are its reason.
+// addOffered records the offer of a in the history. It first records the silent attempts that made
+// the offer necessary.
 func (a *attempt) addOffered(spec []byte) {
 	t := a.t
 	h := t.run.m.cfg.History
@@ -233,7 +238,7 @@ func (a *attempt) addOffered(spec []byte) {
 	h.Add(e)
 }
 
-// timeout returns how long an attempt that is sent now may run; 0 is without limit.
+// timeout returns the time limit for an attempt that is sent now, or 0 if there is none.
 func (t *task) timeout() time.Duration {
 	r := t.run
 	d := t.options().Timeout
@@ -246,7 +251,7 @@ func (t *task) timeout() time.Duration {
 	return d
 }
 
-// Load handles a worker's report of its load, which shows what other masters have there.
+// Load handles a worker's report of its load, which includes the tasks of other masters.
 func (m *Master) Load(l *wire.Link, ld wire.Load) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -266,7 +271,7 @@ func (m *Master) Load(l *wire.Link, ld wire.Load) {
 	m.sched.Report(&w.Worker, all, time.Now())
 }
 
-// GivenBack handles attempts that a worker returns. They have not started.
+// GivenBack handles attempts that a worker returns without having started them.
 func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -287,7 +292,8 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 	}
 }
 
-// terms returns how a worker must treat the attempts of t.
+// terms returns the conditions that are sent with each offer of t, which tell the worker how to
+// treat the attempt.
 func (t *task) terms() wire.Terms {
 	return wire.Terms{
 		Stated:   true,

@@ -31,7 +31,7 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	a.finishWithResult(o, v)
 }
 
-// rateWorker tells the scheduler how the program has fared on the worker of a.
+// rateWorker tells the scheduler whether the task's program worked on the worker of a.
 func (a *attempt) rateWorker(o *tasks.Outcome) {
 	r := a.t.run
 	sched := r.m.sched
@@ -48,24 +48,25 @@ func (a *attempt) rateWorker(o *tasks.Outcome) {
 	case o.Cause.Is(opaque.CauseNoModule):
 		a.noteMissingModule(o)
 		return
-	case o.Cause.Is(opaque.CauseRaised): // an exception is an answer of the function
+	case o.Cause.Is(opaque.CauseRaised): // an exception is a normal answer, and not the worker's fault
 		return
-	case missesTemp(o): // that is the fault of the file's holder
+	case missesTemp(o): // the worker that stores the file is to blame
 		return
 	}
 
 	counts := o.Code != tasks.Busy && o.Code != tasks.Lost
-	if counts && (o.Code != tasks.OK || sched.Failing() > 0) { // a success says something only beside failures
+	if counts && (o.Code != tasks.OK || sched.Failing() > 0) { // a success only matters for comparison with failures
 		sched.Count(a.seat, o, time.Now())
 	}
 }
 
-// finishWithResult is finish for an attempt whose worker has sent o. It releases the files that the task does not keep.
+// finishWithResult applies the verdict v to an attempt whose worker sent the outcome o. If the task
+// is requeued, it releases the output files in o.
 func (a *attempt) finishWithResult(o *tasks.Outcome, v life.Verdict) {
 	t := a.t
 	if v.Reason == life.Concluded || v.Reason == life.Retried { // the start may not have been reported
 		t.starts = max(t.starts, 1)
-		t.run.m.endTimeLocked() // an earlier step of the clock must not move this start
+		t.run.m.endTimeLocked() // read the clock first, so that an earlier jump doesn't shift this start
 		a.seat.StartedAt = cmp.Or(a.seat.StartedAt, schedule.StampOf(o.Started))
 	}
 
@@ -75,8 +76,8 @@ func (a *attempt) finishWithResult(o *tasks.Outcome, v life.Verdict) {
 	a.finish(v)
 }
 
-// keepFailure leaves a open with a copy of its failure. The worker gets no ack, so a restarted master receives the
-// failure again.
+// keepFailure stores a copy of the failure o, and leaves a open until the task's other attempts
+// end. The result isn't acknowledged, so the worker sends it again if the master restarts.
 func (a *attempt) keepFailure(o *tasks.Outcome) {
 	t := a.t
 	if older := t.failedAttempt(); older != nil {
@@ -92,7 +93,8 @@ func (a *attempt) keepFailure(o *tasks.Outcome) {
 	t.review()
 }
 
-// failedAttempt returns the attempt whose failure is kept, or nil.
+// failedAttempt returns the open attempt of t that has failed and is waiting for the others, or
+// nil.
 func (t *task) failedAttempt() *attempt {
 	for a := range t.attempts {
 		if a.hasFailed() {
@@ -102,7 +104,8 @@ func (t *task) failedAttempt() *attempt {
 	return nil
 }
 
-// concludeFailure lets the kept failure of a count, since no other attempt is open.
+// concludeFailure applies the failure that keepFailure postponed. It is called once a is the only
+// open attempt.
 func (a *attempt) concludeFailure() {
 	failure := a.extra.failure
 	a.extra.failure = nil

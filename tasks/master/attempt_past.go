@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// addPast adds a, which does not give the result, to the past attempts of its task.
+// addPast adds a to its task's list of past attempts. It is for attempts whose outcome doesn't
+// become the task's result.
 func (a *attempt) addPast(o *tasks.Outcome) {
 	t := a.t
 	if t.run.Options.Ephemeral {
@@ -60,8 +61,8 @@ func (t *task) past() []tasks.PastAttempt {
 	return past
 }
 
-// isRetriedAfter reports whether attempt n of t has failed by itself, and was neither lost nor stopped, so that
-// Options.Retry runs t again.
+// isRetriedAfter reports whether Options.Retry reruns t because attempt n failed. Lost and
+// cancelled attempts don't count as failures.
 func (t *task) isRetriedAfter(n uint32) bool {
 	if t.retries == 0 || t.extra == nil {
 		return false

@@ -8,11 +8,11 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
-// A task may stop its worker's agent, for example by a reboot. It is done when that agent is back, and is never
-// started again. The worker finds out which tasks these are.
+// A task may stop its own worker's agent, for example by rebooting the host. Such a task succeeds
+// when the agent comes back, and is never started again. The worker detects which tasks these are.
 
-// awaitRestart keeps a, which has stopped its worker's agent. The worker gets no ack, so
-// it sends the result again when it is back.
+// awaitRestart keeps a open after it has stopped its worker's agent. The result isn't acknowledged,
+// so the worker sends it again when it is back.
 func (a *attempt) awaitRestart() {
 	if a.restarting() {
 		return
@@ -22,10 +22,11 @@ func (a *attempt) awaitRestart() {
 	a.t.run.attempts.restarting(a.t)
 }
 
-// restarting reports whether a waits for the agent that it has stopped.
+// restarting reports whether a has stopped its worker's agent, and is waiting for it to come back.
 func (a *attempt) restarting() bool { return a.extra != nil && a.extra.restarting && a.t.Stop == 0 }
 
-// endRestart ends the task because the agent that a has stopped is back, or has been away for too long.
+// endRestart ends a task that stopped its worker's agent. The task succeeds if the agent is back,
+// and is lost if the agent stayed away for too long.
 func (a *attempt) endRestart(cause error) {
 	if errors.Is(cause, errRestarted) {
 		done := &tasks.Outcome{Text: "it stopped its worker's agent"}

@@ -10,13 +10,15 @@ import (
 // Clients see one attempt of a task at a time: its number, its worker and its output. The other open attempts are
 // hidden. When one of them takes the place of the shown one, followers get its output from the beginning.
 
-// maxHiddenOutput is how much output of a hidden attempt is kept for followers. The attempt then has to wait.
+// maxHiddenOutput is how much output is buffered for followers from an attempt that clients don't
+// currently see. Beyond that, the attempt has to wait.
 const maxHiddenOutput = 16 << 20
 
 // shownAttempt returns the attempt that clients see, or nil if that is no longer open.
 func (t *task) shownAttempt() *attempt { return t.attemptNumbered(t.shown) }
 
-// worker returns the worker that clients see: that of the shown attempt, or the one that t is assigned to, or nil.
+// worker returns the worker that clients see for t. That is the worker of the shown attempt if
+// there is one, and otherwise the assigned worker or nil.
 func (t *task) worker() *worker {
 	if a := t.shownAttempt(); a != nil {
 		return a.worker()
@@ -24,7 +26,8 @@ func (t *task) worker() *worker {
 	return ownerOf(t.Worker)
 }
 
-// startedAt returns the start of the shown attempt, or of the last one that has started.
+// startedAt returns when the shown attempt started. If it hasn't, it returns the start time
+// recorded in the task.
 func (t *task) startedAt() schedule.Stamp {
 	if a := t.shownAttempt(); a != nil && a.started {
 		return a.seat.StartedAt
@@ -45,7 +48,8 @@ func (a *attempt) show() {
 	}
 }
 
-// showOutput lets clients see the attempt with a number, which has written o so far.
+// showOutput switches clients to the attempt with the given number. o is that attempt's output so
+// far, and may be nil.
 func (t *task) showOutput(number uint32, o *output.Attempt) {
 	if t.output != nil {
 		t.run.followers.leaveOutput(t)
@@ -59,7 +63,8 @@ func (t *task) showOutput(number uint32, o *output.Attempt) {
 	t.output = o
 }
 
-// showBest shows the open attempt with the best prospects, and gives t its phase.
+// showBest makes the most promising open attempt the one that clients see, and updates the phase of
+// t to match.
 func (t *task) showBest() {
 	a := t.open
 	if a.next != nil {
@@ -104,7 +109,8 @@ func (a *attempt) addOutput(s wire.Stream, b []byte) {
 	a.updateWindow()
 }
 
-// updateWindows is called when followers of t have read output, or want no more.
+// updateWindows lets the attempts of t send more output. It is called when followers have read
+// output, or no longer want any.
 func (t *task) updateWindows() {
 	if t.output != nil {
 		t.output.MarkRead(t.run.followers.read(t))
@@ -114,7 +120,8 @@ func (t *task) updateWindows() {
 	}
 }
 
-// updateWindow lets the worker write as many bytes more as the master has taken.
+// updateWindow implements flow control for the output of a. It credits the worker with the bytes
+// that the master has consumed, so that the worker can send that many more.
 func (a *attempt) updateWindow() {
 	o := a.output
 	if o == nil {
@@ -123,7 +130,8 @@ func (a *attempt) updateWindow() {
 
 	least := uint64(wire.Window / 4)
 	if a.t.run.resumes {
-		// The worker keeps what is not credited, and sends it again to a restarted master.
+		// Credit rarely, because the worker keeps uncredited output and can resend it to a
+		// restarted master.
 		least = resumingCredit
 	}
 

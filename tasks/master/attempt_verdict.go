@@ -11,10 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// busyPause is how long a worker gets no tasks after it was too busy for one.
+// busyPause is how long a worker gets no tasks after rejecting one because it was too busy.
 const busyPause = 200 * time.Millisecond
 
-// finish carries out the verdict about a. It keeps no reference to the outcome.
+// finish applies a verdict of package life to a, which decides whether its task ends, is requeued
+// or waits. It keeps no reference to v.Outcome.
 func (a *attempt) finish(v life.Verdict) {
 	t := a.t
 	if v.Avoid != 0 {
@@ -42,7 +43,8 @@ func (a *attempt) finish(v life.Verdict) {
 	}
 }
 
-// retire counts, closes and records an attempt that does not give the result.
+// retire closes an attempt whose outcome doesn't become the task's result, and updates the counters
+// and the journal.
 func (a *attempt) retire(v life.Verdict) {
 	t := a.t
 	hasBegun := !v.Reason.IsUnstarted()
@@ -50,7 +52,7 @@ func (a *attempt) retire(v life.Verdict) {
 	if v.Uncounted {
 		t.starts = max(t.starts, 1) - 1
 	}
-	if v.Reason != life.Returned { // recalls are frequent, and need no memory
+	if v.Reason != life.Returned { // recalls are frequent, so don't allocate taskExtra for them
 		t.allocExtra().setbacks.Count(v.Reason)
 	}
 
@@ -67,7 +69,8 @@ func (a *attempt) retire(v life.Verdict) {
 		t.withdrawEntry() // a further attempt would not wait for the delay
 	}
 
-	// After a restart, the worker tells the master that it does not have an unstarted attempt.
+	// An unstarted attempt needs no record: after a restart, the worker reports that it doesn't
+	// have it.
 	needsRecord := hasBegun || t.open != nil
 	if taskEnds := v.Reason == life.Replaced; needsRecord && !taskEnds {
 		t.run.attempts.closed(t, a.number)
@@ -130,7 +133,8 @@ func (a *attempt) endTask(o *tasks.Outcome) {
 	a.t.end(life.StateOf(o), o)
 }
 
-// dismiss retires a because the outcome of another attempt counts, and has its worker stop it.
+// dismiss closes a because the attempt by has produced the task's result. If a is still running,
+// its worker is told to stop it.
 func (a *attempt) dismiss(by *attempt) {
 	o := &tasks.Outcome{Code: tasks.Cancelled, Text: fmt.Sprintf("replaced by the result of attempt %d", by.number)}
 
@@ -146,7 +150,7 @@ func (a *attempt) dismiss(by *attempt) {
 	a.retire(life.Verdict{Reason: life.Replaced, Outcome: o})
 }
 
-// facts describes a and its task to package life.
+// facts describes a and its task for the decisions of package life.
 func (a *attempt) facts() life.Facts {
 	t := a.t
 	f := life.Facts{
@@ -171,7 +175,7 @@ func (a *attempt) facts() life.Facts {
 	return f
 }
 
-// factsOf returns the facts that an outcome needs.
+// factsOf returns the facts that package life needs to judge the outcome o. A success needs none.
 func (a *attempt) factsOf(o *tasks.Outcome) life.Facts {
 	if life.IsSuccess(o) {
 		return life.Facts{}
@@ -186,13 +190,14 @@ func (a *attempt) factsOf(o *tasks.Outcome) life.Facts {
 	return f
 }
 
-// hasOtherWorker reports whether the task has a worker left if it avoids that of a.
+// hasOtherWorker reports whether any worker could still run the task if it avoided the worker of a.
 func (a *attempt) hasOtherWorker(why schedule.Aversion) bool {
 	t := a.t
 	return t.Bound == nil && t.run.m.sched.HasWorker(&t.Task, why, a.seat.Worker)
 }
 
-// wasOvertaken reports whether a newer attempt has started while a ran, and was lost or is being retried.
+// wasOvertaken reports whether a newer attempt started while a was running, and has since been lost
+// or has failed and is being retried.
 func (a *attempt) wasOvertaken() bool {
 	t := a.t
 	isNewer := func(p record.Past) bool {

@@ -22,21 +22,22 @@ func (b *Batch) Add(ctx context.Context, t *tasks.Task, needs ...string) (tasks.
 	return b.add(ctx, -1, t, needs)
 }
 
-// AddAt is Add with an index chosen by the caller, which appears in results, events and
+// AddAt is like Add, but the caller chooses the task's index, which appears in results, events and
 // SCAGENT_INDEX.
 func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task, needs ...string) (tasks.ID, error) {
 	return b.add(ctx, int64(index), t, needs)
 }
 
-// addition is a task on its way into a batch. Only the caller of Add uses it.
+// addition is the state of a task while Add is adding it to a batch. Only the calling goroutine
+// uses it.
 type addition struct {
 	spec  []byte
 	needs []string
-	index int64           // -1: the number of tasks before it
+	index int64           // -1 means the number of tasks added so far
 	class *schedule.Class // nil until it is known
 
 	search workerSearch
-	notice *time.Timer // explains a long search; nil before the search
+	notice *time.Timer // tells followers why no worker matches; nil until the search begins
 	id     tasks.ID
 }
 
@@ -57,7 +58,7 @@ func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []str
 
 	a := addition{spec: spec, needs: needs, index: index, class: c}
 	err = b.m.stepwise(ctx, func() (*pause, error) {
-		if m := b.m; b.durable && m.quarantine != nil && !m.closed { // the journal of a copy is set aside
+		if m := b.m; b.durable && m.quarantine != nil && !m.closed { // the journal may be a copy, so wait until that is known
 			return m.pauseLocked(&m.roster.changed, forever), nil
 		}
 		if err := b.admitLocked(t, spec); err != nil {
@@ -76,10 +77,11 @@ func (b *Batch) add(ctx context.Context, index int64, t *tasks.Task, needs []str
 	return a.id, err
 }
 
-// admitLocked returns an error for a task that names an unknown worker, or needs a newer keeper.
+// admitLocked returns an error if t asks for an unknown worker, or needs a newer release than the
+// keepers run.
 func (b *Batch) admitLocked(t *tasks.Task, spec []byte) error {
 	namesWorker := t.Origin != nil && t.Origin.On != ""
-	if namesWorker && b.Options.Detached && !isOfSchedule(b.Options) { // others wait for the worker
+	if namesWorker && b.Options.Detached && !isOfSchedule(b.Options) { // other batches wait for the worker to appear
 		if err := b.m.roster.checkNamesLocked([]string{t.Origin.On}); err != nil {
 			return err
 		}
@@ -94,7 +96,8 @@ func (b *Batch) indexLocked(a *addition) uint32 {
 	return uint32(a.index)
 }
 
-// addToJournalLocked adds a task that waits for Commit. It pauses while a full block is written.
+// addToJournalLocked adds a task to a detached batch, where it won't start before Commit. It
+// returns a pause while a full block of tasks is being written.
 func (b *Batch) addToJournalLocked(t *tasks.Task, a *addition) (*pause, error) {
 	if b.sealed {
 		return nil, tasks.ErrSealed
@@ -115,7 +118,8 @@ func (b *Batch) addToJournalLocked(t *tasks.Task, a *addition) (*pause, error) {
 	return nil, nil
 }
 
-// addToMemoryLocked adds a task that starts at once. It pauses until another task may be open, and a worker matches.
+// addToMemoryLocked adds a task that may start at once. It returns a pause while the batch has too
+// many open tasks, or while no worker matches.
 func (b *Batch) addToMemoryLocked(t *tasks.Task, a *addition) (*pause, error) {
 	m := b.m
 	switch {
@@ -145,7 +149,8 @@ func (b *Batch) addToMemoryLocked(t *tasks.Task, a *addition) (*pause, error) {
 	return nil, nil
 }
 
-// findClassLocked sets the class of a task, and pauses until a worker matches it.
+// findClassLocked sets the scheduler's class for the task being added. It returns a pause while no
+// worker matches that class.
 func (b *Batch) findClassLocked(t *tasks.Task, a *addition) (p *pause, err error) {
 	m := b.m
 	isBetweenWorkers := b.executorLostWorkersLocked()
@@ -169,10 +174,12 @@ func (b *Batch) findClassLocked(t *tasks.Task, a *addition) (p *pause, err error
 	return p, err
 }
 
-// executorLostWorkersLocked reports whether b belongs to an executor for Python, and no worker that could make its first
-// call is left. Further calls then join the queue, where they wait like the tasks of a list and can be cancelled.
+// executorLostWorkersLocked reports whether b belongs to a Python executor, and no worker is left
+// that could run its first call. Further calls are then queued anyway, where they wait like the
+// tasks of a map and can be cancelled.
 //
-// The program has submitted these calls long ago. The executor only holds them back until a slot is free.
+// From the program's point of view, these calls were submitted long ago. The executor only held
+// them back until a slot was free.
 func (b *Batch) executorLostWorkersLocked() bool {
 	if b.firstOfExecutor == nil {
 		return false
@@ -182,8 +189,9 @@ func (b *Batch) executorLostWorkersLocked() bool {
 	return err == nil && !class.Matched()
 }
 
-// explainSearchLater tells the followers after a while why no worker matches. s is a copy, because the timer moves it to
-// the heap. Otherwise each call of Add would allocate its submission there.
+// explainSearchLater starts a timer that tells the followers why no worker matches. s is passed by
+// value because the timer makes it escape to the heap. With a pointer, every call of Add would
+// allocate its submission.
 func (b *Batch) explainSearchLater(s tasks.Submission) *time.Timer {
 	return b.m.after(explainAfter, func() {
 		if _, err := b.m.roster.selectLocked(&s); err != nil {
@@ -192,7 +200,7 @@ func (b *Batch) explainSearchLater(s tasks.Submission) *time.Timer {
 	})
 }
 
-// startLocked makes and starts the task of an addition that has its class.
+// startLocked creates and starts the task for an addition whose class is known.
 func (b *Batch) startLocked(t *tasks.Task, a *addition) {
 	m := b.m
 	m.now = time.Now()
@@ -223,12 +231,12 @@ func (b *Batch) startLocked(t *tasks.Task, a *addition) {
 	}
 	b.advanceLocked()
 
-	if b.handsOver > 0 { // the change counts the tasks
+	if b.handsOver > 0 { // a Change that is detaching the batch counts the added tasks
 		b.taskEnded.ring()
 	}
 }
 
-// submissionOf returns a task with the target and the options of the batch.
+// submissionOf combines t with the target and options of the batch.
 func (b *Batch) submissionOf(t *tasks.Task, needs []string) tasks.Submission {
 	s := b.common
 	s.Task = *t
@@ -241,7 +249,8 @@ func (b *Batch) submissionOf(t *tasks.Task, needs []string) tasks.Submission {
 	return s
 }
 
-// maxOpenLocked returns how many tasks may be open. A change can raise that number. A lower limit only paces the tasks.
+// maxOpenLocked returns how many tasks may be open before Add waits. A Change can raise this
+// number. If it sets a lower limit, the pacing enforces that instead.
 func (b *Batch) maxOpenLocked() int {
 	if b.handsOver > 0 {
 		return MaxBatchLimit

@@ -18,54 +18,57 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// The tasks of a durable batch are in the journal, in blocks. A block is written when it is full, before the first end
-// of one of its tasks, and at the latest after a second.
+// The journal stores the tasks of a durable batch in compressed blocks of up to 1,000. A block is
+// written when it is full, before the first result of one of its tasks, and after a second at the
+// latest.
 //
-// The tasks of a detached batch are first only in the journal, where they wait (batch_paging.go).
+// The tasks of a detached batch initially exist only in the journal, and are loaded when needed
+// (batch_paging.go).
 
 const (
 	blockTasks    = record.BlockTasks
-	leastBlock    = 100      // tasks of a block that is not written again with more tasks
-	blockSpecs    = 40 << 10 // bytes of the specs in a block, so that it needs no file of its own
+	leastBlock    = 100      // once written with this many tasks, a block isn't extended
+	blockSpecs    = 40 << 10 // maximum bytes of specs in a block, so that it needs no file of its own
 	flushInterval = time.Second
 )
 
-// storedTasks has the tasks of a durable batch. Master.mu guards it.
+// storedTasks tracks the tasks of a durable batch in the journal. Master.mu guards it.
 type storedTasks struct {
-	item         *retention.Item // of the run, with the blocks
+	item         *retention.Item // the run's retention item, which lists the blocks
 	extremes     record.Extremes
-	last         record.Block    // the last block
-	bytes        int             // of its specs
-	blobs        map[string]bool // of its inputs
-	written      int             // how many of its tasks are in the journal
-	writtenBytes int64           // the size of that record
+	last         record.Block    // the block to which tasks are being added
+	bytes        int             // total size of the specs in last
+	blobs        map[string]bool // hashes of the inputs of last
+	written      int             // number of tasks of last that are in the journal
+	writtenBytes int64           // size of the record that was last written for that block
 
-	ends    uint32           // how many ends were recorded
-	later   []journal.Record // ends of an attended batch that flush writes together
-	inputs  []*tasks.Content // of their tasks, held until then: after a restart, a task without an end may be repeated
-	known   uint32           // how many of the ends clients may see
+	ends    uint32           // number of results recorded
+	later   []journal.Record // results of an attended batch, waiting for the next flush
+	inputs  []*tasks.Content // held until that flush, since a restart may rerun tasks without results
+	known   uint32           // number of recorded results that clients may see
 	flushes lateFlushes
-	waiting int          // tasks that have not been in memory
-	need    release.Need // of its tasks
+	waiting int          // number of tasks that haven't been loaded into memory
+	need    release.Need // the oldest release that can run its tasks
 	lateRecords
 	reservation reservation
-	isCancelled bool // it was stopped, and must not wait for its client after a restart
+	isCancelled bool // it was stopped, so it must not wait for its client after a restart
 	loading     bool
-	aside       bool // see setAsideLocked
-	stopped     bool // the waiting tasks were cancelled
+	aside       bool // a block is unreadable, see setAsideLocked
+	stopped     bool // the tasks that weren't loaded have been cancelled
 }
 
-// lateFlushes counts the writes of ends that the client has seen already. On a full disk they wait for room.
+// lateFlushes counts the journal writes of results that the client has already seen. On a full
+// disk, these writes wait for free space.
 type lateFlushes struct {
 	begun uint32
 	ended uint32
-	err   error // why the journal has lost one
+	err   error // the error of the first write that failed
 }
 
 // lastBlock returns the block to which tasks are added.
 func (s *storedTasks) lastBlock() *retention.Block { return &s.item.Blocks[len(s.item.Blocks)-1] }
 
-// full reports whether the next task begins a block.
+// full reports whether the task with this spec has to start a new block.
 func (s *storedTasks) full(spec []byte) bool {
 	n := len(s.last.Specs)
 	isFinished := n >= leastBlock && n == s.written
@@ -132,7 +135,8 @@ func (s *storedTasks) unwritten() []journal.Record {
 	return []journal.Record{{Kind: record.KindBlock, ID: s.lastBlock().First, Value: value}}
 }
 
-// flushLocked writes the tasks of the last block, and the ends that were left for later.
+// flushLocked writes everything that the batch has buffered: the tasks of the last block, results
+// and attempts. It then sends the postponed acks.
 func (b *Batch) flushLocked() {
 	rs := append(b.stored.unwritten(), b.stored.later...)
 	rs = b.stored.appendAttempts(rs)
@@ -170,7 +174,8 @@ func (b *Batch) flushLocked() {
 	}
 }
 
-// lateFlushEnded wakes the followers that wait to read the ends from the journal.
+// lateFlushEnded notes that buffered results have been written, and wakes the followers that are
+// waiting to read them from the journal.
 func (b *Batch) lateFlushEnded(err error) {
 	b.m.mu.Lock()
 	defer b.m.mu.Unlock()
@@ -184,8 +189,9 @@ func (b *Batch) lateFlushEnded(err error) {
 	}
 }
 
-// Commit seals the batch. If it is detached, its tasks start as soon as all of them are on disk. After an error, none of
-// them is left. The error is a *DuplicateError if its key belongs to another run.
+// Commit seals the batch. If the batch is detached, its tasks start as soon as all of them are on
+// disk, and an error discards them all. The error is a *DuplicateError if the batch's key belongs
+// to another run.
 func (b *Batch) Commit() error {
 	_, err := b.m.keys.submit(b.m.ctx, b.Options, func() (*Run, error) { return b.Run, b.commit() })
 	if errors.Is(err, tasks.ErrDuplicate) || errors.Is(err, ErrNothingToRepeat) {
@@ -222,7 +228,8 @@ func (b *Batch) commit() error {
 	return nil
 }
 
-// storeAll has the disk store the inputs and the records of a batch that is not committed yet. It reports whether it did.
+// storeAll writes the inputs and records of an uncommitted batch to disk. It reports false if it
+// failed, or if the batch was no longer waiting for Commit.
 func (b *Batch) storeAll() (bool, error) {
 	m := b.m
 	if err := b.syncInputs(); err != nil {
@@ -244,10 +251,11 @@ func (b *Batch) storeAll() (bool, error) {
 	return true, nil
 }
 
-// maxSyncs is how many contents are synced at once. The store forms groups of them.
+// maxSyncs is the number of blobs that are synced concurrently. The store combines concurrent syncs
+// into groups.
 const maxSyncs = 256
 
-// syncInputs has the disk store the contents of a batch that is not committed yet.
+// syncInputs syncs the input files of an uncommitted batch to disk.
 func (b *Batch) syncInputs() error {
 	inputs := map[string]*tasks.Content{}
 
@@ -264,7 +272,7 @@ func (b *Batch) syncInputs() error {
 	return b.m.syncAll(slices.Collect(maps.Values(inputs)))
 }
 
-// syncAll has the disk store contents.
+// syncAll syncs the blobs cs to disk in parallel, and returns the first error.
 func (m *Master) syncAll(cs []*tasks.Content) error {
 	g, ctx := errgroup.WithContext(m.ctx)
 	g.SetLimit(maxSyncs)
@@ -284,7 +292,7 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 func (b *Batch) discardLocked() {
 	b.moveLocked(life.RunDiscarded)
 	b.sealLocked()
-	b.stored.waiting = 0 // another Cancel finds nothing to record
+	b.stored.waiting = 0 // so that a second Cancel finds nothing to record
 
 	b.m.retention.Discard(b.stored.item)
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
-// submitCopies submits a detached batch with copies of the tasks of another one. s has the target and the options.
+// submitCopies submits a new detached batch with copies of the tasks in of, which belong to another
+// batch. s provides only the target and the options.
 func (m *Master) submitCopies(ctx context.Context, s tasks.Submission, limit int, of iter.Seq[tasks.ID], changes Changes) (*Run, error) {
 	b, err := m.OpenBatch(s.Target, s.Options, limit)
 	if err != nil {
@@ -38,7 +39,7 @@ func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error
 			return err
 		}
 	}
-	if t.Kind != old.Kind || t.Content != old.Content { // the interpreter was that of the replaced program
+	if t.Kind != old.Kind || t.Content != old.Content { // the needed interpreter belonged to the replaced program
 		needs = nil
 	}
 
@@ -46,7 +47,8 @@ func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error
 	return err
 }
 
-// submitTasksAgain submits the tasks of a detached batch as another one, except those that were cancelled.
+// submitTasksAgain submits a new batch with copies of the tasks of the detached batch b, leaving
+// out cancelled tasks.
 func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.Blocks)
@@ -55,7 +57,7 @@ func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, change
 
 	wanted := func(yield func(tasks.ID) bool) {
 		for id := range retention.EachID(blocks) {
-			r, _ := b.m.Task(id) // an error shows when the task is copied
+			r, _ := b.m.Task(id) // addCopy reports any error
 			if r.State != tasks.StateCancelled && !yield(id) {
 				return
 			}

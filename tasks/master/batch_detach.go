@@ -13,19 +13,21 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// DetachStep tells the client of a job about tasks.Change.Detach.
+// DetachStep tells the client of a job how far a request to detach the job (tasks.Change.Detach)
+// has progressed.
 type DetachStep string
 
 const (
 	DetachBegun DetachStep = "begun" // the client must add the rest of its tasks, and seal the batch
 	DetachDone  DetachStep = "done"  // the client only watches from now on
-	DetachOff   DetachStep = "off"   // no hand-over is under way, so the job still needs its client
+	DetachOff   DetachStep = "off"   // no detach is in progress, so the job still needs its client
 )
 
-// maxUnlistedHandOver is how many tasks a client without a List may hand over. Its inputs may be endless.
+// maxUnlistedHandOver is how many more tasks a client may add while its batch is being detached, if
+// it hasn't stored a List. Without a limit, the inputs could be endless.
 const maxUnlistedHandOver = 100_000
 
-// text returns the notice for the job with an id.
+// text returns the notice that describes step s for the job with the given id.
 func (s DetachStep) text(id string) string {
 	switch s {
 	case DetachBegun:
@@ -41,10 +43,11 @@ func (f *Follower) noticeDetachLocked(step DetachStep) {
 	f.changed.ring()
 }
 
-// isDetachedLocked reports whether r needs no client, since its submission or since a change.
+// isDetachedLocked reports whether r runs without a client, either because it was submitted that
+// way or because it was detached later.
 func (r *Run) isDetachedLocked() bool { return r.Options.Detached || r.changeLocked().Detached }
 
-// WasDetached reports whether a change has detached r.
+// WasDetached reports whether r was detached by a Change after its submission.
 func (r *Run) WasDetached() bool {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
@@ -52,7 +55,7 @@ func (r *Run) WasDetached() bool {
 	return r.changeLocked().Detached
 }
 
-// prepareDetach returns when the disk has all that r needs without its client.
+// prepareDetach waits until everything that r needs to run without its client is on disk.
 func (r *Run) prepareDetach(ctx context.Context) error {
 	inputs, err := r.awaitLastTask(ctx)
 	if err != nil {
@@ -69,7 +72,8 @@ func (r *Run) prepareDetach(ctx context.Context) error {
 	return nil
 }
 
-// awaitLastTask asks the client of a batch for the rest of its tasks. It holds and returns the inputs that may not be on disk yet.
+// awaitLastTask asks the client of a batch to add its remaining tasks, and waits until the batch is
+// sealed. It returns the inputs that may not be on disk yet, which the caller must release.
 func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 	m, b := r.m, r.batch
 	m.mu.Lock()
@@ -110,7 +114,7 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 		}
 	}
 
-	// A task may end during the sync.
+	// Hold the inputs, because a task may end and release them during the sync.
 	held := slices.Collect(maps.Values(inputs))
 	for _, c := range held {
 		m.cfg.Contents.Hold(c)
@@ -118,7 +122,8 @@ func (r *Run) awaitLastTask(ctx context.Context) ([]*tasks.Content, error) {
 	return held, nil
 }
 
-// endHandOverLocked is called when a change no longer waits for tasks.
+// endHandOverLocked is called when a Change stops waiting for the remaining tasks. If the batch
+// still isn't sealed and no other Change is waiting, it tells the client that the detach is off.
 func (b *Batch) endHandOverLocked() {
 	b.handsOver--
 	if f := b.handover.consumer; f != nil && b.handsOver == 0 && !b.sealed {
@@ -163,7 +168,7 @@ func (r *Run) detachedRecordsLocked() []journal.Record {
 	return []journal.Record{b.runRecordLocked()}
 }
 
-// detachLocked is called when the change is stored.
+// detachLocked makes r independent of its client. It is called once the change is in the journal.
 func (r *Run) detachLocked() {
 	if b := r.batch; b != nil && !r.Options.Detached {
 		b.flushLocked()
@@ -199,7 +204,8 @@ func (r *Run) sendDetachLocked() {
 	}
 }
 
-// sendDetach tells the worker of a if a change has detached its job. A worker without a link learns that from its next one.
+// sendDetach tells the worker of a that the job was detached by a Change, if it was. A disconnected
+// worker is told when it reconnects.
 func (a *attempt) sendDetach() {
 	l := a.worker().link
 	if l == nil || !a.t.run.changeLocked().Detached || a.t.hasEnded() {

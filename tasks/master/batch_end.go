@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// The client of a batch gets its results before the journal has them. But it reports a success only when a restart of the
-// agent would report one too.
+// The client of a batch receives results before they are in the journal. It only reports success
+// once the agent would also report success after a restart.
 
 // StoreEnd waits until the end of the follower's batch is on disk, unless the disk is full. The client of the batch calls it once,
 // after its last event.
@@ -23,7 +23,8 @@ func (f *Follower) StoreEnd() {
 	}
 }
 
-// storeSummary gives a successful batch outside the journal the records of an ended one without blocks.
+// storeSummary records a successful batch that wasn't stored in the journal. It writes the same
+// records as for an ended durable batch, but no blocks of tasks.
 func (b *Batch) storeSummary() {
 	m := b.m
 	summary := b.summarize()
@@ -48,13 +49,14 @@ func (b *Batch) storeSummary() {
 
 	stored := m.tryWrite([]journal.Record{run, summary.record(item)})
 	m.retention.Add(item, true)
-	m.addNameLocked(b.id, b.Options) // it may have left the memory
+	m.addNameLocked(b.id, b.Options) // the batch may already have been removed from memory
 	m.mu.Unlock()
 
-	<-stored // after an error, the job is known until the agent ends
+	<-stored // after an error, the job is only remembered until the agent stops
 }
 
-// hasStoredTasksLocked reports whether the journal has the tasks of b. It is false for a batch that was read from its summary.
+// hasStoredTasksLocked reports whether the tasks of b are in the journal. It is false for an ended
+// batch of which only the summary was stored.
 func (b *Batch) hasStoredTasksLocked() bool {
 	return b.durable && (!b.hasEndedLocked() || len(b.stored.item.Blocks) > 0)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
-// addCommitted adds to the history that the tasks of a detached batch are on disk, and that a client gets its id.
+// addCommitted records in the history that the tasks of a detached batch are on disk, and were
+// submitted.
 func (b *Batch) addCommitted() {
 	h := b.m.cfg.History
 	if !h.On() {
@@ -35,7 +36,8 @@ func (b *Batch) addCommitted() {
 	}
 }
 
-// addStoppedLocked adds to the history that waiting tasks were cancelled.
+// addStoppedLocked records in the history that the tasks in blocks were cancelled before they were
+// loaded.
 func (b *Batch) addStoppedLocked(blocks []retention.Block) {
 	h := b.m.cfg.History
 	if !h.On() {

@@ -15,16 +15,18 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The waiting tasks of a detached batch are only in the journal. They come into memory block by block, so that a batch
-// may have millions.
+// The waiting tasks of a detached batch exist only in the journal. They are loaded block by block,
+// so a million inputs need no more memory than a few thousand.
 
 const (
-	// These bound the tasks in memory that have not started. The slots of the pool bound the running ones.
-	loadedTasks = 20_000 // for all detached batches together
-	leastLoaded = 2000   // for each of them
+	// These limit how many unstarted tasks are in memory. Running tasks are limited by the slots of
+	// the pool.
+	loadedTasks = 20_000 // shared among all detached batches
+	leastLoaded = 2000   // minimum for each batch
 )
 
-// loadNextLocked brings the next block into memory if the batch has few tasks there.
+// loadNextLocked starts loading the next block of tasks, if the batch has too few queued tasks in
+// memory.
 func (b *Batch) loadNextLocked() {
 	s := b.stored
 	if s.waiting == 0 || s.loading || s.aside {
@@ -57,7 +59,8 @@ func (b *Batch) loadNextLocked() {
 	})
 }
 
-// load brings block i, which begins with an id, into memory.
+// load reads block i from the journal and starts its tasks. first is the id of the block's first
+// task.
 func (b *Batch) load(i int, first tasks.ID) error {
 	rec, ended, err := b.m.archive.Block(first)
 
@@ -76,7 +79,7 @@ func (b *Batch) load(i int, first tasks.ID) error {
 	return err
 }
 
-// loadTask brings the task with the id into memory if it waits.
+// loadTask loads the block that contains the task id, if that task exists only in the journal.
 func (m *Master) loadTask(id tasks.ID) error {
 	m.mu.Lock()
 	for _, b := range m.waitingBatchesLocked() {
@@ -92,7 +95,8 @@ func (m *Master) loadTask(id tasks.ID) error {
 	return nil
 }
 
-// waitingBatchesLocked returns the batches that have waiting tasks.
+// waitingBatchesLocked returns the batches with tasks that haven't been loaded from the journal
+// yet.
 func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 	if m.waiting > 0 {
 		for _, r := range m.runs {
@@ -104,7 +108,8 @@ func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 	return batches
 }
 
-// enterBlockLocked makes all open tasks of a block, or none after an error. start queues a task, or continues it.
+// enterBlockLocked creates the unfinished tasks of block i in memory, or none of them if there is
+// an error. It calls start for each task, to queue or continue it.
 func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bool, phase life.Phase, start func(*task)) error {
 	m, s := b.m, b.stored
 	block := &s.item.Blocks[i]
@@ -133,22 +138,22 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		start(t)
 	}
 
-	for c := range block.Inputs { // the tasks hold them
+	for c := range block.Inputs { // the tasks have taken their own holds
 		m.cfg.Contents.Release(&block.Inputs[c])
 	}
 	block.Inputs = nil
 	return nil
 }
 
-// decodedTask is a task of a block before it enters the memory.
+// decodedTask is a task that was read from a block, but hasn't been added to the Master yet.
 type decodedTask struct {
 	position int
 	what     tasks.Task
 	class    *schedule.Class
 }
 
-// decodeBlockLocked decodes the tasks of a block that have not ended. The caller must leave the class of each task in the
-// result, even after an error.
+// decodeBlockLocked decodes the unfinished tasks of a block. The caller must call Scheduler.Leave
+// for the class of each returned task, even after an error.
 func (b *Batch) decodeBlockLocked(first tasks.ID, rec *record.Block, ended map[tasks.ID]bool) (open []decodedTask, err error) {
 	for n, spec := range rec.Specs {
 		if ended[first.Plus(n)] {
@@ -171,7 +176,8 @@ func (b *Batch) decodeBlockLocked(first tasks.ID, rec *record.Block, ended map[t
 	return open, nil
 }
 
-// stopWaitingLocked cancels the waiting tasks, and returns how many.
+// stopWaitingLocked cancels the tasks that haven't been loaded from the journal, and returns their
+// number.
 func (b *Batch) stopWaitingLocked() int {
 	s := b.stored
 	if s.waiting == 0 {
@@ -227,7 +233,8 @@ func (b *Batch) eachStored(yield func(tasks.Result) bool) {
 	}
 }
 
-// notable returns tasks that run or have failed, at most maxNotable, in the form that lists have.
+// notable returns up to maxNotable running or unsuccessful tasks of the batch, trimmed for use in
+// lists.
 func (b *Batch) notable() (rs []tasks.Result) {
 	m := b.m
 	m.mu.Lock()
@@ -239,7 +246,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 		rs = append(rs, *archive.Trim(a.Result))
 	}
 
-	s := record.Scanner{Reader: m.cfg.Journal} // after an error, the list is short
+	s := record.Scanner{Reader: m.cfg.Journal} // a read error only shortens the list
 	for _, kind := range record.StateKinds {
 		for id := range s.Marked(kind, retention.SpansOf(blocks)) {
 			if len(rs) == maxNotable {

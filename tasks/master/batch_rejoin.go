@@ -9,13 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 )
 
-// A rejoinable batch outlasts a restart of its agent. Its attempts go on, and its other tasks wait for the client. The client
-// reads the results that it lacks from the journal, and sends the tasks again that the journal lacks.
+// A rejoinable batch survives a restart of its agent. Its running attempts continue, and its other
+// tasks wait for the client to reconnect. The client then reads the results that it missed from the
+// journal, and resends the tasks that weren't stored.
 
 // rejoinTime is how long a restarted master waits for the client of a batch.
 const rejoinTime = 10 * time.Second
 
-// clientAbsence is the blocker of a restored batch.
+// clientAbsence blocks the tasks of a restored batch until its client reconnects.
 type clientAbsence struct{ blocked sortedTasks }
 
 func (c *clientAbsence) add(t *task)    { c.blocked.ReplaceOrInsert(t) }
@@ -25,7 +26,8 @@ func (c *clientAbsence) reason(*task) *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent restarted and is waiting for the job's command to reconnect"}
 }
 
-// BeginClose says that the agent is about to cut its clients off. That does not end their rejoinable batches.
+// BeginClose announces that the agent is about to disconnect its clients. From then on, losing a
+// client doesn't end a rejoinable batch.
 func (m *Master) BeginClose() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -33,15 +35,17 @@ func (m *Master) BeginClose() {
 	m.isClosing = true
 }
 
-// Rejoinable reports whether the batch outlasts a restart, see tasks.Options.
+// Rejoinable reports whether the batch survives a restart of the agent, see
+// tasks.Options.Rejoinable.
 func (b *Batch) Rejoinable() bool { return b.Options.Rejoinable }
 
-// outlastsClientLocked reports whether the end of the client's connection must not change b.
+// outlastsClientLocked reports whether b must continue unchanged when its client disconnects.
 func (b *Batch) outlastsClientLocked() bool {
 	return b.Options.Rejoinable && (b.m.isClosing || b.common.Options.Detached) && b.phase.IsOpen()
 }
 
-// awaitClientsLocked interrupts the restored batches whose clients are not back in time.
+// awaitClientsLocked starts timers that interrupt the restored batches whose clients don't
+// reconnect within rejoinTime.
 func (m *Master) awaitClientsLocked() {
 	for _, r := range m.runs {
 		if b := r.batch; b != nil && b.absence != nil {
@@ -60,7 +64,7 @@ func (b *Batch) giveUpClientLocked() {
 	b.cancelLocked(tasks.StopCancel)
 }
 
-// endAbsenceLocked lets the tasks of b start.
+// endAbsenceLocked unblocks the tasks that were waiting for the client of b to reconnect.
 func (b *Batch) endAbsenceLocked() {
 	absence := b.absence
 	b.absence = nil
@@ -71,8 +75,11 @@ func (b *Batch) endAbsenceLocked() {
 	}
 }
 
-// Rejoin gives a rejoinable batch back to its client, and returns how many tasks it has. These are the first that the client
-// has added. The client has the results of the first had tasks. The follower has those of the others, and maybe some more.
+// Rejoin reconnects a client to its rejoinable batch. The client passes had to say that it already
+// has the results of the first had tasks. The returned follower delivers all other results, and may
+// repeat some of those.
+//
+// count is the number of tasks in the batch. They are the first count tasks that the client added.
 func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {
 	m, b := r.m, r.batch
 	m.mu.Lock()
@@ -87,7 +94,8 @@ func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {
 		return nil, nil, 0, refusal.Error(r.id.Short() + " still has its client; hint: follow its events instead")
 	}
 
-	// The ends of the last tasks that the client has had may be lost.
+	// The restart may have lost the last results that the client received, so don't skip past the
+	// first open task.
 	ts := r.tasksLocked()
 	firstOpen := slices.MinFunc(append(openIDs(ts), m.ids.Next()), tasks.ID.Compare)
 	f := r.followLocked(ts, true, true)
@@ -110,7 +118,7 @@ func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {
 	}
 	if b.handsOver > 0 {
 		f.noticeDetachLocked(DetachBegun)
-	} else if r.Options.Detachable && !r.isDetachedLocked() { // the restart may have ended a hand-over
+	} else if r.Options.Detachable && !r.isDetachedLocked() { // the restart may have aborted a detach
 		f.noticeDetachLocked(DetachOff)
 	}
 

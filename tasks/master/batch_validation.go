@@ -7,14 +7,14 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// checkedCall is a call that a batch has accepted. Calls with the same shape are valid too, and have the same class.
-// It is constant.
+// checkedCall describes a function call that a batch has validated. Later calls with the same shape
+// needn't be validated, and have the same class. It is immutable.
 type checkedCall struct {
 	shape wire.Shape
 	class *schedule.Class
 }
 
-// isPlainCall reports whether t calls a function, and has no part that must be checked before t is encoded.
+// isPlainCall reports whether t is a function call that can be encoded before it is validated.
 func isPlainCall(t *tasks.Task) bool {
 	hasEnvironment := t.Setup != nil || t.Image != nil
 	hasParts := hasEnvironment || t.Checkpoint != nil || t.Callee != nil
@@ -25,7 +25,7 @@ func isPlainCall(t *tasks.Task) bool {
 // also returns the class of that call.
 func (b *Batch) encode(t *tasks.Task) (spec []byte, known *schedule.Class, err error) {
 	if first := b.firstCall.Load(); first != nil && isPlainCall(t) {
-		spec, _ = b.specOf(t) // an error occurs again below
+		spec, _ = b.specOf(t) // any error is reported below
 		if _, ok := first.shape.Match(spec); ok {
 			return spec, first.class, nil
 		}
@@ -68,14 +68,14 @@ func (b *Batch) check(t *tasks.Task) error {
 	return checkJobInputs(b.Options.Start, t)
 }
 
-// specOf returns the spec of t with the options that workers need.
+// specOf encodes t, together with the batch options that workers need.
 func (b *Batch) specOf(t *tasks.Task) ([]byte, error) {
 	own := *t
 	passOptions(&own, b.optionsOf(t))
 	return specOf(&own)
 }
 
-// optionsOf returns the options of a task that check has accepted.
+// optionsOf returns the options that apply to t, which must have passed check.
 func (b *Batch) optionsOf(t *tasks.Task) *tasks.Options {
 	options, _ := opaque.OptionsOf(t, &b.common.Options)
 	return options

@@ -9,19 +9,21 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The client of a batch sends tasks only as the batch has room for them. So that a retry can finish a batch whose client is
-// gone, the client stores its whole list ahead. A task whose files it could not send is a draft.
+// A client only sends tasks as fast as its batch accepts them. It therefore stores its whole list
+// of tasks in advance, so that a retry can finish the batch if the client goes away. A task whose
+// files the client couldn't send is called a draft.
 
-// List describes all tasks of a batch, in the order in which the client adds them. The master only keeps it.
+// List describes all tasks of a batch, in the order in which the client adds them. The master
+// stores it for retries, but doesn't interpret it.
 type List struct {
 	Count  int
-	Lines  tasks.Content // a blob with the tasks
-	Common tasks.Task    // the parts that the lines omit
+	Lines  tasks.Content // a blob that lists the tasks
+	Common tasks.Task    // the fields that all tasks share, which Lines omits
 }
 
 func (l *List) contents() []*tasks.Content { return append(contents(&l.Common), &l.Lines) }
 
-// decodeList returns nil if a run has no list that can be read.
+// decodeList converts a stored list to a List. It returns nil if rec is nil or unreadable.
 func decodeList(rec *record.List) *List {
 	if rec == nil {
 		return nil
@@ -34,14 +36,14 @@ func decodeList(rec *record.List) *List {
 	return &List{Count: rec.Count, Lines: *rec.Lines.Content(), Common: common}
 }
 
-// keptList is the list of a batch. Master.mu guards it.
+// keptList is the stored List of a batch, with the blobs held for it. Master.mu guards it.
 type keptList struct {
-	record *record.List // nil: there is none
+	record *record.List // nil if the batch has no list
 	held   []*tasks.Content
 }
 
-// SetList stores the list of a batch. It does nothing if the batch has that many tasks. The error is ErrSealed if the batch
-// has ended with fewer.
+// SetList stores the complete list of a batch's tasks. It does nothing if the batch has already
+// received l.Count tasks. It returns ErrSealed if the batch has ended with fewer.
 func (r *Run) SetList(l List) error {
 	common, err := specOf(&l.Common)
 	if err != nil {
@@ -70,7 +72,8 @@ func (r *Run) SetList(l List) error {
 	return nil
 }
 
-// holdListLocked gives b a list, unless rec is nil.
+// holdListLocked sets the list of b, and protects its blobs from removal. It does nothing if rec is
+// nil.
 func (b *Batch) holdListLocked(rec *record.List) {
 	l := decodeList(rec)
 	if l == nil {
@@ -86,14 +89,15 @@ func (b *Batch) holdListLocked(rec *record.List) {
 	}
 }
 
-// retainListLocked is called when b has ended. Its list stays only if tasks are missing.
+// retainListLocked is called when b has ended. It keeps the list if some of its tasks were never
+// added, and releases it otherwise.
 func (b *Batch) retainListLocked() {
 	if b.missingLocked() > 0 {
 		b.stored.item.AddInputs(b.id, b.list.held...)
 		return
 	}
 
-	if l := b.list.record; l != nil && l.Count == int(b.count) { // the client may be gone before its Seal
+	if l := b.list.record; l != nil && l.Count == int(b.count) { // the client may have gone away before calling Seal
 		b.allRead = b.interrupted
 	}
 
@@ -107,7 +111,7 @@ func (b *Batch) retainListLocked() {
 	b.list = keptList{}
 }
 
-// missingLocked returns how many tasks of its list b lacks.
+// missingLocked returns how many tasks in the list of b haven't been added to the batch.
 func (b *Batch) missingLocked() int {
 	if b.list.record == nil {
 		return 0
@@ -115,7 +119,8 @@ func (b *Batch) missingLocked() int {
 	return max(0, b.list.record.Count-int(b.count))
 }
 
-// unfinishedList returns the list of j if its client is gone, and no round has the rest. Otherwise it returns nil.
+// unfinishedList returns the list of j if its client went away before adding all tasks, and no
+// retry has added the rest. Otherwise it returns nil.
 func (j *Job) unfinishedList() *List {
 	first := j.First()
 
@@ -131,8 +136,8 @@ func (j *Job) unfinishedList() *List {
 	return l
 }
 
-// failDraft ends a task that lacks its files.
+// failDraft fails a task whose files were never uploaded.
 func (t *task) failDraft() {
-	t.run.allocExtraLocked() // for its halt
+	t.run.allocExtraLocked() // the run only checks its halt condition if it has extra
 	t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.BadInput, Text: cmp.Or(t.extra.draft.Reason, "its files weren't uploaded")})
 }

@@ -12,21 +12,35 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A checkpoint belongs to a position of a job, so that a retry continues from it. It is removed when the task at that
-// position succeeds, or with the job. Outside the journal there are no retries, and it is removed when its task ends.
-// checkpoint_transfer.go gets the copies from the workers.
+// A checkpoint belongs to a task's position in its job, so that a retry can continue from it. It is
+// removed when the task at that position succeeds, or together with the job. Runs that aren't in
+// the journal can't be retried, so their checkpoints are removed when the task ends.
+// checkpoint_transfer.go downloads the saved states, called copies, from the workers.
+//
+// The progress of a copy is the running time of its attempt, plus the progress of the copy from
+// which that attempt started. A new copy only replaces the best one if it has at least as much
+// progress. For example, attempt 2 starts from a copy with 60 minutes and saves 10 minutes later,
+// so its copy has 70. If attempt 1 was only cut off, and returns with a copy of 75 minutes, that
+// copy wins.
+//
+// The replaced copy is kept too, in case the best one is damaged. For copies of at least 128 KiB,
+// the worker only sends the parts that these two copies lack. Other keepers and the next worker
+// receive a copy in the same way as inputs.
+//
+// The next attempt starts once the last copy has been downloaded. A late copy is accepted as long
+// as its task hasn't succeeded and the job is kept, but it doesn't restart a running attempt.
 
-// checkpoints has the checkpoints of all tasks. Master.mu guards it.
+// checkpoints indexes the checkpoints of all tasks. Master.mu guards it.
 type checkpoints struct {
 	cfg       *Config
 	store     *store
 	retention *retention.Store
 
-	byTask map[tasks.ID]*checkpoint     // by each of record.Checkpoint.Tasks
-	byJob  map[tasks.ID]*jobCheckpoints // by the first run
+	byTask map[tasks.ID]*checkpoint     // by the id of every task that has used the checkpoint
+	byJob  map[tasks.ID]*jobCheckpoints // by the id of the job's first run
 
 	resumable resumables
-	unplaced  int // the last position, below zero, of a task outside the journal
+	unplaced  int // counts down from 0, to give positions to tasks that aren't in the journal
 }
 
 func newCheckpoints(cfg *Config, s *store, r *retention.Store) checkpoints {
@@ -40,22 +54,22 @@ func newCheckpoints(cfg *Config, s *store, r *retention.Store) checkpoints {
 	}
 }
 
-// jobCheckpoints has the checkpoints of a job.
+// jobCheckpoints groups the checkpoints of one job.
 type jobCheckpoints struct {
 	byPosition map[int]*checkpoint
-	bytes      int64           // of all copies
-	item       *retention.Item // of the first run, whose size includes bytes; nil until that run has ended
+	bytes      int64           // total size of all copies
+	item       *retention.Item // the first run's item, which is charged for bytes; nil until that run ends
 }
 
-// checkpoint is the checkpoint of a task, and of the tasks that repeat it. Master.mu guards it.
+// checkpoint is the saved state of a task, which the task's retries share. Master.mu guards it.
 type checkpoint struct {
 	record.Checkpoint
 	durable   bool
-	problem   string                           // see tasks.SavedCheckpoint
-	transfers map[wire.Key]*checkpointTransfer // by their attempt
+	problem   string                           // why the latest state wasn't saved, see tasks.SavedCheckpoint
+	transfers map[wire.Key]*checkpointTransfer // downloads in progress, by attempt
 }
 
-// of returns the checkpoint of t, and makes an empty one if there is none.
+// of returns the checkpoint of t, creating an empty one if necessary.
 func (cs *checkpoints) of(t *task) *checkpoint {
 	if c := cs.byTask[t.ID]; c != nil {
 		return c
@@ -75,7 +89,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 		c.Position = t.positionInJob()
 	}
 
-	what, _ := wire.DecodeTask(t.Spec) // it was decoded before
+	what, _ := wire.DecodeTask(t.Spec) // can't fail, since it was decoded before
 	c.Resumable = resumableOf(t, &what)
 	if t.reuse() != nil {
 		c.Key = t.wholeReuseKey().String()
@@ -89,7 +103,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 	return c
 }
 
-// numberInRun returns how many tasks were submitted to the run of t, which is durable, before t.
+// numberInRun returns how many tasks were added to the run of t before t. The run must be durable.
 func (t *task) numberInRun() (n int) {
 
 	for _, block := range t.run.set.spans(t.run) {
@@ -101,7 +115,8 @@ func (t *task) numberInRun() (n int) {
 	return n
 }
 
-// positionInJob returns the position of t, which belongs to a round. A task that repeats none follows the others.
+// positionInJob returns the position in the whole job of t, which belongs to a retry round. A task
+// that repeats another has the same position as that task. New tasks come after all others.
 func (t *task) positionInJob() int {
 	n, round := t.numberInRun(), t.run.Options.Round
 	if n < len(round.Positions) {
@@ -110,7 +125,8 @@ func (t *task) positionInJob() int {
 	return max(n, round.FirstNew+n-len(round.Positions))
 }
 
-// add adds a checkpoint whose copies are held.
+// add indexes c and charges its size to its job. The caller must already hold the blobs of its
+// copies.
 func (cs *checkpoints) add(c *checkpoint) {
 	job := cs.byJob[c.Job]
 	if job == nil {
@@ -128,7 +144,7 @@ func (cs *checkpoints) add(c *checkpoint) {
 
 // bytes returns the size of the copies.
 func (c *checkpoint) bytes() (n int64) {
-	sizes := map[string]int64{} // they share layers
+	sizes := map[string]int64{} // copies may share blobs, which count only once
 	for _, saved := range c.Copies {
 		saved.EachBlob(func(blob *tasks.Content) { sizes[blob.Blob] = blob.Size })
 	}
@@ -147,7 +163,8 @@ func (cs *checkpoints) charge(job *jobCheckpoints, n int64) {
 	}
 }
 
-// retain adds the checkpoints of a job to the size of its first run, which the retention has just received.
+// retain charges the size of a job's checkpoints to e, the retention item of its first run. It is
+// called when that run is handed to the retention.
 func (cs *checkpoints) retain(e *retention.Item) {
 	if job := cs.byJob[e.ID]; job != nil && job.item == nil {
 		n := job.bytes
@@ -157,7 +174,8 @@ func (cs *checkpoints) retain(e *retention.Item) {
 	}
 }
 
-// awaitFetch reports whether r, which has ended, is detached and has or expects checkpoints. They are kept like its files.
+// awaitFetch reports whether the ended run r must be kept for its checkpoints, as it would be for
+// undownloaded files. That applies if r is detached, and its job has copies or still expects some.
 func (cs *checkpoints) awaitFetch(r *Run) bool {
 	job := cs.byJob[r.id]
 	if round := r.Options.Round; round != nil {
@@ -175,7 +193,8 @@ func (job *jobCheckpoints) expectsLateCopies() bool {
 	return false
 }
 
-// inherit gives t, which enters the memory, the checkpoint of the task that it repeats.
+// inherit gives a retried task the checkpoint of the task that it repeats. It is called when t is
+// loaded into memory.
 func (cs *checkpoints) inherit(t *task) {
 	round := t.run.Options.Round
 	if round == nil || !t.run.durable || cs.byJob[round.Job] == nil {
@@ -197,7 +216,8 @@ func (cs *checkpoints) inherit(t *task) {
 	cs.write(c, func(error) {})
 }
 
-// write stores c in the journal, if it belongs there, and then calls done with or without the lock.
+// write stores c in the journal if it is durable, and then calls done. done may be called with or
+// without Master.mu held.
 func (cs *checkpoints) write(c *checkpoint, done func(error)) {
 	if !c.durable {
 		done(nil)
@@ -206,7 +226,8 @@ func (cs *checkpoints) write(c *checkpoint, done func(error)) {
 	cs.cfg.Journal.Write(done, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0], Value: record.Encode(&c.Checkpoint)})
 }
 
-// taskEnded removes the checkpoint of t unless a retry can use it. Only the transfers from late workers go on.
+// taskEnded removes the checkpoint of t unless a retry could use it. It cancels the downloads of
+// copies, except from workers in LateWorkers.
 func (cs *checkpoints) taskEnded(t *task) {
 	c := cs.byTask[t.ID]
 	if c == nil {
@@ -220,14 +241,14 @@ func (cs *checkpoints) taskEnded(t *task) {
 		}
 	}
 
-	// Only an attempt from the beginning makes lost results again.
+	// Lost results can only be recreated by starting from the beginning.
 	hasFinished := t.state() == tasks.StateDone || t.result.Cause.Is(tasks.CauseResultsLost)
 	if hasFinished || !c.durable {
 		cs.remove(c)
 	}
 }
 
-// removeJob removes the checkpoints of a job, by its first run.
+// removeJob removes all checkpoints of a job. first is the id of the job's first run.
 func (cs *checkpoints) removeJob(first tasks.ID) {
 	if job := cs.byJob[first]; job != nil {
 		for _, c := range job.byPosition {
@@ -257,12 +278,13 @@ func (cs *checkpoints) remove(c *checkpoint) {
 		saved.EachBlob(cs.cfg.Contents.Discard)
 	}
 
-	if c.durable { // after an error the next start removes it
+	if c.durable { // if this write fails, the next start removes the record
 		cs.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0]})
 	}
 }
 
-// readCheckpoints restores the checkpoints, before the runs.
+// readCheckpoints restores the checkpoints from the journal. It must be called before the runs are
+// restored.
 func (rs *restore) readCheckpoints() {
 	m := rs.m
 	for id, value := range rs.Records(record.KindCheckpoint, tasks.ID{}) {
@@ -303,7 +325,8 @@ func (t *task) isFreeAttempt(attempt uint32) bool {
 	return c != nil && !t.run.Options.AtMostOnce() && slices.Contains(c.Savers, attempt)
 }
 
-// describe returns the checkpoint of a task as results have it, or nil.
+// describe returns the task's checkpoint in the form used by tasks.Result, or nil if there is
+// nothing to report.
 func (cs *checkpoints) describe(task tasks.ID) *tasks.SavedCheckpoint {
 	c := cs.byTask[task]
 	if c == nil {
@@ -318,7 +341,7 @@ func (cs *checkpoints) describe(task tasks.ID) *tasks.SavedCheckpoint {
 		saved.Worker = copies[0].Worker
 	}
 
-	if saved.Blob == "" && saved.Problem == "" { // the first copy is on its way
+	if saved.Blob == "" && saved.Problem == "" { // the first copy is still being downloaded
 		return nil
 	}
 	return saved
@@ -333,8 +356,11 @@ func (m *Master) addCheckpoint(r tasks.Result) tasks.Result {
 	return r
 }
 
-// Checkpointed returns the tasks that have a saved checkpoint or a problem with it, as their job shows them, in the order of
-// their indexes. id is that of r, which stands for its whole job if it is the first run, or that of one of its tasks.
+// Checkpointed returns the tasks that have a saved checkpoint or had a problem saving one. They are
+// sorted by index, and presented as in Job.Present.
+//
+// If id is the id of one of r's tasks, only that task is considered. If it is the id of r, all
+// tasks of r are, or all tasks of the job if r is its first run.
 func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 	j, err := r.wholeJob()
 	if err != nil {
@@ -350,12 +376,12 @@ func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 
 		res, err := r.m.Task(newest)
 		isOfOtherRound := id == r.id && id != j.view.ID() && res.Run != id
-		if err != nil || isOfOtherRound { // after an error it is being removed
+		if err != nil || isOfOtherRound { // an error means that the task is being removed
 			continue
 		}
 
 		r.m.mu.Lock()
-		res.Checkpoint = r.m.checkpoints.describe(first) // the newest task may wait on disk
+		res.Checkpoint = r.m.checkpoints.describe(first) // the newest task may not have been loaded from disk yet
 		r.m.mu.Unlock()
 
 		if res.Checkpoint != nil {
@@ -368,7 +394,8 @@ func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 	return list, nil
 }
 
-// tasksWithCheckpoints returns the first task of each checkpoint of a job.
+// tasksWithCheckpoints returns, for each checkpoint of a job, the first task that used it. first is
+// the id of the job's first run.
 func (m *Master) tasksWithCheckpoints(first tasks.ID) (ids []tasks.ID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

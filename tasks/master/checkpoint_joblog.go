@@ -12,9 +12,10 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A batch that resumes a joblog is a new job, so positions do not lead to its checkpoints. It finds them by their inputs.
+// A batch that resumes a joblog is a new job, so it can't find earlier checkpoints by position. It
+// finds them by the tasks' inputs instead.
 
-// resumables has the checkpoints from which another batch may continue.
+// resumables indexes the checkpoints from which another batch may continue, by joblog and input.
 type resumables map[loggedInput][]*checkpoint
 
 type loggedInput struct{ joblog, input string }
@@ -40,7 +41,8 @@ func (rs resumables) remove(c *checkpoint) {
 	}
 }
 
-// resumableOf returns nil for a task without a joblog.
+// resumableOf returns the information by which a later batch with the same joblog finds the
+// checkpoint of t. It returns nil if t has no joblog or isn't durable.
 func resumableOf(t *task, what *tasks.Task) *record.Resumable {
 	if t.run.Options.Joblog == "" || !t.run.durable {
 		return nil
@@ -50,7 +52,7 @@ func resumableOf(t *task, what *tasks.Task) *record.Resumable {
 
 // workDigest returns a hash of a task and its user, without the parts that do not affect what it computes.
 func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
-	t, _ := wire.DecodeTask(spec) // it was decoded before
+	t, _ := wire.DecodeTask(spec) // can't fail, since it was decoded before
 	for _, edit := range edits {
 		edit(&t)
 	}
@@ -59,18 +61,21 @@ func workDigest(spec []byte, edits ...func(*tasks.Task)) string {
 	return fmt.Sprintf("%x", sha256.Sum256(wire.AppendTask(nil, &t)))
 }
 
-// resumeDigest returns the workDigest by which a task of the same user finds the checkpoint of t.
+// resumeDigest returns the hash that a later task must match to resume from the checkpoint of t.
+// The hash includes the user.
 func (t *task) resumeDigest() string {
 	return workDigest(t.Spec, func(what *tasks.Task) { what.Owner = ownership.InKeys(t.run.Options) })
 }
 
-// anyUser lets a colleague's retry have the same digest.
+// anyUser removes the user from a task before it is hashed, so that a colleague's retry gets the
+// same digest.
 func anyUser(t *tasks.Task) {
 	t.By = ""
 	t.Owner = ""
 }
 
-// beginJoblog is called for a new batch. Unless that resumes its joblog, earlier checkpoints no longer belong to the joblog.
+// beginJoblog is called for each new batch. If the batch starts its joblog afresh, earlier
+// checkpoints can no longer be resumed through that joblog.
 func (cs *checkpoints) beginJoblog(o *tasks.Options) {
 	if o.Joblog == "" || o.Resumes {
 		return
@@ -83,7 +88,8 @@ func (cs *checkpoints) beginJoblog(o *tasks.Options) {
 	}
 }
 
-// withdraw leaves checkpoints to the retries of their own jobs.
+// withdraw stops other jobs from resuming the given checkpoints. Retries of their own jobs can
+// still use them.
 func (cs *checkpoints) withdraw(all ...*checkpoint) {
 	for _, c := range all {
 		cs.resumable.remove(c)
@@ -91,7 +97,8 @@ func (cs *checkpoints) withdraw(all ...*checkpoint) {
 	}
 }
 
-// resume gives t, which enters the memory, the copies that an equal task has saved under its joblog.
+// resume gives t the checkpoint that an equal task saved under the same joblog, if any. It is
+// called when t is loaded into memory.
 func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 	r := t.run
 	if !r.Options.Resumes || r.Options.Reuse || what.Checkpoint == nil || what.Draft != nil || cs.byTask[t.ID] != nil {
@@ -109,7 +116,8 @@ func (cs *checkpoints) resume(t *task, what *tasks.Task) {
 	cs.takeOver(t, earlier)
 }
 
-// resumeByKey gives t, which is about to run, the copies of an interrupted task with its key. Those have no joblog.
+// resumeByKey gives t the checkpoint of an interrupted task with the same reuse key, if any. Such
+// checkpoints are indexed without a joblog. It is called just before t is queued to run.
 func (cs *checkpoints) resumeByKey(t *task) {
 	key := t.reuse().key.String()
 	if own := cs.byTask[t.ID]; own != nil {
@@ -128,7 +136,8 @@ func (cs *checkpoints) resumeByKey(t *task) {
 	}
 }
 
-// takeOver gives t the copies of a task of another job.
+// takeOver gives t the saved copies in earlier, a checkpoint of another job. No other job can then
+// resume from earlier.
 func (cs *checkpoints) takeOver(t *task, earlier *checkpoint) {
 	c := cs.of(t)
 	c.Copies = cs.usable(earlier)
@@ -141,7 +150,9 @@ func (cs *checkpoints) takeOver(t *task, earlier *checkpoint) {
 	cs.withdraw(earlier)
 }
 
-// findEqual returns the checkpoint of an equal task in another job, or nil. Among equal inputs it prefers that with the index of t.
+// findEqual returns the checkpoint of an equal task in another job, or nil. If several match, it
+// prefers the one with the same index as t. othersExist reports whether a different task with the
+// same input has a checkpoint.
 func (cs *checkpoints) findEqual(t *task, what *tasks.Task) (equal *checkpoint, othersExist bool) {
 	for _, c := range cs.resumable[loggedInput{t.run.Options.Joblog, what.InputText}] {
 		switch {

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// withCheckpoint returns the spec for an attempt of t on w, with the copies from which it continues.
+// withCheckpoint returns spec with the saved copies added, from which an attempt of t on w should
+// continue.
 func (t *task) withCheckpoint(spec []byte, w *worker) ([]byte, error) {
 	if !wire.HasCheckpoint(spec) {
 		return spec, nil
@@ -48,8 +49,9 @@ func (t *task) offeredCopies() (copies []tasks.CheckpointCopy) {
 	return copies
 }
 
-// verifyCheckpoint has the store compare the copies of t with their hashes, because an attempt could not start. Only the receiver
-// checks a blob that is sent. The store removes a damaged one, so a later offer goes without it.
+// verifyCheckpoint checks the saved copies of t against their hashes, in the background. It is
+// called when an attempt couldn't start, because normally only the receiver of a blob verifies it.
+// The store removes damaged blobs, so later offers leave them out.
 func (t *task) verifyCheckpoint() {
 	m := t.run.m
 	c := m.checkpoints.byTask[t.ID]
@@ -75,15 +77,18 @@ func (cs *checkpoints) hasResults(t *schedule.Task) bool {
 	return c != nil && len(c.Copies) > 0 && carried.HasFiles(c.Copies[0].Results)
 }
 
-// nameRemedyForLostResults completes the advice of a worker. Only the master knows that it removes the checkpoint, see taskEnded.
+// nameRemedyForLostResults appends the retry command to a worker's message about lost results. The
+// worker can't give this advice, because only the master knows that it removes the checkpoint (see
+// taskEnded).
 func (t *task) nameRemedyForLostResults(o *tasks.Outcome) {
 	if o.Cause.Is(tasks.CauseResultsLost) && t.run.durable {
 		o.Text += " with: scagent retry " + t.run.m.retention.RunsOf(t.run.id)[0].Short()
 	}
 }
 
-// checkpointGivesWay removes the checkpoint of a success whose files lack room, if it has results. These may take as much
-// space as the files, and would never go.
+// checkpointGivesWay frees disk space for the output files of a successful task by removing its
+// checkpoint, and reports whether it did. It only does so if the checkpoint contains results. Those
+// may be as large as the output files, and would otherwise never be removed.
 func (f *outputFetch) checkpointGivesWay() bool {
 	m := f.w.m
 	defer m.cfg.Contents.Settle()

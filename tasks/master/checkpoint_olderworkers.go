@@ -13,10 +13,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Workers before release 7 do not know the names of the earlier results in a checkpoint. The master keeps that account for them:
-// it adds the names to their copies, and compares them with the files of a success.
+// Workers before release 7 don't track the names of the result files in a checkpoint. The master
+// does it for them: it adds the names to their copies, and checks that a successful attempt has
+// produced those files.
 
-// adaptCheckpoint prepares the offer of a checkpoint for w, and notes the names that w cannot track.
+// adaptCheckpoint adjusts an offered checkpoint to the release of w. If w is too old to track the
+// names of result files, the master records them.
 func (t *task) adaptCheckpoint(offered *tasks.Checkpoint, w *worker) {
 	cs := &t.run.m.checkpoints
 	c := cs.byTask[t.ID]
@@ -40,13 +42,14 @@ func (t *task) adaptCheckpoint(offered *tasks.Checkpoint, w *worker) {
 	cs.write(c, func(error) {})
 
 	for _, saved := range offered.From {
-		if saved.Results != nil { // release 6 would drop the results of other work
+		if saved.Results != nil { // release 6 would drop results whose work digest differs
 			saved.Results.Work = offered.Work
 		}
 	}
 }
 
-// untrackedBy returns the names in the best copy of an offer, for a worker of an older release.
+// untrackedBy returns the names of result files in the best offered copy that a worker of the
+// release older can't track.
 func untrackedBy(older release.Number, offered *tasks.Checkpoint) *record.UntrackedFiles {
 	r := offered.From[0].Results
 	switch {
@@ -60,7 +63,8 @@ func untrackedBy(older release.Number, offered *tasks.Checkpoint) *record.Untrac
 	return &record.UntrackedFiles{Lost: r.Lost, Outdated: r.Outdated}
 }
 
-// withUntracked returns the results that a worker has reported, which may be nil, with the names that it cannot track.
+// withUntracked returns the results that a worker reported, plus the file names that the master
+// tracks on its behalf. reported may be nil.
 func (c *checkpoint) withUntracked(reported *tasks.CheckpointResults, worker string) *tasks.CheckpointResults {
 	untracked := c.Untracked[worker]
 	if untracked == nil {
@@ -77,14 +81,16 @@ func (c *checkpoint) withUntracked(reported *tasks.CheckpointResults, worker str
 	return &r
 }
 
-// hasPartedFromResults reports whether a copy has only the state, as release 6 makes it if a cancel interrupts the collection of
-// a success. a may be nil.
+// hasPartedFromResults reports whether a copy contains the task's state but has lost its results.
+// Release 6 sends such copies when a cancellation interrupts the collection of a successful task's
+// files. a may be nil.
 func (a *attempt) hasPartedFromResults(reported tasks.CheckpointCopy) bool {
 	isCancelled := a != nil && a.t.Stop != 0
 	return isCancelled && reported.Results == nil && a.worker().Release() == release.Six
 }
 
-// untrackedFiles returns the names that the worker of a cannot track, if o is a success.
+// untrackedFiles returns the file names that the master tracks on behalf of the worker of a. It
+// returns none unless o is a success.
 func (a *attempt) untrackedFiles(o *tasks.Outcome) record.UntrackedFiles {
 	c := a.t.run.m.checkpoints.byTask[a.t.ID]
 	if c == nil || o.Code != tasks.OK || c.Untracked[a.worker().ID] == nil {
@@ -93,7 +99,8 @@ func (a *attempt) untrackedFiles(o *tasks.Outcome) record.UntrackedFiles {
 	return *c.Untracked[a.worker().ID]
 }
 
-// noteOmissionOfOlderWorker adds to a success what a newer worker would have said or carried over.
+// noteOmissionOfOlderWorker adds a note to a successful outcome if an older worker has left out
+// earlier results. A newer worker would have carried them over, or added the note itself.
 func (a *attempt) noteOmissionOfOlderWorker(o *tasks.Outcome) {
 	c := a.t.run.m.checkpoints.byTask[a.t.ID]
 	if c == nil || len(c.Copies) == 0 || o.Code != tasks.OK {
@@ -110,7 +117,8 @@ func (a *attempt) noteOmissionOfOlderWorker(o *tasks.Outcome) {
 	}
 }
 
-// failIfFilesAreLost turns a success, whose files have arrived, into a failure unless it has all of f.lost.
+// failIfFilesAreLost turns a success into a failure unless it has recreated all files in f.lost. It
+// is called after the download.
 func (f *outputFetch) failIfFilesAreLost() {
 	if f.lost.IsEmpty() {
 		return
@@ -127,7 +135,8 @@ func (f *outputFetch) failIfFilesAreLost() {
 	carried.Fail(&f.outcome, carried.Except(f.lost, func(name string) bool { return made[name] }))
 }
 
-// addNamesInTree adds the names in a tree, as far as it can be read.
+// addNamesInTree adds the names of the entries in the packed tree c to names. It stops silently at
+// a read error.
 func (m *Master) addNamesInTree(names map[string]bool, c *tasks.Content) {
 	var packed io.Reader = bytes.NewReader(c.Inline)
 	if c.Blob != "" {

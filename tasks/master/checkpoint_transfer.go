@@ -20,10 +20,12 @@ import (
 // A worker reports a copy of a checkpoint. The master fetches it, stores it in the journal, and then answers. Only then
 // does it remove an older copy, so a failure at any step leaves the good one.
 
-// maxSavers is how many of the attempts that have saved a copy are remembered. Only open attempts matter.
+// maxSavers is how many attempts a checkpoint remembers as having saved a copy. A few are enough,
+// because only open attempts matter.
 const maxSavers = 8
 
-// checkpointTransfer brings a copy from the worker of an attempt. Master.mu guards link; the other fields are constant.
+// checkpointTransfer downloads one copy of a checkpoint from a worker. Master.mu guards link; the
+// other fields are constant.
 type checkpointTransfer struct {
 	m      *Master
 	key    wire.Key
@@ -31,11 +33,12 @@ type checkpointTransfer struct {
 	copy   tasks.CheckpointCopy
 	cancel context.CancelFunc
 
-	link *wire.Link // of the latest report, which gets the answer
+	link *wire.Link // the link on which the copy was last reported, used for the answer
 }
 
-// expectLateCopies lets the worker of a deliver copies after a was closed without a result. The task may have left the
-// memory by then, so its checkpoint is made now.
+// expectLateCopies allows the worker of a to deliver checkpoint copies even after a is closed
+// without a result. It creates the checkpoint now, because the task may no longer be in memory by
+// then.
 func (a *attempt) expectLateCopies() {
 	t := a.t
 	if what, err := wire.DecodeTask(t.Spec); err != nil || what.Checkpoint == nil {
@@ -62,17 +65,17 @@ func (cs *checkpoints) reportedBy(l *wire.Link, k wire.Key) *checkpoint {
 	return nil
 }
 
-// Checkpoint handles the report of a copy.
+// Checkpoint handles a worker's report that it has saved a new copy of a task's checkpoint.
 func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointCopy) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if m.closed { // the worker reports it again to the next start
+	if m.closed { // the worker reports it again after the master restarts
 		return
 	}
 
 	c := m.checkpoints.reportedBy(l, k)
-	if c != nil && isFirst(reported, m.checkpoints.usable(c)) { // the answer was lost
+	if c != nil && isFirst(reported, m.checkpoints.usable(c)) { // already stored, so the earlier answer was lost
 		l.SendCheckpointAnswer(k, reported.Blob, answerTo(reported, c.Copies[0]))
 		return
 	}
@@ -104,7 +107,8 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 	})
 }
 
-// wants reports whether a copy is to replace the best one: it differs, and has at least as much running time behind it.
+// wants reports whether the reported copy should replace the best one. It must differ from it, and
+// represent at least as much running time.
 func (cs *checkpoints) wants(c *checkpoint, reported tasks.CheckpointCopy) bool {
 	copies := cs.usable(c)
 	if len(copies) == 0 {
@@ -119,8 +123,9 @@ func isFirst(reported tasks.CheckpointCopy, copies []record.CheckpointCopy) bool
 	return len(copies) > 0 && copies[0].Blob == reported.Blob && copies[0].Ran == reported.Ran
 }
 
-// run fetches the copy, and answers. It starts again if the worker has reported the copy on a new link meanwhile,
-// because the failure of the transfer may be that of the old one.
+// run downloads the copy, and answers the worker. If the download fails but the worker has
+// meanwhile reported the copy on a new link, it tries again, because the old link may have caused
+// the failure.
 func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 	m := x.m
 	m.mu.Lock()
@@ -141,7 +146,8 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 	}
 }
 
-// earlierBlobs has the hashes of the blobs that can supply chunks to the next copy.
+// earlierBlobs lists the hashes of earlier copies' blobs. Chunks that they contain needn't be
+// downloaded again.
 type earlierBlobs struct {
 	states  []string
 	outputs []string
@@ -157,8 +163,9 @@ func earlierBlobsOf(copies []record.CheckpointCopy) (e earlierBlobs) {
 	return e
 }
 
-// forgetGone removes the copies that have lost a blob. Otherwise their release would end the hold of that blob when it arrives again.
-// A copy that has lost only results stays without them.
+// forgetGone removes the copies of c whose state is no longer in the store. Otherwise, releasing
+// them later would drop the hold on the same blob after it has been downloaded again. A copy that
+// has only lost results is kept without them.
 func (cs *checkpoints) forgetGone(c *checkpoint) {
 	store := cs.cfg.Contents
 	before := c.bytes()
@@ -178,8 +185,8 @@ func (cs *checkpoints) forgetGone(c *checkpoint) {
 	cs.charge(cs.byJob[c.Job], c.bytes()-before)
 }
 
-// fetch fetches and holds the copy with its results. It leaves out those that have no room, or that the worker wrongly
-// expects here, because the state matters more.
+// fetch downloads and holds the copy and its results. Because the state matters more, it skips
+// results that don't fit on the disk, or that the worker wrongly assumes this node to have.
 func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, durable bool) (record.CheckpointCopy, error) {
 	held := record.CheckpointCopy{Blob: x.copy.Blob, Size: x.copy.Size, Ran: x.copy.Ran}
 	results := x.copy.Results
@@ -211,7 +218,7 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier earlierBlobs, du
 	return held, broken
 }
 
-// fetchBlob fetches and holds a blob. It also has the disks store a durable one.
+// fetchBlob downloads and holds a blob. If durable is set, it also syncs the blob to disk.
 func (x *checkpointTransfer) fetchBlob(ctx context.Context, content tasks.Content, earlier []string, durable bool) error {
 	cfg := &x.m.cfg
 	if err := cfg.FetchVersion(ctx, x.worker.Node, &content, earlier); err != nil || !durable {
@@ -243,7 +250,7 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, fetched record.Checkpoi
 	}
 
 	switch {
-	case m.closed: // the worker reports it again to the next start
+	case m.closed: // the worker reports it again after the master restarts
 	case err == nil || !isCurrent:
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointUnwanted)
 	case x.link.Err() == nil: // otherwise the worker reports it again on the next link
@@ -252,7 +259,7 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, fetched record.Checkpoi
 	}
 }
 
-// keepLocked makes the fetched copy the best one. It keeps the one that it replaces.
+// keepLocked makes the downloaded copy the best one. The previous best copy is kept as a fallback.
 func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointCopy) {
 	m := x.m
 	cs := &m.checkpoints
@@ -283,7 +290,7 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 
 	link := x.link
 	cs.write(c, func(err error) {
-		if err != nil { // the journal has ended, and the worker reports the copy again to the next start
+		if err != nil { // the journal has stopped, so the worker reports the copy again after a restart
 			return
 		}
 
@@ -294,7 +301,8 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 	})
 }
 
-// answerTo returns the answer for a copy that was kept. After CheckpointUnwanted, the worker sends all its results again.
+// answerTo returns the answer to the worker for a copy that was stored. If some of its results
+// weren't stored, the answer is CheckpointUnwanted, which makes the worker send all results again.
 func answerTo(reported tasks.CheckpointCopy, kept record.CheckpointCopy) wire.CheckpointAnswer {
 	if len(kept.Results.Parts()) < len(reported.Results.Parts()) {
 		return wire.CheckpointUnwanted
@@ -302,7 +310,8 @@ func answerTo(reported tasks.CheckpointCopy, kept record.CheckpointCopy) wire.Ch
 	return wire.CheckpointKept
 }
 
-// chooseFallback divides the copies of c into the best usable one whose state differs from a new copy, and the others.
+// chooseFallback selects the copy of c to keep as a fallback for a new one: the best usable copy
+// whose state differs from newBlob. It returns all other copies as dropped.
 func (cs *checkpoints) chooseFallback(c *checkpoint, newBlob string) (kept, dropped []record.CheckpointCopy) {
 	for _, saved := range c.Copies {
 		if len(kept) == 0 && saved.Blob != newBlob && !cs.cfg.Contents.Gone(*saved.Content()) {
@@ -321,7 +330,7 @@ func (c *checkpoint) addSaver(attempt uint32) {
 	}
 }
 
-// CheckpointProblem handles a worker's reason for making no copy.
+// CheckpointProblem handles a worker's report of why it couldn't save a checkpoint.
 func (m *Master) CheckpointProblem(l *wire.Link, k wire.Key, text string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -331,13 +340,15 @@ func (m *Master) CheckpointProblem(l *wire.Link, k wire.Key, text string) {
 	}
 }
 
-// noteCheckpointProblem notes why the latest state of t is not saved, for its status and its followers.
+// noteCheckpointProblem records why the latest state of t wasn't saved. The text appears in the
+// task's status, and is sent to its followers.
 func (t *task) noteCheckpointProblem(text string) {
 	cs := &t.run.m.checkpoints
 	cs.noteProblem(cs.of(t), t.ID, text)
 }
 
-// noteProblem is noteCheckpointProblem for a task that may have ended.
+// noteProblem records why a checkpoint wasn't saved, logs it, and tells the task's followers. The
+// task may already have ended.
 func (cs *checkpoints) noteProblem(c *checkpoint, task tasks.ID, text string) {
 	text = tasks.Line(text)
 	if text == c.problem {

@@ -11,19 +11,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A consumer is a job that takes the files of another job, its producer. Each retry of the consumer takes them again, so
-// they must outlast a fetch until the consumer has succeeded.
+// A consumer is a job that uses the output files of another job, its producer. Every retry of the
+// consumer needs those files again, so they must be kept until the consumer succeeds, even after a
+// client has downloaded them.
 
-// maxForeignConsumers bounds the record of one producer. It keeps the newest consumers.
+// maxForeignConsumers limits how many consumers on other nodes are recorded for one producer. The
+// newest are kept.
 const maxForeignConsumers = 1000
 
-// consumers knows which jobs may need the files of others. A job has the id of its first run.
+// consumers tracks which jobs may need the output files of other jobs. Jobs are identified by the
+// id of their first run.
 type consumers struct {
 	m *Master // constant
 
 	// guarded by Master.mu
-	own     map[tasks.ID][]tasks.ID // by job of this master: the runs and tasks whose files it takes
-	foreign map[tasks.ID][]tasks.ID // by job of this master: the jobs of other nodes that take its files
+	own     map[tasks.ID][]tasks.ID // for each local job, the runs and tasks whose files it uses
+	foreign map[tasks.ID][]tasks.ID // for each local job, the jobs on other nodes that use its files
 }
 
 // jobID returns the id of the job that a run with these options belongs to.
@@ -34,7 +37,7 @@ func jobID(run tasks.ID, o *tasks.Options) tasks.ID {
 	return run
 }
 
-// addLocked notes a new or restored run if it takes files.
+// addLocked registers a new or restored run as a consumer, if it uses the files of other jobs.
 func (cs *consumers) addLocked(run tasks.ID, o *tasks.Options) {
 	if o.Start != nil && len(o.Start.Files) > 0 {
 		cs.own[jobID(run, o)] = o.Start.Files
@@ -70,14 +73,15 @@ func (rs *restore) readConsumers() {
 
 type consumerKey struct{}
 
-// ConsumerOf returns the job for which a master calls Jobs.State, if that job will take the files. The owner of the
-// files should get the id, and pass it to Run.AddConsumer.
+// ConsumerOf returns the job on whose behalf Jobs.State was called with ctx, if that job will use
+// the files of the job that it asks about. The id should be sent to the node that owns the files,
+// and passed to Run.AddConsumer there.
 func ConsumerOf(ctx context.Context) (job tasks.ID, ok bool) {
 	job, ok = ctx.Value(consumerKey{}).(tasks.ID)
 	return job, ok
 }
 
-// AddConsumer records that a job of another node takes files of the job that r belongs to.
+// AddConsumer records that consumer, a job on another node, uses the output files of r's job.
 func (r *Run) AddConsumer(consumer tasks.ID) {
 	m := r.m
 	m.mu.Lock()
@@ -104,7 +108,7 @@ func (cs *consumers) exist() bool {
 	return len(cs.own)+len(cs.foreign) > 0
 }
 
-// of returns the consumers of a job, those of this master first.
+// of returns the jobs that use the files of j, local jobs first.
 func (cs *consumers) of(j *Job) (ids []tasks.ID) {
 
 	cs.m.mu.Lock()

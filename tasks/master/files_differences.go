@@ -12,17 +12,20 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Results travel as differences to the inputs of their task. The worker may read these, so it learns nothing of other jobs.
+// Results are downloaded as differences from their task's inputs. The worker is allowed to read
+// those inputs anyway, so this reveals nothing about other jobs.
 
-// resultKin describes the inputs of a task, for the transfer of its results. The zero value has none.
+// resultKin lists the inputs of a task that can serve as bases when its results are downloaded as
+// differences. The zero value has no bases.
 type resultKin struct {
 	bases  []blob.Member
-	family string // empty without a project
+	family string // see project.Family; empty if the task has no project
 
-	isLinkSlow bool // as the worker has reported it
+	isLinkSlow bool // according to the speed that the worker reported
 }
 
-// newResultKin returns the zero value for an invalid spec.
+// newResultKin collects the bases from a task's spec. It returns the zero value if the spec is
+// invalid.
 func newResultKin(spec []byte, workerSpeed int64) resultKin {
 	t, err := wire.DecodeTask(spec)
 	if err != nil {
@@ -56,7 +59,8 @@ func (k *resultKin) addBases(inputs []tasks.Input, tree *tasks.Content) {
 	}
 }
 
-// addTo returns the context for the transfer of a file. That of a project travels as a difference on any link.
+// addTo adds the bases to the context for downloading f. A project's files are downloaded as
+// differences on any link, and other files only on slow links.
 func (k *resultKin) addTo(ctx context.Context, f *tasks.OutputFile) context.Context {
 	isOfProject := k.family != ""
 	if !isOfProject && len(k.bases) == 0 {
@@ -71,13 +75,15 @@ func (k *resultKin) addTo(ctx context.Context, f *tasks.OutputFile) context.Cont
 	})
 }
 
-// resultsKey names the latest results of a project among the hints. The next version of the project has their files.
+// resultsKey returns the key in Config.Hints that stands for the latest results of a project. The
+// worker with those results is preferred, because the next version of the project contains their
+// files.
 func resultsKey(family string) hints.Key {
 	sum := sha256.Sum256([]byte(family))
 	return hints.Key(sum[:len(hints.Key{})])
 }
 
-// noteLatestResults makes a worker the only holder of resultsKey.
+// noteLatestResults records that node, and no other worker, has the latest results of a project.
 func (m *Master) noteLatestResults(family, node string) {
 	key := resultsKey(family)
 	for _, earlier := range m.cfg.Hints.Holders(key) {

@@ -19,12 +19,16 @@ import (
 // JobFile is a file of an earlier job. Its Name is its path in the work directory of a later task.
 type JobFile = jobfiles.File
 
-// maxJobFiles bounds the files of a job that another takes. The record of that run lists them.
+// maxJobFiles limits how many files a run can take from one earlier job, because the run's journal
+// record lists them all.
 const maxJobFiles = 100_000
 
-// takeFiles gets the files of an ended job for the run, whose tasks know it by id. Unless the run has ended, it calls
-// thenLocked in the same step.
-// It takes all files of that job, whichever of them the tasks select. Each retry takes them again.
+// takeFiles gives the run the output files of an ended job. It reads the files of from, and stores
+// them under id, the id by which the run's tasks refer to that job. Unless the run has ended, it
+// then calls thenLocked without releasing the lock in between.
+//
+// It takes all files of the job, regardless of which ones the tasks select. Each retry takes them
+// again.
 func (st *start) takeFiles(ctx context.Context, id, from tasks.ID, thenLocked func()) error {
 	m := st.run.m
 
@@ -55,7 +59,8 @@ func (st *start) takeFiles(ctx context.Context, id, from tasks.ID, thenLocked fu
 	return nil
 }
 
-// setFilesLocked gives the run the held files of a job, in place of any that it took from that job before.
+// setFilesLocked gives the run the files of an earlier job, replacing any that it took from that
+// job before. The caller must already hold the files.
 func (st *start) setFilesLocked(taken jobfiles.Set) {
 	i := -1
 	if !st.Pending {
@@ -71,7 +76,7 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 	st.Files[i] = taken
 }
 
-// offeredSpec returns the spec of t for its worker: with the files of earlier jobs as inputs.
+// offeredSpec returns the spec of t to send to w, with the files from earlier jobs added as inputs.
 func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	rec := t.run.startRecordLocked()
 	hasJobFiles := rec != nil && len(rec.Files) > 0
@@ -114,7 +119,8 @@ func shortenForOlderWorker(t *tasks.Task) {
 	}
 }
 
-// hasTempInputs reports whether a task has inputs with a holder. Only offers have them, and no journal.
+// hasTempInputs reports whether any input of t is a temporary file stored on a worker. Such inputs
+// only appear in offers, never in the journal.
 func hasTempInputs(t *tasks.Task) bool {
 	hasHolder := func(in tasks.Input) bool { return in.Holder != "" }
 	return slices.ContainsFunc(t.Inputs, hasHolder) || t.Setup != nil && slices.ContainsFunc(t.Setup.Inputs, hasHolder)

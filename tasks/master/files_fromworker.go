@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// maxFetches bounds the attempts of one worker whose files are fetched at the same time.
+// maxFetches limits how many attempts' files are downloaded from one worker at the same time.
 const maxFetches = 16
 
 // outputFetch copies the files that an attempt made to this node, and then ends or retries the task. The worker keeps
@@ -25,26 +25,26 @@ type outputFetch struct {
 	t       *task
 	a       *attempt
 	w       *worker
-	link    *wire.Link // that was up when the transfer began; Master.mu guards it
-	boot    string     // the start of the agent that has made the files
+	link    *wire.Link // the link that was up when the download began; Master.mu guards it
+	boot    string     // boot id of the worker's agent when it produced the files
 	outcome tasks.Outcome
-	lost    tasks.FileNames // earlier results that a success must have made again, see checkpoint_olderworkers.go
-	arrived func()          // ends the backlog that the files make at the worker
+	lost    tasks.FileNames // earlier results that a success must have recreated (checkpoint_olderworkers.go)
+	arrived func()          // tells the scheduler that the download has ended
 
-	spec        []byte // of the task
+	spec        []byte // the encoded task
 	workerSpeed int64
-	kin         resultKin // of these two
+	kin         resultKin // derived from spec and workerSpeed
 
-	unsynced   []tasks.OutputFile // the files while they are here and held, but not yet durable
-	isOwnValue bool               // the only file is a value that nobody but its waiting caller can read
-	wasFull    bool               // a transfer has met a full disk
+	unsynced   []tasks.OutputFile // files that are downloaded and held, but not yet synced to disk
+	isOwnValue bool               // the only file is a return value, which only the waiting caller can read
+	wasFull    bool               // the last download failed because the disk was full
 }
 
 // startFetch starts the goroutine that fetches the files in o, the outcome of a.
 func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 	t := a.t
 	m := t.run.m
-	if m.closed { // the worker sends the result again to the next start
+	if m.closed { // the worker sends the result again after the master restarts
 		return
 	}
 
@@ -127,8 +127,8 @@ func (f *outputFetch) fetchInTurn(ctx context.Context) error {
 	return f.fetchWhenRoom(ctx)
 }
 
-// awaitWorker is called after a transfer has failed. If the worker was silent meanwhile, it waits until that answers, and
-// reports whether to try again.
+// awaitWorker is called after a download has failed, and reports whether to try again. It returns
+// false if the worker stayed connected. Otherwise it first waits for the worker to answer again.
 func (f *outputFetch) awaitWorker(ctx context.Context) bool {
 	m, w, extra := f.w.m, f.w, f.a.extra
 	m.mu.Lock()
@@ -169,7 +169,7 @@ func (f *outputFetch) finishLocked(err error) {
 			a.lose(cmp.Or(w.dialErr, err))
 			return
 		}
-		if errors.Is(err, taskerr.ErrBlobNotFound) && f.t.survivesLoss() { // as after the deletion of the worker's cache
+		if errors.Is(err, taskerr.ErrBlobNotFound) && f.t.survivesLoss() { // for example, the worker's cache was deleted
 			w.link.SendAck(a.key(), wire.MaxFrameBytes)
 			a.lose(err)
 			return
@@ -210,8 +210,9 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 	return o
 }
 
-// fetchWhenRoom fetches the files. While the disk is full, it removes ended tasks or waits for space. It gives up when
-// the worker no longer has the files, or when ctx ends because the task is cancelled.
+// fetchWhenRoom downloads the files. While the disk is full, it removes ended tasks or waits for
+// space. It gives up when the worker no longer has the files, or when ctx ends because the task was
+// cancelled.
 func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	m, t := f.w.m, f.t
 	files := f.outcome.Outputs
@@ -257,7 +258,7 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 		}
 
 		m.mu.Lock()
-		mayRetry := t.Stop == 0 || made && ctx.Err() == nil // a cancelled task uses freed space, but waits for none
+		mayRetry := t.Stop == 0 || made && ctx.Err() == nil // a cancelled task may use space that was just freed, but doesn't wait for more
 		isOffered := f.w.link == f.link && !f.a.extra.forgotten
 		wanted := f.isWantedLocked() && isOffered && mayRetry
 		if wanted && !made {
@@ -271,8 +272,8 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	}
 }
 
-// waitForRoomLocked adds n to the number of tasks whose files wait for room. While there are any, the next tasks of the
-// run wait.
+// waitForRoomLocked adds n to the number of tasks whose files are waiting for disk space. While
+// there are any, the run starts no more tasks.
 func (f *outputFetch) waitForRoomLocked(n int) {
 	t := f.t
 	e := t.run.allocExtraLocked()
@@ -297,22 +298,24 @@ func (f *outputFetch) loadValue() (err error) {
 	return err
 }
 
-// Files of one attempt of up to smallFileBytes are fetched side by side, at most maxSmallFetches, so that they share a
-// round trip.
+// An attempt's files of up to smallFileBytes are downloaded in parallel, at most maxSmallFetches at
+// a time, so that they share a round trip.
 const (
 	smallFileBytes  = 1 << 20
 	maxSmallFetches = 8
 )
 
-// measuredContents is a Contents that knows its space.
+// measuredContents is implemented by a Contents that can reserve disk space.
 type measuredContents interface {
-	// Promise reserves room for files until done is called, or returns an error for which Full is true. With probe, it
-	// does not trust the free space that the disk reports.
+	// Promise reserves space for files until done is called. If they don't fit, it returns an error
+	// for which Full is true. If probe is set, it doesn't trust the free space that the disk
+	// reports.
 	Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error)
 }
 
-// storeFiles fetches the files of the outcome, holds them, and replaces their names by hashes. It syncs those of a
-// durable task. After an error it may be called again; files that only lack the sync do not travel twice.
+// storeFiles downloads and holds the files of the outcome, and replaces their blob names with
+// hashes. For a durable task it also syncs them to disk. It may be called again after an error, and
+// doesn't download the files again if only the sync failed.
 func (f *outputFetch) storeFiles(ctx context.Context) error {
 	if f.isOwnValue {
 		ctx = context.WithValue(ctx, ownValueKey{}, ownValue{isOfGroup: isGroup(f.spec)})
@@ -326,7 +329,7 @@ func (f *outputFetch) storeFiles(ctx context.Context) error {
 		f.unsynced = files
 	}
 
-	if f.t.run.durable && !f.isOwnValue { // a power cut ends the caller too
+	if f.t.run.durable && !f.isOwnValue { // a power cut would also end the only caller who can read the value
 		if err := f.w.m.syncAll(fileContents(f.unsynced)); err != nil {
 			return fmt.Errorf("store the output files: %w", err)
 		}
@@ -346,22 +349,25 @@ func isGroup(spec []byte) bool {
 	return err == nil && opaque.IsGroup(&what)
 }
 
-// FetchesFinalValue is FetchesOwnValue for a value that no task will name, because the calls of a group have no futures.
+// FetchesFinalValue is like FetchesOwnValue, but also requires that no later task can refer to the
+// value. That is true for the calls in a group, because they have no futures.
 func FetchesFinalValue(ctx context.Context) bool {
 	v, _ := ctx.Value(ownValueKey{}).(ownValue)
 	return v.isOfGroup
 }
 
-// FetchesOwnValue reports whether Contents.Fetch gets a value that is removed at once, and never synced.
+// FetchesOwnValue reports whether ctx belongs to a Contents.Fetch of a return value that is removed
+// right after use, and is never synced.
 func FetchesOwnValue(ctx context.Context) bool { return ctx.Value(ownValueKey{}) != nil }
 
-// fileContents returns the contents of the files that are not inside the result.
+// fileContents returns the contents of the files that are stored as blobs rather than inline.
 func fileContents(files []tasks.OutputFile) (cs []*tasks.Content) {
 	eachFile(files, func(c *tasks.Content) { cs = append(cs, c) })
 	return cs
 }
 
-// fetchIfRoom is fetchFiles, but no byte travels unless all files fit on the disk.
+// fetchIfRoom downloads the files like fetchFiles, but fails without downloading anything unless
+// they all fit on the disk.
 func (f *outputFetch) fetchIfRoom(ctx context.Context, files []tasks.OutputFile) error {
 	store := f.w.m.cfg.Contents
 	if measured, ok := store.(measuredContents); ok {
@@ -377,7 +383,8 @@ func (f *outputFetch) fetchIfRoom(ctx context.Context, files []tasks.OutputFile)
 	return err
 }
 
-// fetchFiles fetches the files whose contents are named by hash, all or none.
+// fetchFiles downloads the files that aren't inline. After an error, it discards those that it has
+// already downloaded.
 func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) error {
 	var (
 		wg       sync.WaitGroup

@@ -9,12 +9,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// keptChanges counts the project.KeptChanges of a run, since the start of this master.
+// keptChanges tracks the size of the project changes that a run has kept from unsuccessful tasks
+// (project.KeptChanges). It isn't restored after a restart.
 type keptChanges struct {
 	total  int64
-	byTask map[tasks.ID]int64 // a later attempt replaces those of an earlier one
+	byTask map[tasks.ID]int64 // a later attempt's size replaces an earlier one's
 
-	awaited map[tasks.ID]bool // the cancelled tasks that only wait for their changes to arrive
+	awaited map[tasks.ID]bool // cancelled tasks that are only waiting for their changes to be downloaded
 }
 
 func (r *Run) allocKeptChangesLocked() *keptChanges {
@@ -25,7 +26,8 @@ func (r *Run) allocKeptChangesLocked() *keptChanges {
 	return extra.keptChanges
 }
 
-// wasCancelledByUserLocked is false for a task that a halt has stopped. A worker can't tell the difference.
+// wasCancelledByUserLocked reports whether t was cancelled by a user, rather than by its run's halt
+// condition. Workers can't tell the difference.
 func (t *task) wasCancelledByUserLocked() bool { return t.Stop != 0 && t.run.haltLocked().cause == nil }
 
 // dropUnwantedChangesLocked removes the kept changes from the outcome of a stopped attempt, unless a user has cancelled it.
@@ -41,7 +43,8 @@ func isBackgroundFetch(o *tasks.Outcome) bool {
 	return o.Code == tasks.Cancelled && !project.HasResults(o.Outputs)
 }
 
-// noteAwaitedChangesLocked is called when the worker of t has reported project.StoringStep.
+// noteAwaitedChangesLocked records that a cancelled task has stopped, and only its changes remain
+// to be downloaded. It is called when the worker reports project.StoringStep.
 func (t *task) noteAwaitedChangesLocked() {
 	if !t.wasCancelledByUserLocked() {
 		return
@@ -55,7 +58,8 @@ func (t *task) noteAwaitedChangesLocked() {
 	t.run.noticeAwaitedChangesLocked()
 }
 
-// endAwaitedChangesLocked is called when any task of r has ended.
+// endAwaitedChangesLocked stops waiting for the kept changes of t. It is called whenever a task of
+// r ends.
 func (r *Run) endAwaitedChangesLocked(t *task) {
 	if kept := r.extra.keptChanges; kept != nil && len(kept.awaited) > 0 {
 		delete(kept.awaited, t.ID)
@@ -79,8 +83,8 @@ func (r *Run) noticeAwaitedChangesLocked() {
 	}
 }
 
-// limitKeptChangesLocked replaces the kept changes of an outcome by a note, if they would exceed the limit of the run.
-// Tasks use up that limit in the order in which they finish.
+// limitKeptChangesLocked replaces the kept changes in o with a note if they would exceed the run's
+// limit, project.MaxKeptBytes. Tasks use up that limit in the order in which they finish.
 func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 	i := slices.IndexFunc(o.Outputs, project.IsKeptChanges)
 	if i < 0 {
@@ -92,7 +96,7 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 	delete(kept.byTask, t.ID)
 
 	size := o.Outputs[i].Len()
-	if kept.total > 0 && kept.total+size > project.MaxKeptBytes { // the worker limits a single task
+	if kept.total > 0 && kept.total+size > project.MaxKeptBytes { // the worker enforces the limit for a single task
 		o.Outputs[i].Content = tasks.Content{Inline: treeWithoutChanges()}
 		return
 	}
@@ -101,8 +105,9 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 	kept.byTask[t.ID] = size
 }
 
-// dropKeptChanges is called when the files do not arrive, and reports whether it has left out the kept changes. Nobody has asked for
-// them, so they take no room from other jobs, and do not delay or replace the failure of their task.
+// dropKeptChanges removes the kept changes from the outcome when the download has failed, and
+// reports whether there were any. Nobody asked for those changes, so they must not take space from
+// other jobs, nor delay or replace their task's own failure.
 func (f *outputFetch) dropKeptChanges() bool {
 	i := slices.IndexFunc(f.outcome.Outputs, project.IsKeptChanges)
 	if i < 0 || f.outcome.Outputs[i].Blob == "" {
@@ -117,7 +122,7 @@ func (f *outputFetch) dropKeptChanges() bool {
 
 func treeWithoutChanges() []byte {
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed) // a buffer gives no errors
+	w := tree.NewWriter(&packed) // writing to a buffer can't fail
 	w.NotePartial()
 	w.Close()
 	return packed.Bytes()

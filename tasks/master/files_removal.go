@@ -12,10 +12,12 @@ import (
 // The rest of the results stays. It may be called again.
 func (m *Master) DropFiles(id tasks.ID) error { return m.disposeOfFiles(id, retention.Removed) }
 
-// FilesDelivered is like DropFiles for r or another run or task of its job, but the files stay until their room is needed.
+// FilesDelivered notes that a client has downloaded the files of id, which is r or another run or
+// task of its job. It is like DropFiles, except that the files are kept until their space is
+// needed. toOwner says whether the client is the job's owner.
 func (r *Run) FilesDelivered(id tasks.ID, toOwner bool) error {
 	switch {
-	case r.m.cfg.Journal == noJournal{}: // a temporary agent has no second reader
+	case r.m.cfg.Journal == noJournal{}: // nobody else will read them from a temporary agent
 		return r.m.DropFiles(id)
 	case toOwner:
 		return r.m.disposeOfFiles(id, retention.DeliveredToOwner)
@@ -54,7 +56,7 @@ func (m *Master) releaseFiles(id tasks.ID, fate retention.Fate) error {
 
 	switch e := m.retention.Item(id); {
 	case e == nil:
-	case !e.Durable: // a task outside the journal, which may have left memory
+	case !e.Durable: // a task that isn't in the journal, and may no longer be in memory
 		m.retention.ReleaseFiles(id, id, fate)
 		return nil
 	case e.EndedAt == 0:
@@ -96,7 +98,7 @@ func filesInUse(noun string, id tasks.ID) error {
 // filesGone reports whether the files that t made were delivered or removed.
 func (t *task) filesGone() bool { return t.extra != nil && t.extra.filesFetched }
 
-// setValueLoader sets r.Load if the value of a function arrived as a file.
+// setValueLoader sets r.Load if a function's return value is stored as a file.
 func (m *Master) setValueLoader(r *tasks.Result) {
 	if c := r.ValueContent(r.Kind); c != nil {
 		c := *c

@@ -8,20 +8,22 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Contents is the store of the files that tasks name by hash: their inputs and their outputs.
+// Contents stores the input and output files that tasks refer to by hash.
 //
-// Hold, Release, Discard, Gone, Progress and Full may be called with the Master's lock held, so they must not call the Master.
+// Hold, Release, Discard, Gone, Progress and Full may be called with the Master's lock held, so
+// they must not call the Master.
 type Contents interface {
-	// Fetch copies content from a worker to this node, and holds it.
+	// Fetch downloads content from a worker to this node, and protects it as Hold does.
 	Fetch(ctx context.Context, node string, c *tasks.Content) error
 	// Load returns content that Fetch has copied to this node.
 	Load(c *tasks.Content) ([]byte, error)
-	// Sync has the disk store content that a task in the journal names.
+	// Sync writes content durably to disk. It is called for content that a task in the journal
+	// refers to.
 	Sync(c *tasks.Content) error
 	// Progress describes the transfers of content to workers, or returns "". It must not block.
 	Progress(c *tasks.Content) string
 
-	// Hold protects content that a task names.
+	// Hold protects content from removal until Release or Discard is called.
 	Hold(c *tasks.Content)
 	// Release ends the protection of one Hold or Fetch.
 	Release(c *tasks.Content)
@@ -56,7 +58,7 @@ func (NoContents) Full(error) bool                                     { return 
 func (NoContents) Reclaim(int64) int64                                 { return 0 }
 func (NoContents) Settle()                                             {}
 
-// contents returns the contents that t names by hash.
+// contents returns all blobs that t refers to: its inputs, its program, its setup and its image.
 func contents(t *tasks.Task) []*tasks.Content {
 	var cs []*tasks.Content
 	for _, c := range []*tasks.Content{t.Stdin, t.Content, t.Tree} {
@@ -75,7 +77,7 @@ func contents(t *tasks.Task) []*tasks.Content {
 	return append(cs, environmentContents(t)...)
 }
 
-// environmentContents returns the contents that the setup and the image of t name by hash.
+// environmentContents returns the blobs that the setup and the image of t refer to.
 func environmentContents(t *tasks.Task) []*tasks.Content {
 	var cs []*tasks.Content
 	if s := t.Setup; s != nil {
@@ -92,12 +94,13 @@ func environmentContents(t *tasks.Task) []*tasks.Content {
 	return cs
 }
 
-// hasFiles reports whether an attempt made files whose contents are not inside its outcome.
+// hasFiles reports whether o has output files that are stored as blobs rather than inline.
 func hasFiles(o *tasks.Outcome) bool {
 	return slices.ContainsFunc(o.Outputs, func(f tasks.OutputFile) bool { return f.Blob != "" })
 }
 
-// storedOutputs returns the outputs of a result for which the master has taken holds.
+// storedOutputs returns the outputs of r that the master holds in its store. It leaves out files
+// that only the submitter has.
 func storedOutputs(r *tasks.Result) []tasks.OutputFile {
 	if r.Cause == nil || !r.Cause.FilesAtSubmitter {
 		return r.Outputs
@@ -105,7 +108,7 @@ func storedOutputs(r *tasks.Result) []tasks.OutputFile {
 	return r.Outputs[len(withoutValue(r)):]
 }
 
-// withoutValue returns the outputs of a result that are files for the user.
+// withoutValue returns the outputs of r, except for a file that contains a function's return value.
 func withoutValue(r *tasks.Result) []tasks.OutputFile {
 	if r.ValueContent(r.Kind) != nil {
 		return r.Outputs[:len(r.Outputs)-1]
@@ -113,7 +116,7 @@ func withoutValue(r *tasks.Result) []tasks.OutputFile {
 	return r.Outputs
 }
 
-// eachFile calls do with the files whose contents are not inside the result.
+// eachFile calls do for each file that is stored as a blob rather than inline.
 func eachFile(files []tasks.OutputFile, do func(*tasks.Content)) {
 	for i := range files {
 		if files[i].Blob != "" {

@@ -11,15 +11,17 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
 )
 
-// Job is a run together with the rounds that have repeated its tasks, or one task of such a run. It looks like the
-// first run with the newest result of each task. A Job has the rounds that existed when it was made.
+// Job is a run together with its rounds, which are the runs that have retried its tasks. It looks
+// like the first run, but with the newest result of each task. A Job can also be restricted to a
+// single task. It only includes the rounds that existed when it was created.
 type Job struct {
-	runs []*Run // the first run first
+	runs []*Run // the first run, followed by the rounds
 	view *rounds.Job
 }
 
-// Job returns the job that an id stands for. id is that of r, or of one of its tasks. The id of a round, or of a task
-// that repeats another, stands for no job; the result is nil then.
+// Job returns the job identified by id, which must be the id of r or of one of its tasks. It
+// returns nil if id belongs to a retry round, or to a task that repeats another, because those
+// don't identify a job.
 func (r *Run) Job(id tasks.ID) (*Job, error) {
 	j, err := r.wholeJob()
 	if err != nil {
@@ -32,7 +34,8 @@ func (r *Run) Job(id tasks.ID) (*Job, error) {
 	return j, nil
 }
 
-// Alone returns a round as if it were a job. id is that of r, or of one of its tasks.
+// Alone returns a Job that contains only r, even if r is a retry round. id must be the id of r or
+// of one of its tasks.
 func (r *Run) Alone(id tasks.ID) *Job {
 	options := *r.Options
 	options.Round = nil
@@ -50,7 +53,8 @@ func (r *Run) FirstRun() (*Run, error) {
 	return r, nil
 }
 
-// RetriedJob returns the job that r belongs to, or nil if that has no rounds or was removed.
+// RetriedJob returns the job that r belongs to, or nil if the job was never retried or has been
+// removed.
 func (r *Run) RetriedJob() *Job {
 	j, err := r.wholeJob()
 	if err != nil || !j.Retried() {
@@ -93,27 +97,29 @@ func (r *Run) asRound() rounds.Run {
 // First returns the first run.
 func (j *Job) First() *Run { return j.runs[0] }
 
-// Retried reports whether the job has rounds.
+// Retried reports whether the job has been retried at least once.
 func (j *Job) Retried() bool { return j.view.Retried() }
 
 // OneTask reports whether the Job was made for the id of a task.
 func (j *Job) OneTask() bool { return j.view.OneTask() }
 
-// Parts returns the ids of the runs of the job or, for one task, of this task in each round. The oldest comes first.
+// Parts returns the ids of the job's runs, oldest first. For a Job of one task, it returns that
+// task's id in each round instead.
 func (j *Job) Parts() (ids []tasks.ID) { return j.view.Parts() }
 
 // Rounds returns the id that was given to the user for each round of the job, the oldest first.
 func (j *Job) Rounds() (ids []tasks.ID) { return j.view.Rounds() }
 
-// RoundsOf is Rounds for the rounds that have repeated a task.
+// RoundsOf is like Rounds, but only returns the rounds that have retried the given task.
 func (j *Job) RoundsOf(task tasks.ID) (ids []tasks.ID) { return j.view.RoundsOf(task) }
 
-// Newest returns the id of the newest task that has repeated a task, or else that of the task itself. isFirst is false
-// if the task repeats another.
+// Newest returns the id of the latest retry of task, or task itself if it was never retried.
+// isFirst is false if task is itself a retry.
 func (j *Job) Newest(task tasks.ID) (newest tasks.ID, isFirst bool) { return j.view.Newest(task) }
 
-// Present gives a result the ids and the index that its task has in the job. It reports false, and changes nothing,
-// if a later round has repeated the task, or if it is a failed remake.
+// Present changes the ids and the index in r to those that its task has in the whole job. It
+// returns false and leaves r unchanged if a later round has retried the task, or if r is a failed
+// attempt to recreate temporary files.
 func (j *Job) Present(r *tasks.Result) (newest bool) { return j.view.Present(r) }
 
 // Each yields the newest state of each task, in the order of their positions.
@@ -140,14 +146,14 @@ func (j *Job) Summary() (Summary, error) {
 	if s.Open() {
 		s.FinishedAt = time.Time{}
 	}
-	if s.allRead && s.Unsent == 0 { // the counts say whether the cancelled tasks were made up for
+	if s.allRead && s.Unsent == 0 { // the counts already show whether the cancelled tasks were rerun
 		s.Interrupted = false
 	}
 	s.setSearch(j.runs[0].Options)
 	return s, nil
 }
 
-// summaryOfTask is Summary for a Job of one task.
+// summaryOfTask implements Summary for a Job that is restricted to one task.
 func (j *Job) summaryOfTask() (Summary, error) {
 	newest, _ := j.Newest(j.view.ID())
 	s, _, err := j.First().m.overviewOfTask(newest)
@@ -155,7 +161,7 @@ func (j *Job) summaryOfTask() (Summary, error) {
 		return Summary{}, err
 	}
 
-	if isNewest := j.Present(s.Only); !isNewest { // a remake has just failed
+	if isNewest := j.Present(s.Only); !isNewest { // a rerun for lost temporary files has just failed
 		return j.summaryOfTask()
 	}
 	s.Run = s.Only.Run
@@ -175,7 +181,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	added := max(0, next.Tasks()-len(round.Positions))
 	s.Unsent = max(0, s.Unsent-added)
 
-	if round.Done > 0 { // a remake takes no success back
+	if round.Done > 0 { // a failed rerun for lost temporary files doesn't undo a success
 		next.Counts = Counts{Queued: next.Queued, Running: next.Running, Done: round.Done - next.Queued - next.Running}
 	}
 
@@ -198,7 +204,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	}
 }
 
-// countTasks sets the counts and the single task of a summary from the newest results.
+// countTasks recomputes s.Counts and s.Only from the newest result of each task.
 func (j *Job) countTasks(s *Summary) {
 	s.Counts = Counts{}
 	s.Only = nil
@@ -210,7 +216,7 @@ func (j *Job) countTasks(s *Summary) {
 	}
 }
 
-// Overview is Master.Overview for the job.
+// Overview returns the job's summary and its tasks, which it selects as Master.Overview does.
 func (j *Job) Overview() (Summary, []tasks.Result, error) {
 	s, err := j.Summary()
 	if err != nil {

@@ -8,20 +8,25 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 )
 
-// JobFollower returns the events of the tasks of a job, with the ids and indexes that the tasks have in the job. It
-// merges the rounds that have ended in the order of these indexes, and then follows each open round in turn. It leaves
-// out tasks that were repeated. A task that is repeated after its result was returned has events once more. Only one
-// goroutine at a time may use a JobFollower, which must be closed.
+// JobFollower returns the events of all tasks of a job, across its retry rounds. Events carry the
+// ids and indexes that the tasks have in the whole job. It first merges the ended rounds in order
+// of these indexes, and then follows each open round in turn.
+//
+// It skips tasks that have been retried. If a task is retried after its result was returned, it
+// produces events again.
+//
+// A JobFollower must be closed, and only one goroutine may use it at a time.
 type JobFollower struct {
 	job      *Job
 	options  FollowOptions
-	attached int        // the number of Job.Parts that it has begun to follow
-	current  *partGroup // a pointer, because programs may compare JobFollowers
+	attached int        // how many of Job.Parts it has started to follow
+	current  *partGroup // a pointer, so that JobFollower stays comparable
 	skipped  *skippedResults
 	earlier  *earlierOutput
 }
 
-// partGroup has the parts that a JobFollower follows together. It has several only if none of them can make Next wait.
+// partGroup is the set of parts that a JobFollower is currently merging. It only contains several
+// parts if none of them can make Next wait.
 type partGroup struct {
 	parts []*partFollower
 }
@@ -37,8 +42,8 @@ type partFollower struct {
 // FollowOptions say which events a JobFollower returns.
 type FollowOptions struct {
 	Past     bool // only the events so far; Next never waits
-	Muted    bool // see Follower.Mute
-	Abridged bool // see Follower.Abridge
+	Muted    bool // skip output, see Follower.Mute
+	Abridged bool // only the head and tail of earlier output, see Follower.Abridge
 }
 
 // Follow attaches a follower to the job.
@@ -53,7 +58,8 @@ func (j *Job) Follow(o FollowOptions) (*JobFollower, error) {
 	return f, nil
 }
 
-// partsToMerge returns how many of the first parts have all their events available, or 1 if none has.
+// partsToMerge returns how many of the job's leading parts can be merged, because all their events
+// are available. The result is at least 1.
 func (j *Job) partsToMerge(past bool) int {
 	if j.OneTask() || !j.Retried() {
 		return 1
@@ -85,7 +91,7 @@ func (f *JobFollower) attach(n int) error {
 		}
 		if f.options.Muted {
 			next.Mute()
-		} else if f.options.Past { // tasks do not wait for a client that reads stored events
+		} else if f.options.Past { // so that tasks don't wait for a client that only reads stored events
 			next.Close()
 		}
 
@@ -102,7 +108,7 @@ var ended = func() context.Context {
 	return ctx
 }()
 
-// Next is Follower.Next for the job.
+// Next waits for the job's next event, like Follower.Next. It returns io.EOF after the last one.
 func (f *JobFollower) Next(ctx context.Context) (Event, error) {
 	if f.options.Past {
 		ctx = ended
@@ -129,7 +135,7 @@ func (f *JobFollower) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// readHead reads the next event of a part, unless the part has one or is drained.
+// readHead reads the next event of p into p.head, unless p already has one or has no more events.
 func (f *JobFollower) readHead(ctx context.Context, p *partFollower) error {
 	for !p.hasHead && !p.drained {
 		e, err := p.Next(ctx)
@@ -181,7 +187,8 @@ func (f *JobFollower) refresh() error {
 	return nil
 }
 
-// present is Job.Present for an event.
+// present rewrites e with the ids and index that its task has in the job. It returns false if the
+// event should be skipped, because the task was retried.
 func (f *JobFollower) present(e *Event) (newest bool) {
 	if !f.job.Retried() || e.Task.IsZero() {
 		return true
@@ -213,11 +220,12 @@ func (f *JobFollower) Close() {
 	}
 }
 
-// skippedResults has the successful tasks that a JobFollower has left out, because a round was repeating them.
+// skippedResults remembers the successful tasks that a JobFollower skipped because a round was
+// rerunning them.
 type skippedResults struct{ ids idset.Set }
 
-// replace is called for a result that the job does not show. If a skipped result counts again, replace changes r to that
-// one, as the job presents it.
+// replace handles a result r that the job doesn't present. If r makes a skipped success valid
+// again, replace overwrites r with that success, as the job presents it, and returns true.
 func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
 	if r.State == tasks.StateDone {
 		s.ids[r.ID] = true
@@ -238,14 +246,15 @@ func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
 	return j.Present(r)
 }
 
-// earlierOutput keeps a retry that never ran from hiding output. The retry inherits it, as that of attempt 0.
+// earlierOutput prevents a retry that never ran from hiding a task's earlier output. The retry
+// inherits that output, which is reported as attempt 0.
 type earlierOutput struct {
-	heirOf map[tasks.ID]tasks.ID // see rounds.Job.HeirOfOutput; asked once, so that an output is whole or absent
+	heirOf map[tasks.ID]tasks.ID // caches rounds.Job.HeirOfOutput, so that an output is passed on entirely or not at all
 	heirs  idset.Set
 	soFar  bool // the follower ends before a waiting retry can print
 }
 
-// passOn gives an event with output to the heir of its task, if that has one.
+// passOn attributes an output event to the retry that inherits the task's output, if there is one.
 func (o *earlierOutput) passOn(j *Job, e *Event) {
 	if e.Type == EventOutput {
 		heir, known := o.heirOf[e.Task]

@@ -37,7 +37,8 @@ func (m *Master) Repeat(id tasks.ID) (tasks.Submission, error) {
 	return r.Repeat(id, nil)
 }
 
-// Repeat is Master.Repeat for the id of r or of one of its tasks. change may be nil.
+// Repeat is like Master.Repeat, where id is the id of r or of one of its tasks. If change isn't
+// nil, it is applied to the target.
 func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err error) {
 	if r.form != durableForm {
 		return s, ErrNoSubmission
@@ -56,7 +57,8 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	return p.Submission(retarget{change, &r.m.roster})
 }
 
-// planRetry returns the job of r, and the plan for the id of r or of one of its tasks.
+// planRetry returns the job that r belongs to, and the plan for retrying id. id is the id of r or
+// of one of its tasks.
 func (r *Run) planRetry(id tasks.ID) (*Job, *rounds.Plan, error) {
 	j, err := r.wholeJob()
 	if err != nil {
@@ -67,20 +69,22 @@ func (r *Run) planRetry(id tasks.ID) (*Job, *rounds.Plan, error) {
 	return j, p, err
 }
 
-// Repetition is what is needed to run tasks of a durable batch once more.
+// Repetition contains what a caller needs to retry tasks of a durable batch.
 type Repetition struct {
-	tasks.Submission              // the target and the options
-	FirstTarget      tasks.Target // that of the job before any retry
+	tasks.Submission              // only the target and the options are set
+	FirstTarget      tasks.Target // the job's target before any retry
 	Limit            int
 	Tasks            iter.Seq2[uint32, tasks.Task] // with their indexes
-	// Rest is nil unless the job lacks tasks of its list. Those from Options.Round.FirstNew on must follow Tasks.
+	// Rest is the batch's stored list if some of its tasks were never added, and otherwise nil. The
+	// caller must add the list's tasks from Options.Round.FirstNew onwards, after those in Tasks.
 	Rest *List
 	// Err says why Tasks has ended early, such as the removal of the run. A damaged record does not end Tasks:
 	// that task is omitted and logged.
 	Err error
 }
 
-// Unfinished is Repeat for a durable batch. For other runs the error is ErrNoSubmission.
+// Unfinished returns the tasks of a durable batch that a retry should run, as Repeat does for
+// single submissions. For other runs it returns ErrNoSubmission.
 func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	r, only, err := m.runOf(id)
 	if only == nil && errors.Is(err, tasks.ErrUnknown) {
@@ -114,7 +118,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	return m.repetition(p)
 }
 
-// syncBlocks returns when the journal has all blocks of a durable batch.
+// syncBlocks waits until all tasks of a durable batch are in the journal.
 func (m *Master) syncBlocks(run tasks.ID) {
 	m.mu.Lock()
 	if r := m.store.run(run); r != nil {
@@ -124,7 +128,7 @@ func (m *Master) syncBlocks(run tasks.ID) {
 	m.syncJournal()
 }
 
-// repetition returns the tasks of a plan for a batch.
+// repetition converts the retry plan for a batch into a Repetition.
 func (m *Master) repetition(p *rounds.Plan) (*Repetition, error) {
 	s, limit, err := p.Batch()
 	if err != nil {

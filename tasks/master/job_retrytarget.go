@@ -7,17 +7,18 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// TargetChange has what replaces parts of the target of a job in a retry. Empty fields replace nothing.
+// TargetChange replaces parts of a job's target for a retry. Empty fields leave the target
+// unchanged.
 type TargetChange struct {
 	On     []string
 	Where  string
 	Except []string
 }
 
-// selects reports whether the change selects other workers, and does not only exclude some.
+// selects reports whether the change selects new workers, rather than only excluding some.
 func (c *TargetChange) selects() bool { return c != nil && (len(c.On) > 0 || c.Where != "") }
 
-// Apply returns a target with the change. c may be nil.
+// Apply returns t with the change applied. c may be nil.
 func (c *TargetChange) Apply(t tasks.Target) tasks.Target {
 	if c == nil {
 		return t
@@ -35,12 +36,12 @@ func (c *TargetChange) Apply(t tasks.Target) tasks.Target {
 	if len(c.On) > 0 {
 		t.N = 0
 		t.Percent = 0
-		t.Except = c.Except // a name counts more than an earlier exception
+		t.Except = c.Except // naming a worker overrides an earlier -except
 	}
 	return t
 }
 
-// String returns the change as the options of the command line.
+// String formats the change as command-line flags.
 func (c *TargetChange) String() string {
 	var flags []string
 	if len(c.On) > 0 {

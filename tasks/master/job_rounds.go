@@ -6,15 +6,16 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// retryOf is retention.Store.RetryOf for callers without the lock.
+// retryOf returns the first run of the job that run retries, or zero if run isn't a retry. The
+// caller must not hold Master.mu.
 func (m *Master) retryOf(run tasks.ID) tasks.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.retention.RetryOf(run)
 }
 
-// acceptRoundLocked adds a new run to its job if it is a round. If that job is the last run of a schedule, the schedule
-// waits for its result once more.
+// acceptRoundLocked adds r to its job if r is a retry round. If that job is the latest run of a
+// schedule, the schedule waits for the job's result again.
 func (m *Master) acceptRoundLocked(r *Run) {
 	round := r.Options.Round
 	if round == nil {
@@ -32,7 +33,7 @@ func (m *Master) acceptRoundLocked(r *Run) {
 	}
 }
 
-// isOpenLocked reports whether a run is in the journal, and the retention does not have it yet.
+// isOpenLocked reports whether a run exists and hasn't yet been handed to the retention as ended.
 func (m *Master) isOpenLocked(run tasks.ID) bool {
 	if item := m.retention.Item(run); item != nil {
 		return item.EndedAt == 0
@@ -41,7 +42,7 @@ func (m *Master) isOpenLocked(run tasks.ID) bool {
 	return r != nil && !r.hasEndedLocked()
 }
 
-// roundSource is a Master as a rounds.Source.
+// roundSource adapts a Master to the rounds.Source interface.
 type roundSource Master
 
 func (m *roundSource) Task(id tasks.ID) (tasks.Result, error)       { return (*Master)(m).Task(id) }

@@ -14,10 +14,11 @@ type Journal interface {
 	journal.Reader
 }
 
-// SubmissionKind is the kind of the record that a submitter waits for, see journal.Config.
+// SubmissionKind is the kind of journal record whose write a submitter has to wait for, see
+// journal.Config.
 const SubmissionKind = record.KindRun
 
-// noJournal is the empty Journal of a master without one.
+// noJournal is a Journal that stores nothing. It is used when Config.Journal is nil.
 type noJournal struct{}
 
 func (noJournal) Try(done func(error), _ ...journal.Record)                       { done(nil) }
@@ -56,23 +57,26 @@ func (t *task) writeThen(number uint32, what history.What, then func(), rs ...jo
 // syncJournal waits until all earlier records are on disk, or the journal has failed.
 func (m *Master) syncJournal() { <-m.tryWrite(nil) }
 
-// tryWrite has the journal store or refuse records.
+// tryWrite starts writing records, which the journal may refuse if the disk is full. The channel
+// receives the result.
 func (m *Master) tryWrite(rs []journal.Record) <-chan error {
 	stored := make(chan error, 1)
 	m.cfg.Journal.Try(func(err error) { stored <- err }, rs...)
 	return stored
 }
 
-// write stores records as soon as the disk has room. It does not wait, and a failure of the journal loses them.
+// write stores records in the background, as soon as the disk has space. If the journal fails, they
+// are lost.
 func (m *Master) write(rs ...journal.Record) { m.cfg.Journal.Write(func(error) {}, rs...) }
 
 // blockBytes is the unit in which the size of journal records is counted.
 const blockBytes = 64
 
-// recordBlocks returns the approximate size on disk of a record with n bytes, key included, in blockBytes.
+// recordBlocks estimates the size on disk of a record with an n-byte value, including its key. The
+// unit is blockBytes.
 func recordBlocks(n int) uint32 { return uint32(2 + n/blockBytes) }
 
-// KeptQueue has the tasks in a journal that have not ended.
+// KeptQueue describes the unfinished tasks in a journal.
 type KeptQueue = record.Queue
 
 // ReadQueue reads the tasks that have not ended from a journal that no Master uses. It does not

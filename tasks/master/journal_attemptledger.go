@@ -12,25 +12,28 @@ import (
 
 // attemptLedger records the attempts of a run, so that a restarted master knows which workers may run them. Master.mu guards it.
 type attemptLedger interface {
-	// record notes the newest attempt of t before it is sent or granted. Meanwhile t has a step. record then calls a
-	// function, unless t has another attempt or step by that time.
+	// record stores the newest attempt of t before it is sent or granted. While the write is in
+	// progress, t is in the given step. Afterwards record calls then, unless the attempt or step of
+	// t has changed in the meantime.
 	record(t *task, step schedule.Step, then func(*task))
 
-	// closed notes that an attempt is closed, and that t goes on.
+	// closed records that an attempt has ended without ending t.
 	closed(t *task, number uint32)
 
-	// stopped notes that t is to be stopped, and restarting that it has stopped its worker's agent.
+	// stopped records that t is being cancelled. restarting records that t has stopped its worker's
+	// agent.
 	stopped(t *task)
 	restarting(t *task)
 
 	// started notes that the start of an attempt was counted for its rate limits, so that a restart does not count it again.
 	started(t *task)
 
-	// ack sends the ack for a result, once the end or the retry of t is safe. The worker then forgets the attempt.
+	// ack acknowledges a result once the end or retry of t is safely recorded. The worker then
+	// forgets the attempt.
 	ack(t *task, l *wire.Link, k wire.Key, weight int)
 }
 
-// unrecordedAttempts is the attemptLedger of a run that ends with this agent.
+// unrecordedAttempts is the attemptLedger for runs that don't survive a restart. It stores nothing.
 type unrecordedAttempts struct{}
 
 func (unrecordedAttempts) record(t *task, _ schedule.Step, then func(*task)) { then(t) }
@@ -43,7 +46,8 @@ func (unrecordedAttempts) ack(t *task, l *wire.Link, k wire.Key, weight int) {
 	t.run.m.sendAck(l, k, weight)
 }
 
-// recordedAttempts is the attemptLedger of a run that resumes.
+// recordedAttempts is the attemptLedger for runs that continue after a restart. It writes each
+// change to the journal.
 type recordedAttempts struct{}
 
 func (recordedAttempts) record(t *task, step schedule.Step, then func(*task)) {

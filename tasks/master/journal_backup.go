@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// The tasks that are open in a backup may have run since. So the first master that starts from it holds the runs whose
-// tasks must not start twice. A schedule of such runs only leaves out the times that have passed.
+// Tasks that are unfinished in a backup may have run since it was taken. So the first master that
+// starts from a backup puts all at-most-once runs on hold. An at-most-once schedule only skips the
+// times that have already passed.
 
 // BackupMark returns the record that tells a master that its journal is a backup.
 func BackupMark() journal.Record {
@@ -24,7 +25,8 @@ func (rs *restore) readBackupMark() {
 	rs.isBackup = err == nil
 }
 
-// preventRepetition changes an open run of a backup, so that none of its single attempts starts again.
+// preventRepetition keeps an unfinished at-most-once run from starting tasks again after a backup
+// was restored. It puts the run on hold, or makes a schedule skip the times that have passed.
 func (rs *restore) preventRepetition(r *Run) {
 	c := r.changeLocked()
 	if !rs.isBackup || !r.Options.AtMostOnce() {
@@ -44,7 +46,8 @@ func (rs *restore) preventRepetition(r *Run) {
 	rs.backupChanges = append(rs.backupChanges, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&c)})
 }
 
-// removeBackupMark stores the changes of preventRepetition. The mark goes last, so that a crash leaves no run without its change.
+// removeBackupMark writes the changes that preventRepetition made, and then removes the backup
+// mark. In this order, a crash can't leave a run without its change.
 func (rs *restore) removeBackupMark() {
 	if !rs.isBackup {
 		return

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// blockRecords is the ledger of a detached batch. Its tasks are in blocks (batch_blocks.go), and an end omits what the block has.
+// blockRecords is the ledger of a detached batch. It stores the tasks in blocks (batch_blocks.go),
+// and a task's result omits the fields that are already in its block.
 type blockRecords struct{ b *Batch }
 
 func (l blockRecords) flush()            { l.b.flushLocked() }
@@ -50,7 +51,7 @@ func (l blockRecords) keepFiles(t *task) {
 func (l blockRecords) retain(r *Run) {
 	m, b := r.m, l.b
 	b.flushLocked()
-	b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
+	b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // the batch may have no tasks
 
 	b.retainListLocked()
 
@@ -65,19 +66,21 @@ func (l blockRecords) retain(r *Run) {
 	m.retention.Add(e, len(r.followers) > 0)
 }
 
-// lateBlockRecords is the ledger of an attended batch. Its client gets each result at once, and the journal within a second.
+// lateBlockRecords is the ledger of a batch with a connected client. The client gets each result at
+// once, and the result is written to the journal within a second.
 type lateBlockRecords struct{ blockRecords }
 
-// wantsExtras keeps a run that goes on from filling the disk.
+// wantsExtras turns false once the batch's records grow too large, so that a long-running batch
+// doesn't fill the disk.
 func (l lateBlockRecords) wantsExtras() bool {
 	return l.b.m.retention.Limits().KeepsExtras(int64(l.b.blocks) * blockBytes)
 }
 
 func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
 	stored := r
-	if !l.wantsExtras() && r.State == tasks.StateDone { // the client has it
+	if !l.wantsExtras() && r.State == tasks.StateDone { // the client gets the output, so don't store it
 		stored = output.Strip(r)
-		if !t.run.resumes { // otherwise a client that returns must notice that the files are gone
+		if !t.run.resumes { // a rejoining client needs the list, to notice that the files are gone
 			stored.Outputs = nil
 		}
 	}
@@ -86,11 +89,11 @@ func (l lateBlockRecords) recordEnd(t *task, r *tasks.Result) {
 	t.publishEnd(r)
 }
 
-// recordLaterLocked writes the end of a task of an attended batch within a second. The client that sees the end before has the
-// result itself.
+// recordLaterLocked buffers the records rs for the result of t, and writes them within a second.
+// The client may see the result earlier, but then has its own copy.
 func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
 	s := b.stored
-	if t.extra != nil && !t.mayRunAgain(r.State) { // keepFiles keeps those of other tasks
+	if t.extra != nil && !t.mayRunAgain(r.State) { // keepFiles holds the inputs of tasks that may run again
 		s.inputs = append(s.inputs, t.extra.contents...)
 		t.extra.contents = nil
 	}

@@ -8,8 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// admitNeedLocked returns an error unless all readers of the journal can run a job with these options and this need. The
-// runs of a schedule were admitted with it.
+// admitNeedLocked returns an error if an agent that may take over the journal is older than the
+// release that a job needs. Otherwise it raises m.need. Runs of a schedule aren't checked, because
+// the schedule itself was.
 func (m *Master) admitNeedLocked(o *tasks.Options, need release.Need) error {
 	if need.Release > release.Any && !isOfSchedule(o) {
 		if err := m.cfg.CheckNeed(need); err != nil {
@@ -21,8 +22,9 @@ func (m *Master) admitNeedLocked(o *tasks.Options, need release.Need) error {
 	return nil
 }
 
-// admitSpecLocked is admitNeedLocked for a further task of b. It raises the version of the run's record before the
-// journal gets the task.
+// admitSpecLocked checks that the keepers support a task that is being added to b, as
+// admitNeedLocked does for a job. If the task needs a newer release, it raises the version of the
+// run's record before the task is written.
 func (b *Batch) admitSpecLocked(spec []byte) error {
 	if !b.durable || b.sealed {
 		return nil
@@ -41,7 +43,8 @@ func (b *Batch) admitSpecLocked(spec []byte) error {
 	return nil
 }
 
-// Need returns the oldest release that can run all jobs that the journal has had since the start.
+// Need returns the oldest release that can run all jobs that have been in the journal since the
+// Master started.
 func (m *Master) Need() release.Need {
 	m.mu.Lock()
 	defer m.mu.Unlock()

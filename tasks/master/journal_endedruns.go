@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// This file makes a Run or a Summary of a run that has left memory.
+// This file rebuilds the Run or Summary of an ended run that is no longer in memory.
 
 // storedRun reads an ended run from the journal.
 func (m *Master) storedRun(id tasks.ID) (*Run, error) {
@@ -47,10 +47,11 @@ func (m *Master) storedRun(id tasks.ID) (*Run, error) {
 	return r, nil
 }
 
-// endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
+// endedBatch rebuilds an ended durable batch from its stored totals. It returns ErrUnknown if the
+// batch hasn't ended or was removed.
 func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
-	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
+	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, for example in a restart, may leave memory before its totals are written
 		m.syncJournal()
 		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	}
@@ -80,9 +81,11 @@ func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	return b.Run, nil
 }
 
-// rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
-// false for tasks that are known to have no result. at is the time of Config.Clock when the last task
-// ended. Output of more than a few KiB stays on disk. No other goroutine knows the run yet, so it needs no lock.
+// rebuildRun creates a run from its record and the stored results of its tasks. Output larger than
+// a few KiB stays on disk. ended saves reads by returning false for tasks that are known to have no
+// result. at is the time on Config.Clock when the last task ended.
+//
+// It needs no lock, because no other goroutine knows the run yet.
 func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
 	r = m.newRun(id, durableForm, &rec.Options, &rec.Target)
 	r.count = uint32(len(rec.Tasks))
@@ -132,8 +135,8 @@ func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) b
 	return r, at, nil
 }
 
-// storedSummary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
-// next block is being read.
+// storedSummary returns the summary of a run that has no tasks in store.lists. Such a run has
+// either ended, or is a batch whose next block is being loaded.
 func (m *Master) storedSummary(id tasks.ID) (Summary, error) {
 	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	isSingle := err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1
@@ -190,8 +193,9 @@ func (m *Master) endedRuns(of archive.OwnerFilter, limit int, seen map[tasks.ID]
 	return list
 }
 
-// lineOfTotals returns the Line of an ended run. Totals that are not Verbatim may have {} for any word that resembled
-// the first input, so the command of the first task replaces such a line.
+// lineOfTotals returns the command to show for an ended run. In totals that aren't marked Verbatim,
+// any word that resembled the first input may have been replaced with {}. It then returns the
+// command of the first task instead.
 func (m *Master) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	if totals.Verbatim || !totals.Stored || !strings.Contains(totals.Line, "{}") {
 		return totals.Line
@@ -211,7 +215,8 @@ func (m *Master) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	return t.Line()
 }
 
-// keepsBatch reports whether a durable batch was not removed. Its blocks stay readable for a moment after that.
+// keepsBatch reports whether a durable batch still exists. Reading its blocks doesn't prove that,
+// because they stay readable for a moment after the removal.
 func (m *Master) keepsBatch(run tasks.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

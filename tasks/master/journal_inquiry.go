@@ -10,17 +10,19 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// inquiry finds the reserved attempts that were sent before a crash. It is the blocker of their batch until each worker has
-// answered. An attempt that no worker has does not count. Master.mu guards it.
+// inquiry asks workers after a crash which tasks of a batch they received. Under a reservation,
+// first attempts are sent before they are recorded (journal_reservation.go). The inquiry blocks the
+// batch's tasks until every worker has answered. Attempts that no worker has don't count. Master.mu
+// guards it.
 type inquiry struct {
 	b        *Batch
-	last     tasks.ID          // see record.Reservation; zero: any task may have been sent, as by release 6
-	reserved map[*task]bool    // the tasks that are not found yet
-	awaited  map[string]string // the boots of the workers that have not answered, by their ids
+	last     tasks.ID          // the last reserved task; if zero, any task may have been sent, as in release 6
+	reserved map[*task]bool    // reserved tasks that no worker has reported yet
+	awaited  map[string]string // boot ids of the workers that haven't answered, by worker id
 	blocked  sortedTasks
 
-	// isUncertain: an attempt may have started unseen. Its number is not used again, because a worker or a client would take
-	// both for the same.
+	// isUncertain is set if an attempt may have started without the master finding out. Its number
+	// then isn't reused, because a worker or client would confuse the two attempts.
 	isUncertain bool
 }
 
@@ -31,7 +33,8 @@ func (q *inquiry) reason(*task) *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitAgent, Detail: "the agent restarted and is asking its workers which tasks they have"}
 }
 
-// beginInquiry precedes the tasks of a restored batch.
+// beginInquiry creates the inquiry for a restored batch. It must be called before the batch's tasks
+// are restored.
 func (rs *restore) beginInquiry(b *Batch) {
 	q := &inquiry{b: b, reserved: map[*task]bool{}, awaited: map[string]string{}, blocked: newSortedTasks()}
 	b.inquiry = q
@@ -59,7 +62,8 @@ func (r *Run) inquiryLocked() *inquiry {
 	return r.batch.inquiry
 }
 
-// noteUnrecorded is called for each restored task without a record of an attempt.
+// noteUnrecorded adds t to the tasks to ask about, if the reservation covers it. It is called for
+// each restored task that has no recorded attempt.
 func (q *inquiry) noteUnrecorded(t *task) {
 	if q.last.IsZero() || t.ID.Compare(q.last) <= 0 {
 		q.reserved[t] = true
@@ -76,7 +80,7 @@ func (w *worker) isAsked() bool {
 	return slices.ContainsFunc(w.m.inquiries, func(q *inquiry) bool { return q.awaits(w) })
 }
 
-// reservedAttempts returns the attempts for which a new link asks w.
+// reservedAttempts returns the reserved attempts to ask w about when it connects.
 func (w *worker) reservedAttempts() (asked []wire.Held) {
 	for _, q := range w.m.inquiries {
 		for t := range q.reserved {
@@ -88,7 +92,8 @@ func (w *worker) reservedAttempts() (asked []wire.Held) {
 	return asked
 }
 
-// answerInquiries opens the reserved attempts that w has.
+// answerInquiries handles the answer of w to an inquiry, and reopens the reserved attempts that w
+// reports.
 func (w *worker) answerInquiries(states []wire.AttemptState) {
 	for _, q := range slices.Clone(w.m.inquiries) {
 		if !q.awaits(w) {
@@ -112,7 +117,7 @@ func (q *inquiry) adopt(t *task, w *worker) *attempt {
 	t.block(q)
 
 	t.attempt = 1
-	if !t.run.Options.AtMostOnce() { // such a task waits for its grant, which has a record
+	if !t.run.Options.AtMostOnce() { // an at-most-once task can't start before its grant, which is always recorded
 		t.starts = 1
 	}
 
@@ -121,7 +126,7 @@ func (q *inquiry) adopt(t *task, w *worker) *attempt {
 	return t.open
 }
 
-// missInquiries is called when w cannot be reached.
+// missInquiries stops all inquiries from waiting for w, because w can't be reached.
 func (w *worker) missInquiries() {
 	for _, q := range slices.Clone(w.m.inquiries) {
 		if q.awaits(w) {
@@ -138,7 +143,7 @@ func (q *inquiry) noteAnswer(w *worker, isCertain bool) {
 	}
 }
 
-// limitInquiriesLocked gives the workers Config.Grace for their answers.
+// limitInquiriesLocked ends each inquiry after Config.Grace, or at once if it has nothing to ask.
 func (m *Master) limitInquiriesLocked() {
 	for _, q := range slices.Clone(m.inquiries) {
 		if len(q.awaited) == 0 || len(q.reserved) == 0 {
@@ -149,7 +154,7 @@ func (m *Master) limitInquiriesLocked() {
 	}
 }
 
-// end lets the batch go on. It may be called again.
+// end finishes the inquiry and unblocks the batch's tasks. It may be called more than once.
 func (q *inquiry) end() {
 	b := q.b
 	if b.inquiry == nil {

@@ -11,13 +11,15 @@ import (
 // lateInterval is the least time between two flushes of a rejoinable batch.
 const lateInterval = 100 * time.Millisecond
 
-// lateAttempts is the attemptLedger of a rejoinable batch. A first attempt that its reservation covers is sent at once, and gets its
-// own record with the next flush, if it is still open. Other attempts wait for their records.
+// lateAttempts is the attemptLedger of a rejoinable batch. A first attempt that is covered by the
+// batch's reservation is sent at once, and is recorded in the next flush if it is still open. Other
+// attempts are only sent once they are recorded.
 type lateAttempts struct{ b *Batch }
 
-// lateRecords has what waits for the next flush of an attended batch, besides the ends. Master.mu guards it.
+// lateRecords buffers the attempt changes and acks of an attended batch until the next flush.
+// Master.mu guards it.
 type lateRecords struct {
-	changed []*task // whose attempts differ from their record
+	changed []*task // tasks whose attempts have changed since they were last recorded
 	acks    []lateAck
 
 	flushIsDue bool
@@ -86,7 +88,7 @@ func (m *Master) sendAcks(acks []lateAck) {
 	}
 }
 
-// flushSoonLocked sets a timer for flushLocked, unless there is one.
+// flushSoonLocked schedules a call of flushLocked, unless one is already scheduled.
 func (b *Batch) flushSoonLocked() {
 	l := &b.stored.lateRecords
 	if l.flushIsDue {

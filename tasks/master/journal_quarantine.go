@@ -10,13 +10,13 @@ import (
 
 const quarantineText = "the agent is still checking whether another host uses a copy of its state directory"
 
-// quarantine lets calls run while the journal may be a copy of another live node's, see
-// Config.MayBeCopy. It is the blocker of the stored tasks. Master.mu guards it.
+// quarantine is the state while the journal may be a copy of another live node's journal, see
+// Config.MayBeCopy. It blocks the stored tasks, but lets calls run. Master.mu guards it.
 //
-// Calls run only on this node's own worker. Any other worker would take a link from this node for
-// a restart of the original, and might drop the original's attempts.
+// Calls only run on this node's own worker. Any other worker would mistake a link from this node
+// for a restart of the original node, and might drop the original's attempts.
 type quarantine struct {
-	hasCalls bool // a call was submitted, so the link to the own worker is in use
+	hasCalls bool // a call was submitted, so the link to this node's own worker is in use
 	blocked  sortedTasks
 }
 

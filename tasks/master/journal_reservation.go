@@ -10,25 +10,27 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// minReserved is the least number of tasks that a reservation reaches beyond the newest offer.
+// minReserved is the minimum number of tasks that a reservation covers beyond the newest offered
+// task.
 const minReserved = 64
 
-// reservation records the first attempts of a rejoinable batch ahead, so that no free slot waits for the disk. It cannot know
-// which worker will get which task. So a master that has crashed asks them all (journal_inquiry.go). Master.mu guards it.
+// reservation records in advance that a range of a rejoinable batch's tasks may be sent, so that
+// free slots never wait for the disk. It can't say which worker will get which task, so after a
+// crash the master asks them all (journal_inquiry.go). Master.mu guards it.
 type reservation struct {
 	isNeeded bool // the opposite of record.Run.AllRecorded
-	isOff    bool // no further attempt is reserved
+	isOff    bool // no more attempts are reserved, because the master is closing
 
-	// The journal has these.
+	// The last task and the workers' boot ids in the reservation that is on disk.
 	last  tasks.ID
 	boots map[*worker]string
 
-	workers   map[*worker]bool // that have had an offer
-	newest    tasks.ID         // of the offered tasks
-	offers    int              // since the last write began
+	workers   map[*worker]bool // workers that have been offered a task
+	newest    tasks.ID         // the newest task that was offered
+	offers    int              // number of offers since the last write began
 	isWriting bool
 
-	lastWritten tasks.ID // of the tasks in the blocks that were flushed
+	lastWritten tasks.ID // the last task in the blocks that were flushed
 }
 
 func (r *reservation) noteOffer(t *task) {
@@ -48,15 +50,16 @@ func laterID(a, b tasks.ID) tasks.ID {
 	return b
 }
 
-// maySendAtOnce reports whether the first attempt of t needs no record of its own yet.
+// maySendAtOnce reports whether the first attempt of t can be sent without waiting for its own
+// journal record.
 func (b *Batch) maySendAtOnce(t *task) bool {
 	r := &b.stored.reservation
 	if r.isOff {
 		return false
 	}
 
-	// Nothing can be recorded ahead for a call that a program makes after the result of its last one. If a crash loses such a
-	// call, the program sends it again as a new task.
+	// If a program only makes each call after receiving the previous result, the call can't be
+	// reserved in advance. If a crash loses such a call, the program sends it again as a new task.
 	if t.ID.Compare(r.lastWritten) > 0 {
 		return t.Class.Kind().ReturnsValue() && t.Class.IsShort()
 	}
@@ -65,8 +68,9 @@ func (b *Batch) maySendAtOnce(t *task) bool {
 	return t.ID.Compare(r.last) <= 0 && r.boots[w] == w.boot
 }
 
-// reserveLocked returns the records that extend the reservation, if it needs that. They belong to a flush of all blocks and
-// attempts. stored is for the end of that flush, and may be nil.
+// reserveLocked returns the records that extend the reservation, if that is needed. They must be
+// written in the same flush as all blocks and attempts. If stored isn't nil, call it when that
+// flush has succeeded.
 func (b *Batch) reserveLocked() (rs []journal.Record, stored func()) {
 	s := b.stored
 	r := &s.reservation
@@ -74,7 +78,7 @@ func (b *Batch) reserveLocked() (rs []journal.Record, stored func()) {
 		return nil, nil
 	}
 
-	// It must last until the next one is on disk, also if the rate doubles.
+	// The reservation must last until the next one is on disk, even if the rate of offers doubles.
 	rec := record.Reservation{Last: laterID(r.last, s.idAfter(r.newest, max(minReserved, 4*r.offers)))}
 
 	boots := map[*worker]string{}
@@ -105,11 +109,12 @@ func (b *Batch) reserveLocked() (rs []journal.Record, stored func()) {
 		r.last = rec.Last
 		r.boots = boots
 		r.isWriting = false
-		b.flushSoonLocked() // for the tasks and the workers that have come meanwhile
+		b.flushSoonLocked() // to cover the tasks and workers that were added during the write
 	}
 }
 
-// idAfter returns the id of the task that comes n after another, or that of the last task.
+// idAfter returns the id of the task n positions after id, or the id of the last task if there are
+// fewer.
 func (s *storedTasks) idAfter(id tasks.ID, n int) tasks.ID {
 	blocks := s.item.Blocks
 	i, _ := slices.BinarySearchFunc(blocks, id, func(b retention.Block, id tasks.ID) int { return b.Compare(id) })
@@ -121,7 +126,8 @@ func (s *storedTasks) idAfter(id tasks.ID, n int) tasks.ID {
 	return blocks[i].First.Plus(min(position, blocks[i].Len-1))
 }
 
-// endReservationLocked is called at an orderly stop, after the last flush.
+// endReservationLocked records that all attempts are in the journal, so that the next start needn't
+// ask the workers. It is called during an orderly stop, after the last flush.
 func (b *Batch) endReservationLocked() {
 	if !b.Options.Rejoinable || !b.phase.IsOpen() || b.inquiry != nil {
 		return

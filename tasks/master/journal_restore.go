@@ -14,24 +14,24 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// restore is the state while New reads the journal. Master.mu guards it.
+// restore is the temporary state that New uses while it reads the journal. Master.mu guards it.
 type restore struct {
 	record.Scanner
 	m          *Master
 	ends       map[tasks.ID]bool // ended tasks; the value is true until their run is found
-	fetched    map[tasks.ID]bool // tasks whose files were fetched, until their run is found
+	fetched    map[tasks.ID]bool // tasks whose files were downloaded; removed once their run is found
 	attempts   map[tasks.ID]record.Attempt
 	stops      map[tasks.ID]tasks.StopReason
-	changes    map[tasks.ID]record.Change // by run, until the run is found
-	states     map[tasks.State][]tasks.ID // for the history, by final state; "": not ended
+	changes    map[tasks.ID]record.Change // by run; removed once the run is found
+	states     map[tasks.State][]tasks.ID // tasks by final state, for the history; "" means not ended
 	unreadable map[tasks.ID]bool          // tasks and runs with a record that cannot be read
 	blocks     []*restoredBlock           // in the order of their ids
-	lostBlock  tasks.ID                   // the last block that cannot be read; its run is unknown
-	over       []*Batch                   // batches that have ended since the last record of theirs
-	oldLimits  []*Run                     // runs whose record lacks the limits of their change
+	lostBlock  tasks.ID                   // the last unreadable block, whose run is unknown
+	over       []*Batch                   // batches that are over, but aren't recorded as ended yet
+	oldLimits  []*Run                     // runs whose record doesn't have their changed limits yet
 
 	isBackup      bool
-	backupChanges []journal.Record // see preventRepetition
+	backupChanges []journal.Record // the records that preventRepetition created
 }
 
 // logRecovered adds the restored tasks to the history.
@@ -135,7 +135,8 @@ func (rs *restore) removeOrphans() {
 	rs.m.retention.RemoveBlocks(blocks)
 }
 
-// appendStaleAttempts appends the records that remove the attempts of tasks which do not continue, as in a cancelled batch.
+// appendStaleAttempts appends records that delete the stored attempts of tasks that won't continue,
+// such as those of a cancelled batch.
 func (rs *restore) appendStaleAttempts(orphans []journal.Record) []journal.Record {
 	for id := range rs.attempts {
 		block := rs.blockOf(id)
@@ -147,13 +148,14 @@ func (rs *restore) appendStaleAttempts(orphans []journal.Record) []journal.Recor
 	return orphans
 }
 
-// readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
+// readOpen decodes all records of kind k, which must be a kind that only unfinished tasks have. It
+// marks the blocks of those tasks as active.
 func readOpen[T any](rs *restore, k journal.Kind) map[tasks.ID]T {
 	all := map[tasks.ID]T{}
 	for id, b := range rs.Records(k, tasks.ID{}) {
 		var v T
 		if err := record.Decode(b, &v); err != nil {
-			rs.unreadable[id] = true // whether the task runs is unknown
+			rs.unreadable[id] = true // we can't tell whether the task is running
 			continue
 		}
 
@@ -181,7 +183,8 @@ func (rs *restore) restoreRuns() error {
 	return rs.Err
 }
 
-// restoreRecord restores the run of a record, and adds it to its job if it is a round.
+// restoreRecord decodes and restores a run. If the run is a retry round, it also adds it to its
+// job.
 func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	var rec record.Run
 	if err := record.Decode(b, &rec); err != nil {
@@ -200,7 +203,8 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	return nil
 }
 
-// restoreRun restores a run from a record of size bytes. If the run has ended, it only adds it to the retention.
+// restoreRun restores a run from its record, which is size bytes long. An ended run is only added
+// to the retention, and isn't kept in memory.
 func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	open := 0
@@ -274,7 +278,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		r.enterLocked(life.Restoring, c, t, &s.Task, rec.Spec)
 	}
 
-	// The pacing counts all tasks, so none continues before the last is in memory.
+	// The pacing counts all tasks, so don't continue any until all are in memory.
 	for _, t := range r.tasks {
 		if t.phase == life.Restoring {
 			rs.restoreTask(t)
@@ -337,8 +341,8 @@ func (rs *restore) restoreTask(t *task) {
 	}
 }
 
-// rebuild makes a run from its record of size bytes, and marks its tasks as found. at is the
-// time of Config.Clock when its last task ended.
+// rebuild creates a run from its record, which is size bytes long, and notes that its tasks aren't
+// orphans. at is the time on Config.Clock when its last task ended.
 func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at time.Duration, err error) {
 	m := rs.m
 	r, at, err = m.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
@@ -417,7 +421,8 @@ func (rs *restore) retain(e *retention.Item, o *tasks.Options) {
 	rs.m.retention.Restore(e)
 }
 
-// endedFromTotals makes the item of an ended run from its totals, or returns nil if there are none.
+// endedFromTotals builds the retention item of an ended run from its stored totals. It returns nil
+// if there are no usable totals.
 func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retention.Item {
 	t, err := record.Read[record.Totals](rs.Reader, record.KindTotals, id)
 	if err != nil || t.Clock == 0 {
@@ -448,7 +453,8 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retention.Item
 	return e
 }
 
-// restoreAttempt restores what t's attempts have shown, and those that are open.
+// restoreAttempt restores the attempt counters of t, its past attempts and the workers that it
+// avoids. It also reopens the attempts that were open.
 func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 	t.hasRecord = true
 	t.attempt = a.N
@@ -479,10 +485,10 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 	}
 }
 
-// reopen restores an open attempt of t, which is newer than those that t has.
+// reopen restores an open attempt of t. The attempt must be newer than any that t already has.
 func (t *task) reopen(open record.Open) {
 	w := t.run.m.roster.restoredLocked(open.Worker, open.Name)
-	w.boot = max(w.boot, open.Boot) // an earlier start of the agent cannot have the attempt
+	w.boot = max(w.boot, open.Boot) // an earlier boot of the worker's agent can't have the attempt
 
 	t.vacateSeat()
 	t.run.m.sched.Take(&t.Task, &w.Worker)

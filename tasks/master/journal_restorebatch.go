@@ -15,18 +15,18 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// restoredBlock is a block in the journal.
+// restoredBlock describes a block of a batch's tasks while the journal is being read.
 type restoredBlock struct {
 	retention.Block
 	run    tasks.ID
-	line   string // see Summary, of its first task
+	line   string // the command of its first task, for Summary.Line
 	need   release.Need
 	ended  Counts // the tasks that have ended
-	active bool   // a task has an attempt, or is to be stopped
+	active bool   // one of its tasks has an attempt, or is being cancelled
 	found  bool   // its run is in the journal
 }
 
-// readBlocks reads the blocks.
+// readBlocks reads the task blocks of all batches into rs.blocks.
 func (rs *restore) readBlocks() {
 	for id, b := range rs.Records(record.KindBlock, tasks.ID{}) {
 		var rec record.Block
@@ -53,7 +53,8 @@ func (rs *restore) blockOf(id tasks.ID) *restoredBlock {
 	return rs.blocks[i]
 }
 
-// readEnds counts the ends of the tasks in blocks, and notes those of other tasks in rs.ends.
+// readEnds counts the ended tasks of each block, and adds ended tasks that aren't in a block to
+// rs.ends.
 func (rs *restore) readEnds() {
 	rs.ends = map[tasks.ID]bool{}
 	for id := range rs.AllIDs(record.KindEnd, tasks.ID{}) {
@@ -73,8 +74,8 @@ func (rs *restore) readEnds() {
 	}
 }
 
-// restoreBatch restores a durable batch. The tasks of a detached one continue. An attended one is interrupted, unless it
-// has ended.
+// restoreBatch restores a durable batch. A detached batch continues, and a rejoinable one waits for
+// its client. Any other batch is interrupted, unless it has already ended.
 func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	blocks := slices.DeleteFunc(slices.Clone(rs.blocks), func(b *restoredBlock) bool { return b.run != id })
@@ -119,7 +120,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return nil
 	}
 
-	s.item.HasOutput = rec.Options.Detached && s.ends > 0 // the ends are not read
+	s.item.HasOutput = rec.Options.Detached && s.ends > 0 // assume so, because the results aren't read here
 	s.extremes = *readExtremes(rs.Reader, id)
 
 	isRejoinable := b.resumes && !b.storesFirst
@@ -155,7 +156,8 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		rs.beginInquiry(b)
 	}
 
-	// Blocks with attempts or stops come into memory at once. So do all of a batch with a client.
+	// Load the blocks with attempts or cancellations right away. For a batch with a client, load
+	// all blocks.
 	for i, block := range s.item.Blocks {
 		if block.Loaded || !rs.blockOf(block.First).active && !isRejoinable {
 			continue
@@ -238,7 +240,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	if r.Loaded {
 		r.Inputs = nil
 	}
-	r.Inputs = slices.DeleteFunc(r.Inputs, rs.m.cfg.Contents.Gone) // of tasks that are done; their release would end the hold of a later run
+	r.Inputs = slices.DeleteFunc(r.Inputs, rs.m.cfg.Contents.Gone) // removed inputs of finished tasks; releasing them would drop a later run's hold
 	for i := range r.Inputs {
 		rs.m.cfg.Contents.Hold(&r.Inputs[i])
 	}

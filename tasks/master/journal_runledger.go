@@ -13,22 +13,24 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// ledger records a run and the ends of its tasks, and hands them to the retention. Master.mu guards it.
+// ledger records a run and the results of its tasks in the journal, and hands the run to the
+// retention when it ends. Master.mu guards it.
 type ledger interface {
-	// saveRun writes the record of an accepted run again.
+	// saveRun rewrites the record of a run that has already been accepted.
 	saveRun(*Run)
 
 	// recordEnd stores the result of t. It calls task.publishEnd, at once or when the record is on disk.
 	recordEnd(t *task, r *tasks.Result)
 
-	// flush writes the records that were left for later.
+	// flush writes any buffered records.
 	flush()
 
-	// wantsExtras reports whether the journal should get records that no result needs, such as past outputs.
+	// wantsExtras reports whether optional records should be written, such as the output of past
+	// attempts.
 	wantsExtras() bool
 
-	// keepFiles keeps the files that an ended task has made, and those that it needs when it is run again.
-	// releaseFiles gives the former up.
+	// keepFiles keeps the output files of an ended task, and the inputs that a retry would need.
+	// releaseFiles releases the output files.
 	keepFiles(*task)
 	releaseFiles(*task, retention.Fate)
 
@@ -36,7 +38,8 @@ type ledger interface {
 	retain(*Run)
 }
 
-// noLedger is the ledger of a run outside the journal. The retention gets each task with files by itself.
+// noLedger is the ledger of a run that isn't stored in the journal. Each task with output files
+// becomes a separate retention item.
 type noLedger struct{}
 
 func (noLedger) saveRun(*Run)                       {}
@@ -60,13 +63,14 @@ func (noLedger) keepFiles(t *task) {
 	r.m.retention.Add(e, r.delivery.hasClient(r))
 }
 
-// singleRecords is the ledger of a durable submission. Its record lists its tasks, and each end is complete by itself.
+// singleRecords is the ledger of a durable run that isn't a batch. The run's record lists its
+// tasks, and each result record is self-contained.
 type singleRecords struct{}
 
 func (singleRecords) flush()            {}
 func (singleRecords) wantsExtras() bool { return true }
 
-// saveRun is only needed by a run with a start, which has kept its submission.
+// saveRun is only called for runs that were pending, which keep their submission in r.extra.start.
 func (singleRecords) saveRun(r *Run) {
 	st := r.extra.start
 	r.m.write(journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmissionLocked(&st.sub, st.spec)})
@@ -79,7 +83,7 @@ func (singleRecords) recordEnd(t *task, r *tasks.Result) {
 }
 
 func (singleRecords) keepFiles(t *task) {
-	if e := t.run.extra; e != nil && e.inputs != nil { // all tasks of the run have the same
+	if e := t.run.extra; e != nil && e.inputs != nil { // all tasks of the run have the same inputs
 		return
 	}
 	if inputs := t.takeInputsForRetry(); len(inputs) > 0 {
@@ -107,8 +111,8 @@ func (singleRecords) retain(r *Run) {
 	m := r.m
 	e := newRetainedItemLocked(r, m.clockTime())
 
-	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
-		m.write(r.summaryLocked().record(e)) // after an error, lists read the results
+	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // store totals, so that lists needn't read many results or a large one
+		m.write(r.summaryLocked().record(e)) // if this write fails, lists read the results instead
 	}
 	m.retention.Add(e, len(r.followers) > 0)
 }
@@ -136,7 +140,8 @@ func (r *Run) encodeSubmissionLocked(s *tasks.Submission, spec []byte) []byte {
 	return rec.Encode(release.Need{})
 }
 
-// newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
+// newRetainedItemLocked returns the retention item for r. at is the time on Config.Clock when its
+// last task ended.
 func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 	e := &retention.Item{
 		ID:      r.id,
@@ -165,13 +170,15 @@ func newRetainedItemLocked(r *Run, at time.Duration) *retention.Item {
 	return e
 }
 
-// publishAfter writes the end of t, and then publishes it.
+// publishAfter writes the records for the result of t, and shows the result to clients once they
+// are on disk.
 func (t *task) publishAfter(r *tasks.Result, records []journal.Record) {
 	t.move(destination{phase: life.Ending})
 	t.writeThen(t.shown, history.TheEnd, func() { t.publishEnd(r) }, records...)
 }
 
-// takeInputsForRetry returns the contents of an ended task that may run again. The caller holds them from then on.
+// takeInputsForRetry returns the inputs of an ended task if it may be rerun, and otherwise nil. The
+// caller takes over the task's holds on them.
 func (t *task) takeInputsForRetry() (inputs []*tasks.Content) {
 	if t.extra != nil && t.mayRunAgain(t.result.State) {
 		inputs = t.extra.contents

@@ -13,14 +13,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// A run with a record that cannot be read is set aside. None of its tasks starts. Its records and files stay on disk, and so
-// do the jobs that it waits for or repeats. A release that can read the record continues the run.
+// A run with an unreadable record is set aside, which means that none of its tasks starts. Its
+// records and files stay on disk, and so do the jobs that it waits for or retries. A release that
+// can read the record will continue the run.
 
-// unread describes the records that New could not read. It is constant after that.
+// unread describes the records that New couldn't read. It doesn't change after New returns.
 type unread struct {
 	exist bool
-	runs  map[tasks.ID]bool     // that are set aside
-	runOf map[tasks.ID]tasks.ID // by task of these runs, except for tasks in blocks
+	runs  map[tasks.ID]bool     // the runs that are set aside
+	runOf map[tasks.ID]tasks.ID // maps their tasks to these runs, except for tasks in blocks
 }
 
 func newUnread() unread {
@@ -46,7 +47,8 @@ func isUnreadable(err error) bool {
 	return errors.Is(err, record.ErrFormat) || errors.Is(err, tasks.ErrBadTarget)
 }
 
-// setAside leaves a run out of this start. outline has the fields of its record that this release knows.
+// setAside skips an unreadable run until the next start of the master. outline contains the fields
+// of its record that this release understands.
 func (rs *restore) setAside(run tasks.ID, outline *record.Run, cause error) {
 	m := rs.m
 	rs.unreadable[run] = true
@@ -61,7 +63,8 @@ func (rs *restore) setAside(run tasks.ID, outline *record.Run, cause error) {
 	rs.keepJobsFor(run, outline)
 }
 
-// keepJobsFor protects the other jobs that a run needs when it returns, and their files.
+// keepJobsFor protects the jobs and files that a run which was set aside will need once it can be
+// read again.
 func (rs *restore) keepJobsFor(run tasks.ID, outline *record.Run) {
 	m := rs.m
 	if round := outline.Options.Round; round != nil {
@@ -84,7 +87,8 @@ func (m *Master) logAside(run tasks.ID, cause error) {
 	m.cfg.log().Warn("tasks: skipping an unreadable job, which a newer scagent may have stored", "run", run, "err", cause)
 }
 
-// setAsideLocked loads no more blocks of b. The tasks in memory continue, and a cancellation ends the others.
+// setAsideLocked stops loading the blocks of b, because one is unreadable. Tasks that are already
+// in memory continue. The others wait until they are cancelled.
 func (b *Batch) setAsideLocked(cause error) {
 	if b.stored.aside {
 		return
@@ -121,7 +125,8 @@ func (rs *restore) keepUnread(value []byte) {
 	}
 }
 
-// holdFilesOfAside protects the files in all records that belong to no restored run.
+// holdFilesOfAside protects the files that are mentioned in records which don't belong to any
+// restored run.
 func (rs *restore) holdFilesOfAside() {
 	keep := func(id tasks.ID, kinds ...journal.Kind) {
 		for _, kind := range kinds {

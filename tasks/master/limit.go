@@ -9,16 +9,19 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// A task with Options.Limits waits in package limits before it is queued, and takes its hold when the scheduler gives it
-// a worker. limit_attempt.go follows that hold to the end of the attempt.
+// A task with Options.Limits first waits in package limits with a ticket, and is then queued. When
+// the scheduler assigns it a worker, it takes a limits.Hold, which counts against its limits.
+// limit_attempt.go manages that hold until the attempt ends.
 
-// taskLimits is the state of a task on its way to a worker. At most one of the fields is set.
+// taskLimits is the state of a task's shared limits before its attempt is sent. At most one field
+// is set.
 type taskLimits struct {
-	ticket *limits.Ticket // it waits for its limits, or is queued
-	hold   *limits.Hold   // it has a worker, to which the attempt was not sent yet
+	ticket *limits.Ticket // set while it waits for its limits or is queued
+	hold   *limits.Hold   // set once it has a worker, until the attempt is sent
 }
 
-// placement tells apart tasks that compete for different workers.
+// placement identifies the workers that a task competes for. Package limits keeps a separate queue
+// for each placement.
 type placement struct {
 	class *schedule.Class
 	bound *schedule.Worker
@@ -31,7 +34,7 @@ func (r *Run) limitsTextLocked() string { return cmp.Or(r.changeLocked().Limits,
 
 // limitsLocked returns the limits that are in force for r.
 func (r *Run) limitsLocked() []tasks.Limit {
-	parsed, _ := tasks.ParseLimits(r.limitsTextLocked()) // checked at the submission or change
+	parsed, _ := tasks.ParseLimits(r.limitsTextLocked()) // validated at the submission or change
 	return parsed
 }
 
@@ -42,10 +45,11 @@ func (t *task) ticket() *limits.Ticket {
 	return t.extra.limits.ticket
 }
 
-// waitsForLimits reports whether t, or its entry for a further attempt, waits outside the scheduler for its limits.
+// waitsForLimits reports whether the next attempt of t is waiting outside the scheduler for its
+// shared limits.
 func (t *task) waitsForLimits() bool { return t.ticket() != nil && !t.ticket().IsCandidate() }
 
-// awaitLimits takes t from the scheduler until its limits have room.
+// awaitLimits removes t from the scheduler until its shared limits allow another task.
 func (t *task) awaitLimits() {
 	if t.open == nil {
 		t.block(limitWait{})
@@ -58,7 +62,8 @@ func (t *task) awaitLimits() {
 	limitWait{}.add(t)
 }
 
-// leaveLimits gives up the ticket or the hold of t. The holds of its open attempts stay.
+// leaveLimits releases the ticket or hold for the next attempt of t. Its open attempts keep their
+// own holds.
 func (t *task) leaveLimits() {
 	if t.extra == nil {
 		return
@@ -83,7 +88,7 @@ func (limitWait) add(t *task) {
 }
 
 func (limitWait) remove(t *task) {
-	if t.waitsForLimits() { // a candidate keeps its ticket in the queue
+	if t.waitsForLimits() { // an admitted task keeps its ticket while it is queued
 		t.leaveLimits()
 	}
 }
@@ -103,7 +108,7 @@ func (t *task) fullLimitReason() *tasks.Wait {
 	return nil
 }
 
-// admitLocked queues the next task whose limits have room, and reports whether there was one.
+// admitLocked queues the next task that its shared limits allow, and reports whether there was one.
 func (m *Master) admitLocked() bool {
 	if !m.limits.Due() {
 		return false
@@ -113,7 +118,8 @@ func (m *Master) admitLocked() bool {
 		return false
 	}
 
-	// A task enters its queue by its age. That search is bounded, so it cannot find the end of many candidates.
+	// A task is normally inserted into its queue by age. That search is bounded, so it wouldn't get
+	// past a long series of admitted tasks.
 	t := ticket.Owner.(*task)
 	byAge := !ticket.FollowsCandidates()
 
@@ -129,7 +135,7 @@ func (m *Master) admitLocked() bool {
 // task waits for its limits again.
 func (t *task) takeLimits(w *worker) bool {
 	m := t.run.m
-	if t.Worker != &w.Worker || t.Step != schedule.Assigned { // a rival has dealt with it already
+	if t.Worker != &w.Worker || t.Step != schedule.Assigned { // yieldsToRival has already handled it for another task
 		return false
 	}
 
@@ -146,17 +152,18 @@ func (t *task) takeLimits(w *worker) bool {
 	return true
 }
 
-// yieldsToRival leaves the last room of a limit to an earlier task that can start too. The scheduler has its own order,
-// in which owners take turns, but a limit is first come, first served. It reports whether that task got the worker of t.
+// yieldsToRival leaves the last free unit of a limit to an earlier task that could also start. This
+// is needed because limits are first come, first served, while the scheduler lets owners take
+// turns. It reports whether the earlier task took over the worker of t.
 func (t *task) yieldsToRival() bool {
-	if t.ticket() == nil { // a straggler, which gets only what nobody wants
+	if t.ticket() == nil { // a hedged attempt, which only gets capacity that nobody else wants
 		return false
 	}
 
 	for _, ticket := range t.ticket().Rivals() {
 		rival := ticket.Owner.(*task)
 		switch {
-		case rival.ticket() != ticket: // an earlier rival has dealt with it
+		case rival.ticket() != ticket: // it was already handled along with an earlier rival
 		case rival.Worker != nil:
 			rival.takeLimits(ownerOf(rival.Worker))
 		case ticket.Obstacle() == nil && t.run.m.sched.Replace(&t.Task, &rival.Task):

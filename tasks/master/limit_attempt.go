@@ -8,17 +8,18 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// An attempt of a task with Options.Limits has a hold from its offer to its end. The methods in this file do nothing for
-// other attempts.
+// An attempt of a task with Options.Limits has a limits.Hold from its offer to its end, which
+// counts against those limits. The methods in this file do nothing for other attempts.
 
-// The worker reports a start a moment before the program runs its first instruction. So a start is recorded a little
-// later, by a tenth of the rate's duration up to maxStartMargin, or when the result arrives if that is earlier.
+// maxStartMargin caps the delay with which a start is counted for a rate limit. Workers report a
+// start slightly before the program's first instruction, so the master waits a tenth of the rate's
+// duration, or until the result arrives if that is sooner.
 const maxStartMargin = time.Second
 
-// attemptLimits is the part of an attempt that counts for its limits.
+// attemptLimits tracks how an attempt counts against its task's shared limits.
 type attemptLimits struct {
 	hold   *limits.Hold
-	margin *time.Timer // records the start; nil if that is not due
+	margin *time.Timer // counts the start after a short delay; nil unless that is pending
 }
 
 func (a *attempt) hold() *limits.Hold {
@@ -28,7 +29,8 @@ func (a *attempt) hold() *limits.Hold {
 	return a.extra.limits.hold
 }
 
-// inheritHold gives a new attempt the hold of its task. A restored attempt has none yet, and counts even above the limit.
+// inheritHold moves the task's hold on its shared limits to the new attempt a. A restored attempt
+// has no hold to inherit, so it takes one even if that exceeds the limit.
 func (a *attempt) inheritHold() {
 	t := a.t
 	if !t.hasLimits() {
@@ -43,7 +45,8 @@ func (a *attempt) inheritHold() {
 	a.allocExtra().limits.hold = hold
 }
 
-// countStartSoon is called when the program of a is about to run.
+// countStartSoon counts the start of a against its rate limits, after a short margin. It is called
+// when the program is about to run.
 func (a *attempt) countStartSoon() {
 	h := a.hold()
 	if h == nil || !h.IsStarting() {
@@ -59,7 +62,7 @@ func (a *attempt) countStartSoon() {
 
 	var margin *time.Timer
 	margin = a.t.run.m.after(min(h.Window()/10, maxStartMargin), func() {
-		if l.margin != margin { // it was stopped too late
+		if l.margin != margin { // the timer had already fired when it was stopped
 			return
 		}
 
@@ -77,7 +80,8 @@ func (a *attempt) stopMargin() {
 	}
 }
 
-// setStarting corrects the count after a report that the program of a has not run: it may still start, or never will.
+// setStarting corrects the rate limits after a report that the program of a hasn't run.
+// mayStillStart says whether it can still do so.
 func (a *attempt) setStarting(mayStillStart bool) {
 	if h := a.hold(); h != nil {
 		a.stopMargin()
@@ -85,16 +89,18 @@ func (a *attempt) setStarting(mayStillStart bool) {
 	}
 }
 
-// stopCounting is called when a has ended, or when its task may start elsewhere because the worker is silent.
+// stopCounting stops counting a as running under its shared limits. It is called when a ends, or
+// when its worker is silent and the task may start elsewhere.
 func (a *attempt) stopCounting() {
 	if h := a.hold(); h != nil {
 		a.stopMargin()
-		h.Started() // it may have started unheard
+		h.Started() // it may have started without the master hearing of it
 		h.SetRunning(false)
 	}
 }
 
-// countAgain is called when the worker of a reports that it still has the attempt.
+// countAgain counts a as running under its shared limits again, after its worker has reported that
+// it still has the attempt.
 func (a *attempt) countAgain(phase wire.AttemptPhase) {
 	h := a.hold()
 	if h == nil || a.hasRun() {
@@ -107,7 +113,7 @@ func (a *attempt) countAgain(phase wire.AttemptPhase) {
 	}
 }
 
-// releaseHold is called when a is closed.
+// releaseHold releases the hold of a on its shared limits. It is called when a is closed.
 func (a *attempt) releaseHold() {
 	if h := a.hold(); h != nil {
 		a.stopCounting()
@@ -116,8 +122,9 @@ func (a *attempt) releaseHold() {
 	}
 }
 
-// keepHoldUntilStopped is called before a is closed while its worker still has to stop it, as for the slower attempt of a
-// hedged task. The hold ends with the result, or when the grace of the task is over.
+// keepHoldUntilStopped keeps a counting against its shared limits after it is closed, until its
+// worker has stopped it. This applies to the slower attempt of a hedged task, for example. The hold
+// ends when the result arrives, or when the task's grace period is over.
 func (a *attempt) keepHoldUntilStopped() {
 	h := a.hold()
 	if h == nil || a.worker().link == nil {

@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// backlogLimits records which numbers each owner's open runs use for a limit, so that a submission
-// can be compared with the backlog without a walk over it. Master.mu guards it.
+// backlogLimits counts, for each owner and shared limit, how many open runs use each number for
+// that limit. This lets a submission be compared with the open runs without scanning them all.
+// Master.mu guards it.
 type backlogLimits map[backlogKey][]backlogNumber
 
 type backlogKey struct {
@@ -46,8 +47,8 @@ func (b backlogLimits) countLocked(r *Run, delta int) {
 	}
 }
 
-// BacklogLimit looks for an unfinished job of the same owner that has one of the limits of r with
-// another number. It returns that job's limit, or the zero Limit if there is no such job.
+// BacklogLimit looks for an unfinished job of the same owner that uses one of r's shared limits
+// with a different number. It returns that job's limit, or the zero Limit if there is no such job.
 func (r *Run) BacklogLimit() tasks.Limit {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()

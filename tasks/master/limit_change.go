@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// A change can replace the number of a shared limit. As after any change, the waiting tasks pass
-// the pacing again (run_change.go), and then join the line for their new limits.
+// A change can replace the number in a shared limit. As after any change, the waiting tasks go
+// through the pacing again (run_change.go), and then queue for their new limits.
 
 // runsPerChange is how many runs ChangeLimit stores and applies in one step. A backlog may consist
 // of a million single tasks, and other requests need the lock in between.
@@ -45,7 +45,7 @@ func (m *Master) ChangeLimit(ctx context.Context, owner ownership.Identity, limi
 		}
 	}
 
-	m.syncJournal() // for saveLimitsLocked
+	m.syncJournal() // wait for the writes of saveLimitsLocked
 	return len(jobs), nil
 }
 
@@ -63,7 +63,7 @@ func (m *Master) limitedRunsOf(owner ownership.Identity) (runs []*Run) {
 		add(r)
 	}
 	for _, t := range m.tasks {
-		if m.runs[t.run.id] == nil { // m.runs lacks most runs of one task
+		if m.runs[t.run.id] == nil { // m.runs omits most single-task runs
 			add(t.run)
 		}
 	}
@@ -73,7 +73,8 @@ func (m *Master) limitedRunsOf(owner ownership.Identity) (runs []*Run) {
 	return runs
 }
 
-// isReplacedBy returns a test for the limits that differ from next at most in their number.
+// isReplacedBy returns a function that reports whether a limit has the same name and duration as
+// next.
 func isReplacedBy(next tasks.Limit) func(tasks.Limit) bool {
 	return func(l tasks.Limit) bool { return l.Name == next.Name && l.Per == next.Per }
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// The running tasks of a limit follow from the records of their attempts. The recent starts of a rate have their own records.
+// After a restart, the number of running tasks under a limit is rebuilt from the attempt records.
+// Recent starts under a rate limit need records of their own.
 
 // limitHost implements limits.Host. Master.mu guards it.
 type limitHost Master
@@ -30,7 +31,7 @@ func (h *limitHost) Forget(id tasks.ID) {
 	(*Master)(h).write(journal.Record{Kind: record.KindLimitStart, ID: id})
 }
 
-// readLimitStarts restores the starts that rates may still count.
+// readLimitStarts restores the recent starts that may still count against rate limits.
 func (rs *restore) readLimitStarts() {
 	m := rs.m
 	for id, value := range rs.Records(record.KindLimitStart, tasks.ID{}) {

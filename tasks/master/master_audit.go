@@ -17,8 +17,8 @@ const (
 	auditTasks    = 50_000
 )
 
-// audit is called by a timer. It checks the open tasks for what no event would reveal,
-// and removes old breakers and ended tasks.
+// audit runs every auditInterval. It checks the open tasks for problems that no event would reveal,
+// and removes expired circuit breakers and ended tasks.
 func (m *Master) audit() {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -51,7 +51,7 @@ func (m *Master) auditLocked() {
 			break
 		}
 
-		if t.open != nil { // the master dials its worker, or has a link
+		if t.open != nil { // the master should be connected to its workers, or dialling them
 			m.checkDialledLocked(t)
 			continue
 		}
@@ -94,8 +94,9 @@ func (m *Master) auditLocked() {
 	}
 }
 
-// unmatchedTooLongLocked reports whether t has waited long enough for a worker that matches. Options.WaitWorkers is the time for a first
-// one. After a restart, workers have Config.Grace to come back.
+// unmatchedTooLongLocked reports whether t has waited long enough for a matching worker.
+// Options.WaitWorkers limits the wait for the first match. After a restart, workers also get
+// Config.Grace to come back.
 func (m *Master) unmatchedTooLongLocked(t *task) bool {
 	o := t.run.Options
 	if !o.Unmatched || isOfSchedule(o) || t.Bound != nil {
@@ -118,7 +119,7 @@ func (m *Master) hasNoWorkerLeftLocked(t *task) bool {
 	return t.Queued() && t.run.Apart != nil && wasRefused && !m.sched.HasWorker(&t.Task, schedule.Refused, nil)
 }
 
-// progressingLocked reports whether something will happen to t.
+// progressingLocked reports whether t will make progress without the audit's help.
 func (m *Master) progressingLocked(t *task) bool {
 	switch {
 	case t.phase != life.Queued && !t.phase.HasAttempts(), t.Queued(), t.Step == schedule.Recording:
@@ -130,7 +131,8 @@ func (m *Master) progressingLocked(t *task) bool {
 	return t.worker().isAttended()
 }
 
-// checkDialledLocked dials the workers of t's open attempts that the master has lost sight of.
+// checkDialledLocked dials any worker that has an open attempt of t, but is neither connected nor
+// being dialled.
 func (m *Master) checkDialledLocked(t *task) {
 	for open := range t.attempts {
 		if w := open.worker(); !w.isAttended() && !open.hasRun() {
@@ -146,8 +148,9 @@ func (w *worker) isAttended() bool {
 	return w.link != nil || w.dialling || !w.unreachableSince.IsZero()
 }
 
-// missesItsTimeLocked reports whether t belongs to a run of a schedule, and has waited long enough for a worker that matches.
-// Paced tasks count too: otherwise a run with -j 1 would lose only one task in each audit.
+// missesItsTimeLocked reports whether t belongs to a scheduled run, and has waited long enough for
+// a matching worker. It includes tasks that the pacing holds back. Otherwise, a run with -j 1 would
+// only fail one task per audit.
 func (m *Master) missesItsTimeLocked(t *task) bool {
 	r := t.run
 	waits := t.Queued() || t.isPaced()
@@ -158,7 +161,7 @@ func (m *Master) missesItsTimeLocked(t *task) bool {
 	}
 
 	since, wait := t.waitingSince(), scheduledWait(r.Options)
-	if lost := t.Class.LostMatch; !lost.Before(since) { // the worker is away, and WaitWorkers is for a first one
+	if lost := t.Class.LostMatch; !lost.Before(since) { // a worker matched and went away, while WaitWorkers is for the first match
 		since = lost
 		wait = max(wait, cmp.Or(r.Options.GiveUp, tasks.DefaultGiveUp))
 	}

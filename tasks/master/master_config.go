@@ -25,38 +25,41 @@ type Links interface {
 // Config configures a Master. Start from DefaultConfig; New copies it.
 type Config struct {
 	Node  string // id of this node, the owner of the tasks
-	Name  string // of this node, for messages; may be empty
+	Name  string // name of this node, for messages; may be empty
 	Links Links
 
-	// Announce tells a worker by gossip that this node dials it for a run. It must not block.
+	// Announce tells a worker by gossip that this node is dialling it for a run. It must not block.
 	// Default: it does nothing.
 	Announce func(run tasks.ID, node string)
 
-	// Contents stores the inputs and outputs that tasks name by hash. Default: NoContents.
+	// Contents stores the inputs and outputs that tasks refer to by hash. Default: NoContents.
 	Contents Contents
-	// Hints has the workers that hold these contents. Default: a table of its own.
+	// Hints records which workers have which contents. Default: a private table.
 	Hints *hints.Table
 
-	// Failed reports whether the pool still lists a worker as failed. Submissions that would have reached it
-	// name it as long as it does. It must not block. Default: it returns true.
+	// Failed reports whether the pool still lists a worker as failed. While it does, submissions
+	// that would have targeted the worker report it as missing. It must not block. Default: it
+	// returns true.
 	Failed func(node string) bool
 
-	// Lease is the shortest silence of a worker before its tasks get further attempts. The silence grows with the age of
-	// an attempt, unless FixedLease is set. FixedLease also rules out the long leases of at-most-once tasks. Default: 3s.
+	// Lease is the minimum time that a worker must be silent before its tasks get further attempts
+	// elsewhere. The required time grows with the age of an attempt, unless FixedLease is set.
+	// FixedLease also disables the long leases of at-most-once tasks. Default: 3s.
 	Lease      time.Duration
 	FixedLease bool
-	// Offline reports whether this host has no network. The silence of workers does not count meanwhile. It is called with
-	// the Master's lock held. Default: it returns false.
+	// Offline reports whether this host has no network. While it is offline, the silence of workers
+	// doesn't count. It is called with the Master's lock held. Default: it returns false.
 	Offline func() bool
-	// Host is the id of another node on this host, or empty. Its answers do not show that the network works.
+	// Host is the id of another node on the same host, or empty. Answers from that node don't prove
+	// that the network works.
 	Host string
 	// ReachTimeout has no effect.
 	//
 	// Deprecated: tasks.Options.GiveUp and WaitWorkers limit how long a task waits for a
 	// certain worker.
 	ReachTimeout time.Duration
-	// DocumentWait is how long a submission waits for documents of members that were not
-	// fetched yet. Default: 2s.
+	// DocumentWait is how long a submission waits for the documents of members, which describe
+	// their workers, if they haven't been fetched yet. Default: 2s.
 	DocumentWait time.Duration
 
 	// MaxQueued bounds the number of tasks that have not ended. Submissions beyond it
@@ -69,15 +72,17 @@ type Config struct {
 	MaxKept      int
 	MaxKeptBytes int64
 
-	// Journal stores tasks on disk, except ephemeral ones and those of a batch that is not durable. Stored tasks
-	// continue after a restart, except those of a batch that is not detached.
-	// Retain, MaxRetained and RetainBytes bound the age, the number and the size of ended tasks; package
-	// internal/retention/rules says how. Default: none; 24h, 100,000 and 10 GiB.
+	// Journal stores tasks on disk, except for ephemeral tasks and batches that aren't durable.
+	// Stored tasks continue after a restart, except in a batch that is neither detached nor
+	// rejoinable. Default: none.
+	//
+	// Retain, MaxRetained and RetainBytes limit the age, number and size of ended tasks, as package
+	// internal/retention/rules describes. Default: 24h, 100,000 and 10 GiB.
 	Journal     Journal
 	Retain      time.Duration
 	MaxRetained int
 	RetainBytes int64
-	// Clock measures the age of ended tasks. Default: one that goes on from the latest time
+	// Clock measures the age of ended tasks. Default: a clock that continues from the latest time
 	// in the Journal.
 	Clock *uptime.Clock
 	// Grace is how long workers have after a restart to reconnect with their attempts.
@@ -88,23 +93,25 @@ type Config struct {
 	// held. It may be nil if Contents has no blocks.
 	HashBlock func(name string) string
 
-	// FetchVersion is Contents.Fetch for a copy of a checkpoint, whose hash is known. earlier has the hashes of other
-	// copies, whose chunks need not travel. Default: it fails.
+	// FetchVersion downloads a copy of a checkpoint, whose hash is known, like Contents.Fetch.
+	// earlier lists the hashes of other copies, whose chunks needn't be downloaded again. Default:
+	// it fails.
 	FetchVersion func(ctx context.Context, node string, c *tasks.Content, earlier []string) error
 
 	// AskMounts returns why a worker cannot mount one of the directories. It returns the zero value if the worker can, or
 	// does not answer. Default: no worker is asked.
 	AskMounts func(ctx context.Context, node string, mounts []tasks.Mount) tasks.Mismatch
 
-	// AskProjectPath is AskMounts for a task that requires the path of its project. Only dry runs call it. It may be nil.
+	// AskProjectPath returns why a worker can't provide a task's project at the path that the task
+	// requires. Otherwise it behaves like AskMounts. Only dry runs call it. It may be nil.
 	AskProjectPath func(ctx context.Context, node string, t *tasks.Task) tasks.Mismatch
 
 	// CheckNeed returns an error if another agent that may take over the Journal is too old for a job. It is called with
 	// the Master's lock held, so it must not block. Default: it returns nil.
 	CheckNeed func(release.Need) error
 
-	// DeferNew makes submissions wait for Resume, as they wait for workers. The agent may have to give
-	// its queue away until then, and they must not be in it.
+	// DeferNew makes submissions wait for Resume, in the same way as they wait for workers. Until
+	// then, the agent may have to give up its queue, which must not contain new submissions.
 	DeferNew bool
 
 	// MayBeCopy says that another host may be running the same journal, until Resume is called. Meanwhile, tasks
@@ -119,17 +126,22 @@ type Config struct {
 	// call the Master.
 	Changed func(tasks.Result)
 
-	// Jobs may be nil if no job waits for one of another node, or takes files of another.
+	// Jobs gives access to the jobs of any node. It may be nil if no job waits for a job on another
+	// node, or uses another job's files.
 	Jobs Jobs
-	// TempFiles may be nil. A task then fails if it misses a temporary file.
+	// TempFiles replaces lost temporary files. If it is nil, a task fails when one of its temporary
+	// inputs is missing.
 	TempFiles TempFiles
-	// TravelTime returns what the distance of the owner of a job adds to the time limit of Jobs.State. It may be nil.
+	// TravelTime returns extra time to allow for Jobs.State, based on how far away the job's owner
+	// is. It may be nil.
 	TravelTime func(job tasks.ID) time.Duration
-	// OwnerRelease returns the release of the present member that owns a job, or release.Any. It must not block, and may be nil.
+	// OwnerRelease returns the release of the member that owns a job, or release.Any if that member
+	// isn't present. It must not block, and may be nil.
 	OwnerRelease func(job tasks.ID) release.Number
 	// WasRemoved reports whether a node was shut out of the pool. Its results are then not reused. It may be nil.
 	WasRemoved func(node string) bool
-	// Now returns the time of the wall clock, for jobs that start at a time, and for running times. Default: time.Now.
+	// Now returns the wall-clock time, which is used for scheduled starts and running times.
+	// Default: time.Now.
 	Now func() time.Time
 	// RestoreZone corrects the zone of a stored schedule without tasks.Start.ExactZone, see calendar.RestoreZone.
 	// Default: the stored zone applies.

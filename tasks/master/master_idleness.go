@@ -2,7 +2,8 @@ package master
 
 import "time"
 
-// Duty returns why the master is still needed, or "", and when its last task has ended.
+// Duty returns why the master is still needed, or "" if it is idle. It also returns when the last
+// task ended.
 func (m *Master) Duty() (duty string, lastEnd time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -50,7 +50,7 @@ func compareCount(name string, counter, counted int) error {
 	return fmt.Errorf("the counter of %s is %d, but there are %d", name, counter, counted)
 }
 
-// checkPlace verifies that t is in the place of its phase, and in no other.
+// checkPlace verifies that t is in the data structure that belongs to its phase, and in no other.
 func (t *task) checkPlace() error {
 	places := t.places()
 	want := t.phase
@@ -73,7 +73,7 @@ func (t *task) checkPlace() error {
 	return nil
 }
 
-// places returns a phase for each part that has t.
+// places returns the phases whose data structures currently contain t.
 func (t *task) places() (places []life.Phase) {
 	add := func(place life.Phase, isThere bool) {
 		if isThere {
@@ -88,7 +88,7 @@ func (t *task) places() (places []life.Phase) {
 	add(life.Accepting, t.run.phase == life.RunAccepting && !t.hasEnded())
 	add(life.Blocked, isInPacing)
 	add(life.Blocked, t.extra != nil && t.extra.blocker != nil)
-	add(life.Queued, t.hasEntry() && t.open == nil) // beside open attempts, the entry is for a further one
+	add(life.Queued, t.hasEntry() && t.open == nil) // with open attempts, a queued entry is for a further attempt
 	add(life.Sent, t.open != nil && !keepsSeatUntilEnd)
 	add(life.Ending, t.phase == life.Ending)
 	add(life.Ended, t.result != nil)
@@ -108,7 +108,7 @@ func (t *task) checkAttempts() error {
 	return nil
 }
 
-// checkSeats verifies that only open attempts and unsent tasks take room on w.
+// checkSeats verifies that only open attempts and unsent tasks occupy w.
 func (w *worker) checkSeats() error {
 	for seat := range w.Tasks() {
 		t := taskOf(seat)
@@ -157,7 +157,7 @@ type census struct {
 
 // runCensus is the recount of one run.
 type runCensus struct {
-	states Counts // of the tasks in memory
+	states Counts // counts only the tasks in memory
 	paced  int
 	onDisk int
 }
@@ -173,7 +173,8 @@ func (m *Master) takeCensusLocked() *census {
 	return c
 }
 
-// addRun counts what r has apart from its tasks in memory, once.
+// addRun returns the census of r. On the first call for r, it also counts the run's tasks that are
+// only on disk.
 func (c *census) addRun(r *Run) *runCensus {
 	if counted := c.runs[r]; counted != nil {
 		return counted

@@ -13,10 +13,11 @@ import (
 // A function whose name ends in Locked never releases the lock, so no other goroutine changes the state while it runs.
 // The only exception is waitLocked, which only the function that has taken the lock may call.
 
-// forever is the limit of a wait that has none.
+// forever is the timeout for a wait without a time limit.
 const forever = time.Duration(math.MaxInt64)
 
-// bell wakes goroutines that wait. Master.mu guards it.
+// bell wakes all goroutines that are waiting for an event, like a condition variable that works in
+// a select. Master.mu guards it.
 type bell struct{ c chan struct{} }
 
 func (b *bell) ring() {
@@ -34,7 +35,8 @@ func (b *bell) listen() <-chan struct{} {
 	return b.c
 }
 
-// sleep returns when rung is closed, the time is over, or the Master is closed. rung may be nil. The error is that of ctx.
+// sleep waits until rung is closed, atMost has passed, the Master is closed or ctx ends. rung may
+// be nil. It only returns an error if ctx has ended.
 func (m *Master) sleep(ctx context.Context, rung <-chan struct{}, atMost time.Duration) error {
 	var over <-chan time.Time
 	if atMost != forever {
@@ -67,19 +69,22 @@ func (m *Master) waitLocked(ctx context.Context, b *bell) error {
 	return m.sleep(ctx, rung, forever)
 }
 
-// pause is what an operation must wait for before its next step.
+// pause lets a function that holds Master.mu ask its caller to wait without the lock, and then call
+// it again. See stepwise.
 type pause struct {
 	wait      func(context.Context) error // runs without the lock
-	endLocked func()                      // runs after that, also after an error; may be nil
+	endLocked func()                      // runs after wait, even if it failed; may be nil
 }
 
-// pauseLocked returns a pause until b rings, for a limited time.
+// pauseLocked returns a pause that lasts until b rings, or for atMost.
 func (m *Master) pauseLocked(b *bell, atMost time.Duration) *pause {
 	rung := b.listen()
 	return &pause{wait: func(ctx context.Context) error { return m.sleep(ctx, rung, atMost) }}
 }
 
-// stepwise runs an operation that may have to wait. It calls stepLocked until that returns no pause, or a pause fails.
+// stepwise runs an operation that may have to wait. It calls stepLocked under the lock, and waits
+// without the lock for any pause that it returns. It repeats this until stepLocked returns no
+// pause, or a pause fails.
 func (m *Master) stepwise(ctx context.Context, stepLocked func() (*pause, error)) error {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -104,9 +109,11 @@ func (m *Master) stepwise(ctx context.Context, stepLocked func() (*pause, error)
 }
 
 const (
-	// smallMaster is the number of tasks and workers up to which each event is checked.
+	// smallMaster is the number of tasks and workers up to which the invariants are checked on
+	// every unlock.
 	smallMaster = 64
-	// checkedPerEvent is how many tasks and workers of a larger master are checked for one event, on average.
+	// checkedPerEvent is the average number of tasks and workers that a larger master checks per
+	// unlock.
 	checkedPerEvent = 4
 )
 
@@ -116,11 +123,12 @@ var checksEnabled atomic.Bool
 // inconsistent. It is for tests and simulations.
 func EnableChecks() { checksEnabled.Store(true) }
 
-// checkedMutex is the lock of a Master. Its release ends an event: other goroutines see the state from then on.
+// checkedMutex is the lock of a Master. If checks are enabled, Unlock verifies the Master's
+// invariants before other goroutines can see its state.
 type checkedMutex struct {
 	sync.Mutex
-	checked *Master // nil: checks are off
-	skips   int     // events until the next check
+	checked *Master // nil if checks are disabled
+	skips   int     // unlocks until the next check
 }
 
 func (mu *checkedMutex) Unlock() {
@@ -138,7 +146,8 @@ func (mu *checkedMutex) checkIfDue() {
 
 	m := mu.checked
 	if err := m.checkLocked(); err != nil {
-		// The caller may be a handler that recovers, or may wait for the lock in a deferred call.
+		// Panic in a new goroutine, because the caller may be a handler that recovers, or may wait
+		// for the lock in a deferred call.
 		go panic(fmt.Sprintf("master: %v\n\nafter this event:\n%s", err, debug.Stack()))
 		select {}
 	}

@@ -12,16 +12,18 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// store has the tasks and runs in memory. Master.mu guards it.
+// store indexes the tasks and runs that are in memory. Master.mu guards it.
 type store struct {
 	cfg   *Config
 	tasks map[tasks.ID]*task
-	// runs has no run with a single task whose id follows the id of the run. This saves memory for millions of runs.
+	// runs indexes the runs by id. To save memory with millions of runs, it omits single-task runs
+	// whose task id directly follows the run id. store.run finds those through their task.
 	runs map[tasks.ID]*Run
-	// lists has queued, running and ended tasks, except ephemeral ones and those whose end only the journal lists.
+	// lists contains the queued, running and ended tasks. It omits ephemeral tasks, and ended tasks
+	// that are listed from the journal instead.
 	lists [3]sortedTasks
-	// ended has the ended tasks in memory, the oldest first. The oldest are removed if they are too many or take too much
-	// memory.
+	// ended contains the ended tasks that are still in memory, oldest first. The oldest are removed
+	// when there are too many, or they use too much memory.
 	ended      []*task
 	endedBytes int64
 }
@@ -35,7 +37,7 @@ func newStore(cfg *Config) store {
 	}
 }
 
-// addRun adds r, whose tasks are in the store.
+// addRun indexes r. Its tasks must already be in the store.
 func (s *store) addRun(r *Run) {
 	if len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
 		s.runs[r.id] = r
@@ -59,7 +61,8 @@ func (s *store) attempt(l *wire.Link, k wire.Key) *attempt {
 	return s.tasks[k.Task].attemptAt(l, k.N)
 }
 
-// attemptAt is store.attempt for a task, which may be nil.
+// attemptAt returns the open attempt of t with the given number, if l is a link that may report on
+// it. Otherwise it returns nil. t may be nil.
 func (t *task) attemptAt(l *wire.Link, number uint32) *attempt {
 	if t == nil {
 		return nil
@@ -113,7 +116,8 @@ func (s *store) keepEnded(t *task) {
 	s.ended = s.ended[n:]
 }
 
-// forgetItem removes the tasks of an item that was removed from the disk, if they are still in memory.
+// forgetItem removes the tasks of a retention item from memory, after the item was removed from the
+// disk.
 func (s *store) forgetItem(e *retention.Item) {
 	if e.Blocks == nil && !slices.ContainsFunc(e.Tasks, func(id tasks.ID) bool { return s.tasks[id] != nil }) {
 		return
@@ -157,7 +161,7 @@ func (t *task) weight() int64 {
 // sortedTasks is a set of tasks in the order of their ids. Master.mu guards it.
 type sortedTasks struct{ *btree.BTreeG[*task] }
 
-// treeDegree is the number of children of a node that makes adding and deleting fastest.
+// treeDegree is the B-tree degree that makes insertion and deletion fastest.
 const treeDegree = 32
 
 func newSortedTasks() sortedTasks {

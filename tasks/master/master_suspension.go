@@ -1,7 +1,7 @@
 package master
 
-// Suspend assigns no more tasks until it is called with "". Lists show why the tasks wait. Attempts that workers
-// have continue.
+// Suspend stops assigning tasks to workers, until it is called with "". Lists show why as the
+// reason for waiting. Attempts that workers already have continue.
 func (m *Master) Suspend(why string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -41,14 +41,14 @@ func (m *Master) StoredOpenRuns() int {
 	for _, r := range m.runs {
 		note(r)
 	}
-	for _, t := range m.tasks { // m.runs lacks most runs of one task
+	for _, t := range m.tasks { // m.runs omits most single-task runs
 		note(t.run)
 	}
 	return len(open)
 }
 
-// Unsettled returns how many tasks workers have, and how many open runs are only in memory, so that a restart
-// would lose them.
+// Unsettled returns how many tasks are assigned to workers, and how many open runs exist only in
+// memory and would be lost in a restart.
 func (m *Master) Unsettled() (sent, memory int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

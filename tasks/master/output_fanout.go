@@ -3,8 +3,8 @@ package master
 // followers are the followers of a run. Master.mu guards them.
 type followers map[*Follower]struct{}
 
-// leaveOutput is called before another attempt of t is shown. A follower that has not read all output of
-// the present one keeps a reference to that output.
+// leaveOutput is called before clients switch to another attempt of t. It gives each follower that
+// hasn't read all of the current attempt's output a reference to that output.
 func (fs followers) leaveOutput(t *task) {
 	for f := range fs {
 		c := f.cursors[t]

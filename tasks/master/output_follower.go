@@ -19,7 +19,7 @@ type EventType uint8
 const (
 	EventStarted EventType = iota + 1
 	EventOutput            // the task wrote something
-	EventAgain             // another attempt is shown, from its beginning; the output of the one before no longer counts
+	EventAgain             // clients now see another attempt, from its beginning; discard the earlier output
 	EventResult            // the task has ended
 	EventNotice            // a message for people about the run; only after Notify
 )
@@ -30,55 +30,60 @@ type Event struct {
 	Task     tasks.ID
 	Retry    tasks.ID // see tasks.Result; only from a JobFollower
 	Index    int
-	Worker   string // name
+	Worker   string // the worker's name
 	WorkerID string
 	Attempt  uint32
-	Stream   wire.Stream     // of EventOutput
-	Output   []byte          // of EventOutput; the receiver may keep it
-	Cut      int64           // of EventOutput: bytes missing before Output, or inside it between the head and the tail of a stream
-	Result   *tasks.Result   // of EventResult; not to be changed
-	Text     string          // of EventNotice: one line
-	Progress *tasks.Progress // of an EventNotice that replaces an earlier one
-	Detach   DetachStep      // of an EventNotice about tasks.Change.Detach
-	Failed   bool            // of EventAgain: the attempt before has failed, and Options.Retry runs the task again
+	Stream   wire.Stream     // set for EventOutput
+	Output   []byte          // set for EventOutput; the receiver may keep it
+	Cut      int64           // for EventOutput, the number of bytes missing before Output, or between its head and tail
+	Result   *tasks.Result   // set for EventResult; must not be modified
+	Text     string          // set for EventNotice; a single line
+	Progress *tasks.Progress // set for an EventNotice that replaces an earlier one
+	Detach   DetachStep      // set for an EventNotice about tasks.Change.Detach
+	Failed   bool            // for EventAgain, true if the previous attempt failed and Options.Retry applies
 }
 
-// Follower receives all output and the results of the tasks of a run. The events of each task are in
-// order. While the follower of a submission does not call Next, tasks that write more than their window have to wait.
-// Later followers of a stored run delay no task. Only
-// one goroutine at a time may use a Follower, which must be closed.
+// Follower receives all output and results of a run's tasks. The events of each task arrive in
+// order.
+//
+// If the submitter's follower stops calling Next, tasks have to wait once they have filled their
+// output window. Followers that attach to a stored run later never delay a task.
+//
+// A Follower must be closed, and only one goroutine may use it at a time.
 type Follower struct {
 	run     *Run // constant
 	all     bool // constant: it follows all tasks of the run, including tasks that are added later
-	watches bool // see output_latefollower.go; Master.mu guards it
+	watches bool // it reads transcripts at its own pace (output_latefollower.go); Master.mu guards it
 
 	// guarded by Master.mu
-	queue       []*cursor   // of tasks with new events
+	queue       []*cursor   // cursors of the tasks with new events
 	notices     []notice    // notices that Next has not returned yet
 	left        int         // number of tasks whose result Next has not returned yet
-	resultsRead uint32      // that Next has returned after their whole output
+	resultsRead uint32      // number of results that Next has returned after their complete output
 	muted       bool        // Mute was called
 	closed      bool        // Close was called
-	abridges    bool        // see Abridge
-	lagged      bool        // see ErrLagged
-	inOrder     bool        // see keepOrder
-	changed     bell        // rings for Next
-	noticeTimer *time.Timer // see Notify; nil: it wants no notices
+	abridges    bool        // Abridge was called
+	lagged      bool        // it missed output, so Next ends with ErrLagged
+	inOrder     bool        // keepOrder was called
+	changed     bell        // wakes Next
+	noticeTimer *time.Timer // set by Notify; nil if the follower wants no notices
 	cursors     map[*task]*cursor
 	past        pastTasks
 }
 
-// pastTasks has the tasks of a durable batch whose results a follower reads from the journal.
+// pastTasks tracks a follower's progress through the results of a durable batch that it reads from
+// the journal.
 type pastTasks struct {
-	blocks []retention.Block // if loaded is set, those of the tasks that have ended; otherwise the cancelled ones
-	next   int               // the next task of the first block
-	synced bool              // the journal has stored all earlier records for which it has room
-	awaits uint32            // the journal has all ends that count after this many lateFlushes
-	known  uint32            // how many ends count: later ones are of tasks that the follower has a cursor for
+	blocks []retention.Block // blocks left to read: their ended tasks if Loaded is set, otherwise the cancelled ones
+	next   int               // position of the next task in the first block
+	synced bool              // the journal has stored all earlier records that fit on the disk
+	awaits uint32            // number of lateFlushes after which all these results are in the journal
+	known  uint32            // number of results to read; the follower has cursors for later ones
 	err    error             // why the first missing result could not be read
 }
 
-// maxPastBytes is the size from which no more results are read from the journal until these were returned.
+// maxPastBytes limits how many bytes of results a follower reads from the journal before Next has
+// to return them.
 const maxPastBytes = 1 << 20
 
 // cursor is the position of a follower in the events of one task. Master.mu guards it.
@@ -87,7 +92,7 @@ type cursor struct {
 	attempt       uint32
 	offset        uint64          // the follower has the output of the attempt up to this offset
 	backlog       []output.Chunk  // output from before the task was followed, returned first
-	previous      *output.Attempt // output of attempt, if another was shown before all of it was read; else nil
+	previous      *output.Attempt // unread output of attempt, if clients have switched to another; else nil
 	queued        bool            // in Follower.queue
 	startReturned bool            // Next has returned the start of attempt
 	done          bool            // Next has returned the result
@@ -97,16 +102,18 @@ type cursor struct {
 	watching
 }
 
-// followLocked attaches a new follower to the tasks ts of the run. With watches, it delays no task if it can read transcripts.
-// Otherwise it gets the first and the last part of earlier output. With all, it also follows tasks that are added later; ts are then all
-// present tasks.
+// followLocked attaches a new follower to the tasks ts of r.
+//
+// If watches is set and the run keeps transcripts, the follower reads those and never delays a
+// task. Otherwise it only gets the head and tail of earlier output. If all is set, it also follows
+// tasks that are added later, and ts must contain all current tasks.
 func (r *Run) followLocked(ts []*task, all, watches bool) *Follower {
 	f := &Follower{run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
 
 	f.watches = watches && r.transcribes()
 
 	b := r.batch
-	past := all && b != nil && b.hasStoredTasksLocked() // the journal has the tasks that have ended
+	past := all && b != nil && b.hasStoredTasksLocked() // ended tasks are read from the journal
 	for _, t := range ts {
 		if !past || !t.state().Final() {
 			f.addTaskLocked(t)
@@ -134,7 +141,7 @@ func (r *Run) followLocked(ts []*task, all, watches bool) *Follower {
 	return f
 }
 
-// addTaskLocked adds a task that is in memory.
+// addTaskLocked makes f follow t, which is in memory.
 func (f *Follower) addTaskLocked(t *task) {
 	c := &cursor{t: t, attempt: t.shown}
 	f.cursors[t] = c
@@ -156,8 +163,9 @@ func (f *Follower) addTaskLocked(t *task) {
 	}
 }
 
-// readPastLocked returns the next step that reads results from the journal. It returns nil if there are none, or if their
-// records wait for room on the disk.
+// readPastLocked returns a function that performs the next step of reading results from the
+// journal, and must be called without the lock. It returns nil if no results are left, or if their
+// records are waiting for disk space.
 func (f *Follower) readPastLocked() (load func()) {
 	if len(f.past.blocks) == 0 || f.run.m.closed {
 		return nil
@@ -203,7 +211,7 @@ func (f *Follower) loadPast(block retention.Block) {
 		}
 	}
 
-	if err != nil { // Run.Results cannot return it
+	if err != nil { // log it, because Run.Results can't return errors
 		m.cfg.log().Error("tasks: results cannot be read", "run", f.run.id, "err", err)
 	}
 
@@ -275,8 +283,8 @@ type notice struct {
 	detach   DetachStep
 }
 
-// noticeLocked sends a line to the followers of r that want notices. It does nothing if the run
-// already had a notice with the same key.
+// noticeLocked sends a one-line message to the followers of r that want notices. It does nothing if
+// a notice with the same key was already sent for r.
 func (r *Run) noticeLocked(key, text string) {
 	if r.extra != nil && r.extra.noticed[key] {
 		return
@@ -296,8 +304,9 @@ func (r *Run) noticeLocked(key, text string) {
 	}
 }
 
-// Next waits for the next event. It returns io.EOF after the result of the last task, and
-// ErrClosed if the agent is closed before. If results cannot be read from the journal, that error follows the other stored results.
+// Next waits for the next event. It returns io.EOF after the result of the last task, or ErrClosed
+// if the Master is closed first. If some results can't be read from the journal, it returns that
+// error after the other stored results.
 func (f *Follower) Next(ctx context.Context) (Event, error) {
 	for {
 		e, load, err := f.nextInMemory(ctx)
@@ -308,7 +317,8 @@ func (f *Follower) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// nextInMemory is Next, unless the next event is on disk. It then returns the function that reads it, without the lock.
+// nextInMemory implements Next for events that are in memory. If the next event is on disk, it
+// returns a function that loads it instead, which must be called without the lock.
 func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err error) {
 	f.run.m.mu.Lock()
 	defer f.run.m.mu.Unlock()
@@ -364,7 +374,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	if c.done {
 		return Event{}, false
 	}
-	if t.isReused() && !t.state().Final() { // it starts and ends in one step
+	if t.isReused() && !t.state().Final() { // a reused task starts and ends in one step
 		return Event{}, false
 	}
 
@@ -525,7 +535,7 @@ func (f *Follower) Close() {
 		t.updateWindows()
 		if t.state().Final() {
 			ended++
-			f.run.m.retention.Delivered(t.ID) // only a task outside the journal is an item by itself
+			f.run.m.retention.Delivered(t.ID) // only tasks that aren't in the journal have their own retention item
 		}
 	}
 

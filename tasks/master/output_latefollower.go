@@ -8,26 +8,29 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 )
 
-// A follower that is attached after the submission only watches, if the run has transcripts. It reads these at its own
-// pace, and no task waits for it.
+// If a run keeps transcripts, a follower that attaches after the submission is a watcher. It reads
+// the transcripts at its own pace, and tasks never wait for it.
 
-// ErrLagged takes the place of io.EOF for a follower that has missed new output.
+// ErrLagged is returned by Follower.Next instead of io.EOF if the follower has missed some live
+// output.
 var ErrLagged = errors.New("some output was lost, because it was read too slowly and the agent had no space to keep it; hint: read it faster, or write it to an -out file")
 
-// watching is the part of a cursor that only a watcher uses.
+// watching contains the fields of a cursor that are only used for reading transcripts.
 type watching struct {
 	reader     output.Reader
-	attachedAt uint64 // the offset of the attempt when the follower was attached
+	attachedAt uint64 // how much output the attempt had when the follower attached
 	hadEnded   bool   // the task had ended by then
-	caughtUpAt uint64 // its offset at the last call of catchUpLocked
-	skips      bool   // the next read uses head and tail
-	rereads    bool   // the follower is no watcher, but has turned to an attempt whose beginning only the transcript has
+	caughtUpAt uint64 // how much output it had at the last call of catchUpLocked
+	skips      bool   // the next read returns only the head and tail
+	rereads    bool   // a normal follower is reading an attempt's beginning from the transcript
 }
 
-// takesChunks reports whether attempts keep their output in memory until f has read it.
+// takesChunks reports whether f reads live output, which attempts must keep in memory until f has
+// read it.
 func (f *Follower) takesChunks() bool { return !f.muted && !f.watches }
 
-// refillLocked gives the cursor of a watcher its next output. If that is on disk, it returns the function that reads it.
+// refillLocked puts the next output from the transcript into c.backlog. If that output is on disk,
+// it returns a function that loads it instead.
 func (f *Follower) refillLocked(c *cursor) (load func()) {
 	t := c.t
 	if f.muted || c.done || len(c.backlog) > 0 {
@@ -51,7 +54,8 @@ func (f *Follower) refillLocked(c *cursor) (load func()) {
 	return f.readLocked(c, t.output)
 }
 
-// rereadLocked is refillLocked for other followers. They return to the chunks in memory at the end of the transcript.
+// rereadLocked refills the cursor of a normal follower that has to catch up from the transcript. At
+// the end of the transcript, the follower returns to the output in memory.
 func (f *Follower) rereadLocked(c *cursor) (load func()) {
 	if !c.rereads || c.attempt != c.t.shown {
 		return nil
@@ -65,7 +69,7 @@ func (f *Follower) rereadLocked(c *cursor) (load func()) {
 	return load
 }
 
-// hasWholeTranscript reports whether the shown output of t has a transcript that lacks nothing.
+// hasWholeTranscript reports whether the attempt of t that clients see has a complete transcript.
 func (t *task) hasWholeTranscript() bool {
 	if t.output == nil {
 		return false
@@ -79,7 +83,8 @@ func hasCut(chunks []output.Chunk) bool {
 	return slices.ContainsFunc(chunks, func(p output.Chunk) bool { return p.Cut > 0 })
 }
 
-// readLocked is refillLocked for the output of one attempt, which may be nil.
+// readLocked puts the next part of o into c.backlog, or returns a function that loads it from disk.
+// o may be nil.
 func (f *Follower) readLocked(c *cursor, o *output.Attempt) (load func()) {
 	if o == nil {
 		return nil
@@ -127,7 +132,8 @@ func (f *Follower) loadSegment(c *cursor, stored *tasks.Content) {
 	}
 }
 
-// catchUpLocked continues with the head and the tail of o.
+// catchUpLocked advances c to the end of o using only the head and tail in memory. It marks the
+// follower as lagged if that skips live output.
 func (f *Follower) catchUpLocked(c *cursor, o *output.Attempt) {
 	if c.caughtUpAt == o.Received {
 		return
@@ -156,7 +162,8 @@ func (c *cursor) setBacklog(chunks []output.Chunk) {
 	}
 }
 
-// Abridge limits the output so far to the head and the tail of each stream. It is called before Next.
+// Abridge limits the output that was written so far to the head and tail of each stream. Call it
+// before Next.
 func (f *Follower) Abridge() {
 	f.run.m.mu.Lock()
 	defer f.run.m.mu.Unlock()
@@ -167,7 +174,8 @@ func (f *Follower) Abridge() {
 	}
 }
 
-// HasTranscripts reports whether f reads its present tasks from transcripts that lack nothing.
+// HasTranscripts reports whether f reads from transcripts, and all of its current tasks have
+// complete ones.
 func (f *Follower) HasTranscripts() bool {
 	f.run.m.mu.Lock()
 	defer f.run.m.mu.Unlock()

@@ -10,25 +10,28 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A task keeps the output of its last attempts that did not count. It has them in memory for as long as it is in the
-// store, and in one record of the journal, which goes with its result.
+// A task keeps the output of its last few attempts that didn't produce its result. That output
+// stays in memory as long as the task does. It is also stored in one journal record, which is
+// removed together with the result.
 
 const (
-	// maxPastOutputBytes is the size of a task's past outputs from which the older ones are shortened.
+	// maxPastOutputBytes is the total size of a task's past outputs above which the older ones are
+	// shortened.
 	maxPastOutputBytes = 2 << 20
 
-	// A shortened output has this much of the beginning and of the end of each stream.
+	// A shortened output keeps this much of the head and tail of each stream.
 	shortHeadBytes = 4 << 10
 	shortTailBytes = 28 << 10
 )
 
-// ErrNoAttempt is the error for an attempt that a task has not had, or no longer lists.
+// ErrNoAttempt is returned for an attempt that a task never had, or no longer lists.
 var ErrNoAttempt = errors.New("no such attempt")
 
-// pastOutputs are the outputs of a task's attempts that did not count, in the order of their ends.
+// pastOutputs are the outputs of a task's earlier attempts, in the order in which the attempts
+// ended.
 type pastOutputs []record.PastOutput
 
-// bytes returns their size in memory.
+// bytes returns the size of the outputs in memory.
 func (ps pastOutputs) bytes() (n int64) {
 	for i := range ps {
 		n += int64(len(ps[i].Stdout) + len(ps[i].Stderr) + len(ps[i].Order))
@@ -36,7 +39,7 @@ func (ps pastOutputs) bytes() (n int64) {
 	return n
 }
 
-// blocks returns the approximate size of their record, see recordBlocks.
+// blocks returns the approximate size of the outputs' journal record, in blockBytes.
 func (ps pastOutputs) blocks() uint32 {
 	if len(ps) == 0 {
 		return 0
@@ -53,7 +56,8 @@ func (ps pastOutputs) of(n uint32) *record.PastOutput {
 	return &ps[i]
 }
 
-// with returns a new list that ends with p, within the limits.
+// with returns a copy of ps with p appended. It drops or shortens older outputs to stay within the
+// limits.
 func (ps pastOutputs) with(p record.PastOutput) pastOutputs {
 	ps = slices.DeleteFunc(slices.Clone(ps), func(old record.PastOutput) bool { return old.N == p.N })
 	ps = append(ps, p)
@@ -75,8 +79,9 @@ func (t *task) pastOutputs() pastOutputs {
 	return t.extra.pastOutputs
 }
 
-// keepPastOutput keeps the output of attempt n of t, which has ended on w and does not count. o may be nil. The call may
-// come after the end of t, and a second one for an attempt replaces its output.
+// keepPastOutput stores o, the output of attempt n of t, which ended on w without producing the
+// result. o may be nil. It may be called after t has ended, and a second call for the same attempt
+// replaces the output.
 func (t *task) keepPastOutput(n uint32, w *worker, o *output.Attempt) {
 	m := t.run.m
 	isStored := m.tasks[t.ID] == t && !t.run.Options.Ephemeral
@@ -90,7 +95,7 @@ func (t *task) keepPastOutput(n uint32, w *worker, o *output.Attempt) {
 	before := t.pastOutputs()
 	after := before.with(record.PastOutputOf(&stored))
 	t.allocExtra().pastOutputs = after
-	if t.result != nil { // the store has counted its weight
+	if t.result != nil { // the store has already counted the task's size
 		m.store.endedBytes += after.bytes() - before.bytes()
 	}
 
@@ -171,7 +176,8 @@ func (m *Master) AttemptOutput(id tasks.ID, n uint32) ([]Event, error) {
 	return events, nil
 }
 
-// outputInMemory returns the worker and the output of an attempt that runs or did not count, or nil.
+// outputInMemory returns the worker and output of a running or past attempt, or nil if they aren't
+// in memory.
 func (m *Master) outputInMemory(id tasks.ID, n uint32) *tasks.Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,12 +16,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// The result of a task has the head and the tail of its output. If that leaves bytes out, a durable task also keeps a
-// transcript, in blobs. Transcripts have a share of the disk and of the retention. Unlike files, they never make a task wait.
+// A task's result contains only the head and tail of its output. If that leaves anything out, a
+// durable task also keeps a complete transcript in blobs. Transcripts may only use a share of the
+// disk and of the retention limit. Unlike output files, they never make a task wait for space.
 
 // outputContents is a Contents that can store transcripts.
 type outputContents interface {
-	// Keep stores bytes, and holds them.
+	// Keep stores the bytes as a blob, and holds it.
 	Keep(context.Context, []byte) (tasks.Content, error)
 	FreeBytes() int64
 }
@@ -30,14 +31,14 @@ type outputContents interface {
 type transcript struct {
 	output.Transcript
 	task, run tasks.ID
-	isUnread  bool // no client has had it
+	isUnread  bool // no client has read it yet
 
-	isKept  bool // its task has ended with this output
-	writing bool // a goroutine stores its segments
-	written bell // rings when that ends
+	isKept  bool // its task has ended, and this is the final attempt's output
+	writing bool // a goroutine is storing its segments
+	written bell // rings when that goroutine ends
 }
 
-// transcripts has those that take space, or are about to. Master.mu guards it.
+// transcripts indexes the transcripts that use disk space, or are about to. Master.mu guards it.
 type transcripts struct {
 	all   map[*transcript]bool
 	kept  map[tasks.ID]map[tasks.ID]*transcript // by run and task
@@ -64,7 +65,8 @@ func (r *Run) transcribes() bool {
 	return r.durable && canStore
 }
 
-// beginTranscript is called at the first output of a.
+// beginTranscript creates the transcript of a, if its run keeps them. It is called at the attempt's
+// first output.
 func (a *attempt) beginTranscript() {
 	if r := a.t.run; r.transcribes() {
 		x := &transcript{task: a.t.ID, run: r.id}
@@ -80,7 +82,7 @@ func (a *attempt) transcript() *transcript {
 	return a.extra.transcript
 }
 
-// needsTranscript reports whether a has output that only its transcript can keep.
+// needsTranscript reports whether a has a transcript, and more output than fits in its result.
 func (a *attempt) needsTranscript() bool { return a.transcript() != nil && a.output.IsAbridged() }
 
 // outrunsDisk reports whether the worker of a must wait until more of the transcript is stored.
@@ -125,7 +127,8 @@ func (a *attempt) writeTranscript(x *transcript) {
 	m.saveTranscriptLocked(x)
 }
 
-// compressorLocked saves time on output that a client prints at once, whose stored copy is seldom read. It saves room on any other.
+// compressorLocked chooses the compression for the transcripts of r. Output that a client prints at
+// once is seldom read again, so it gets fast compression. All other output gets strong compression.
 func (r *Run) compressorLocked() func([]byte) []byte {
 	_, isReplicated := r.m.cfg.Journal.(replicatedJournal)
 	isRoomTight := r.m.transcripts.bytes > r.m.retention.Limits().Bytes/8
@@ -156,7 +159,8 @@ func (m *Master) storeSegment(x *transcript, segment []byte) (tasks.Content, err
 	return store.Keep(m.ctx, segment)
 }
 
-// makeRoomForOutputLocked reports whether x may grow by n bytes, with some free bytes on the disk.
+// makeRoomForOutputLocked reports whether x may grow by n bytes, given free bytes of disk space. It
+// removes other stored output if necessary and allowed.
 func (m *Master) makeRoomForOutputLocked(x *transcript, n, free int64) bool {
 	kept := m.retention
 	missing, mayDisplace := kept.Limits().OutputShortage(kept.Usage(), x.Bytes(), n, free)
@@ -182,7 +186,7 @@ func (m *Master) addSegmentLocked(x *transcript, c tasks.Content, err error) {
 		if !m.closed {
 			m.cfg.log().Warn("tasks: the middle of an output is not stored", "task", x.task, logs.Quoted("cause", err))
 		}
-	case x.IsCut: // meanwhile
+	case x.IsCut: // it was cut while the segment was being stored
 		m.cfg.Contents.Discard(&c)
 	default:
 		x.SetStored(c)
@@ -190,12 +194,13 @@ func (m *Master) addSegmentLocked(x *transcript, c tasks.Content, err error) {
 	}
 }
 
-// awaitTranscript returns when the output of a, which has a result, is stored. The worker must keep it until then.
+// awaitTranscript waits until the transcript of the finished attempt a is stored. The worker must
+// keep the output until then.
 func (a *attempt) awaitTranscript(ctx context.Context) {
 	m := a.t.run.m
 	var unsynced []*tasks.Content
 
-	m.stepwise(ctx, func() (*pause, error) { // after an error, the rest is stored after the end of the task
+	m.stepwise(ctx, func() (*pause, error) { // after an error, the rest is stored once the task has ended
 		x := a.transcript()
 		if !a.needsTranscript() {
 			return nil, nil
@@ -220,7 +225,8 @@ func (a *attempt) awaitTranscript(ctx context.Context) {
 	}
 }
 
-// keepTranscript is called when t ends, before its end is recorded.
+// keepTranscript keeps the transcript of the final attempt of t, if the result needs it. It is
+// called when t ends, before the result is recorded.
 func (t *task) keepTranscript() {
 	a := t.shownAttempt()
 	if a == nil || !a.needsTranscript() || !t.run.ledger.wantsExtras() {
@@ -235,7 +241,8 @@ func (t *task) keepTranscript() {
 	t.run.m.saveTranscriptLocked(x)
 }
 
-// adoptTranscript gives t, which is about to end, the held segments of another task.
+// adoptTranscript gives t, which is about to end, the transcript of another task. The caller must
+// already hold its segments.
 func (t *task) adoptTranscript(held []record.File) {
 	if len(held) == 0 {
 		return
@@ -279,7 +286,8 @@ func (m *Master) noteIfDeliveredLocked(x *transcript) {
 	}
 }
 
-// outputWasRead is called when a follower has had all stored output of t, which has ended.
+// outputWasRead marks the transcript of the ended task t as read. It is called when a follower has
+// received all its stored output.
 func (t *task) outputWasRead() {
 	if x := t.run.m.transcripts.kept[t.run.id][t.ID]; x != nil && x.isUnread {
 		x.isUnread = false
@@ -287,7 +295,8 @@ func (t *task) outputWasRead() {
 	}
 }
 
-// dropTranscriptsLocked removes transcripts that may go, the largest first, until it has freed n bytes. It returns how many.
+// dropTranscriptsLocked removes transcripts for which mayGo is true, largest first, until it has
+// freed n bytes. It returns the number of bytes freed.
 func (m *Master) dropTranscriptsLocked(n int64, why tasks.RemovalReason, mayGo func(*transcript) bool) (freed int64) {
 	sizes := map[*transcript]int64{}
 	for x := range m.transcripts.all {
@@ -307,7 +316,7 @@ func (m *Master) dropTranscriptsLocked(n int64, why tasks.RemovalReason, mayGo f
 	return freed
 }
 
-// dropTranscriptLocked removes x. Its task keeps the head and the tail.
+// dropTranscriptLocked removes x. Its task keeps the head and tail of the output.
 func (m *Master) dropTranscriptLocked(x *transcript) {
 	ts := &m.transcripts
 	ts.bytes -= x.Bytes()
@@ -326,7 +335,7 @@ func (m *Master) dropTranscriptLocked(x *transcript) {
 	}
 }
 
-// dropTranscriptsOfLocked is called when a run is removed.
+// dropTranscriptsOfLocked removes all transcripts of a run that is being removed.
 func (m *Master) dropTranscriptsOfLocked(run tasks.ID) {
 	for _, x := range m.transcripts.kept[run] {
 		m.dropTranscriptLocked(x)
@@ -334,7 +343,8 @@ func (m *Master) dropTranscriptsOfLocked(run tasks.ID) {
 	delete(m.transcripts.kept, run)
 }
 
-// readTranscripts restores the transcripts. A crash or an older release may have left one without the end of its task.
+// readTranscripts restores the transcripts. It removes those whose task has no result, which a
+// crash or an older release may have left behind.
 func (rs *restore) readTranscripts() {
 	m := rs.m
 	for id, value := range rs.Records(record.KindTranscript, tasks.ID{}) {

@@ -5,8 +5,9 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 )
 
-// A run or a follower may refer to thousands of ended tasks that have left Master.tasks, each with 1
-// MiB of output. So this output is only on disk, and is read for one task at a time.
+// A run or follower may refer to thousands of ended tasks that are no longer in Master.tasks, each
+// with up to 1 MiB of output. That output is therefore kept only on disk, and is read for one task
+// at a time.
 
 // minUnloadBytes is the smallest output that is removed from memory.
 const minUnloadBytes = 4 << 10
@@ -32,7 +33,7 @@ func (t *task) unloadOutput() {
 func (m *Master) resultFor(a snapshot) *tasks.Result {
 	if a.outputOnDisk {
 		full, _, err := m.archive.Task(a.ID)
-		if err != nil { // it was removed from the disk
+		if err != nil { // the task has been removed from the disk
 			return a.Result
 		}
 		a.Result = full

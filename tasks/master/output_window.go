@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// growWindow widens the window of a if that limits its output. taken is the result of takeOutput.
+// growWindow enlarges the flow-control window of a if the window is slowing its output down. taken
+// is the result of takeOutput.
 func (a *attempt) growWindow(l *wire.Link, taken uint64) {
 	m := a.t.run.m
 	window := &a.output.Window
@@ -14,7 +15,8 @@ func (a *attempt) growWindow(l *wire.Link, taken uint64) {
 		return
 	}
 
-	// The smoothed round trip includes the queues that a window fills, so it would grow with the window.
+	// Use the minimum round-trip time. The smoothed one includes the queues that the window fills,
+	// so it would grow with the window.
 	added := window.Adjust(taken, time.Now(), l.MinRTT(), wire.MaxWindowGrowth-m.windowGrowth)
 	if added == 0 {
 		return
@@ -25,14 +27,15 @@ func (a *attempt) growWindow(l *wire.Link, taken uint64) {
 	a.sendWindowSize(l)
 }
 
-// sendWindowSize tells the worker about a window that has grown. Each link begins with wire.Window.
+// sendWindowSize tells the worker the size of the attempt's window, if it has grown. On each new
+// link, the worker starts from wire.Window.
 func (a *attempt) sendWindowSize(l *wire.Link) {
 	if o := a.output; o != nil && o.Window.Growth() > 0 {
 		l.SendWiden(a.key(), uint32(o.Window.Size()))
 	}
 }
 
-// releaseWindow leaves the growth of the window of a to other attempts.
+// releaseWindow returns the growth of a's window to the budget that all attempts share.
 func (a *attempt) releaseWindow() {
 	a.t.run.m.windowGrowth -= a.extra.windowGrowth
 	a.extra.windowGrowth = 0

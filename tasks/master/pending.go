@@ -16,35 +16,38 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// A run is pending while it waits for other jobs (pending_jobwait.go), for its time, or for the workers that its target selects.
-// Its tasks are in no queue until then (run_pacing.go), and a goroutine does the waiting. A pending run for several workers
-// has one task. That becomes the task of the first worker, and the other workers get new ones.
+// A run is pending while it waits for other jobs (pending_jobwait.go), for its start time, or for
+// the workers that its target selects. A goroutine does the waiting, and the run's tasks aren't
+// queued until it is over (run_pacing.go). A pending run for several workers has a single task.
+// That task later goes to the first worker, and the other workers get new tasks.
 //
 // A schedule is a run that stays pending, see timetable.go.
 
 const (
 	clockInterval = timetable.ClockInterval
-	// settleTime is how long the list of workers may still be incomplete after a start.
+	// settleTime is how long the list of workers may still be incomplete after the agent starts.
 	settleTime = 5 * time.Second
 )
 
-// start waits for the conditions of a pending run, and then releases its tasks. For a schedule it starts the runs.
+// start is the state of a run that is or was pending. Its goroutine waits for the run's conditions,
+// and then releases the tasks. For a schedule, it starts the scheduled runs instead.
 type start struct {
 	run *Run // constant
 
 	// guarded by Master.mu
 	record.Start
-	sub  tasks.Submission // of a batch: its target and options
-	spec []byte           // of sub
-	why  []*tasks.Wait    // the jobs that it waits for; if all are nil, it waits for its time or for workers
+	sub  tasks.Submission // for a batch, only the target and options are set
+	spec []byte           // the encoded sub.Task
+	why  []*tasks.Wait    // one for each awaited job; if all are nil, it waits for its time or for workers
 	end  context.CancelFunc
 
-	recoveries *recoveries // nil: no task has missed a temporary file
+	recoveries *recoveries // nil until a task misses a temporary file
 
 	times *timetable.Schedule // nil unless it is a schedule that no longer waits for other jobs
 }
 
-// startRecordLocked returns the part of the record of r, or nil.
+// startRecordLocked returns the stored progress of r's start conditions, or nil if r was never
+// pending.
 func (r *Run) startRecordLocked() *record.Start {
 	if r.extra == nil || r.extra.start == nil {
 		return nil
@@ -52,7 +55,8 @@ func (r *Run) startRecordLocked() *record.Start {
 	return &r.extra.start.Start
 }
 
-// loadStartRecord returns a copy of the progress of a run with a Start, from memory or from the journal.
+// loadStartRecord returns a copy of the progress of r's start conditions, from memory or from the
+// journal.
 func (r *Run) loadStartRecord() (record.Start, error) {
 	var rec record.Start
 	r.m.mu.Lock()
@@ -72,7 +76,8 @@ func (r *Run) loadStartRecord() (record.Start, error) {
 	return *stored.Start, nil
 }
 
-// setStartLocked gives a new or restored run its state. rec may be nil.
+// setStartLocked creates the start of a new or restored run from rec, and holds the files listed
+// there. It does nothing if rec is nil.
 func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte) {
 	if rec != nil {
 		r.allocExtraLocked().start = &start{run: r, Start: *rec, sub: *s, spec: spec, end: func() {}}
@@ -80,7 +85,8 @@ func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte
 	}
 }
 
-// endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
+// endStartLocked is called when r has ended. It stops any waiting for start conditions, and
+// releases the files that r took from other jobs.
 func (r *Run) endStartLocked() {
 	if r.extra == nil {
 		return
@@ -103,7 +109,8 @@ func (r *Run) endStartLocked() {
 	}
 }
 
-// saveLocked writes the record of the run. Attempts are written later, and so after it.
+// saveLocked rewrites the run's record, unless the run is stopped. It doesn't wait, because the
+// records of attempts are written after it anyway.
 func (st *start) saveLocked() {
 	r := st.run
 	if !st.run.m.closed && !r.set.isStopped(r) {
@@ -111,14 +118,15 @@ func (st *start) saveLocked() {
 	}
 }
 
-// beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
+// beginLocked starts a new or restored run. It queues the tasks that may start or, if the run is
+// pending, starts the goroutine that waits for its conditions.
 func (r *Run) beginLocked() {
 	if !r.hasEndedLocked() {
 		r.m.retention.ProtectGivers(r.id, r.Options.Start)
 		r.watchHoldersLocked()
 	}
 	if r.Options.Pace != nil {
-		r.allocExtraLocked() // a restored run may have no paced tasks, and must still halt
+		r.allocExtraLocked() // a restored run may have no paced tasks, but must still be able to halt
 	}
 
 	if r.phase != life.RunPending {
@@ -161,14 +169,15 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 	}
 }
 
-// isWaitingLocked is false if the run was released or stopped, or if the next start of the agent must continue.
+// isWaitingLocked reports whether the run is still pending. It is also false if the run was
+// stopped, or if the Master is closed and the next start must continue the wait.
 func (st *start) isWaitingLocked() bool {
 	r := st.run
 	return !st.run.m.closed && r.phase == life.RunPending && !r.set.isStopped(r)
 }
 
-// awaitConditions returns when the jobs that the run waits for have ended, and its time has come. For a schedule it returns
-// only with an error.
+// awaitConditions waits until the jobs that the run depends on have ended, and its start time has
+// come. For a schedule, it only returns with an error.
 func (st *start) awaitConditions(ctx context.Context) error {
 	m, when := st.run.m, st.run.Options.Start
 	if when == nil {
@@ -186,7 +195,7 @@ func (st *start) awaitConditions(ctx context.Context) error {
 	if when.Every != "" {
 		return st.keepTimes(ctx, when)
 	}
-	if !when.Schedule.IsZero() { // its time has come, even if the clock was set back since
+	if !when.Schedule.IsZero() { // a scheduled run is due, even if the clock has since been set back
 		return nil
 	}
 
@@ -207,7 +216,7 @@ func (t *task) pendingReason() *tasks.Wait {
 		return why
 	}
 	if when := t.run.Options.Start; when != nil && when.Schedule.IsZero() && t.run.m.cfg.Now().Before(when.At) {
-		at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
+		at, _ := calendar.In(when.At, when.Zone) // ignore errors, because the text includes the zone either way
 		return &tasks.Wait{Code: tasks.WaitTime, At: at}
 	}
 	if t.Class.Matched() {
@@ -216,7 +225,7 @@ func (t *task) pendingReason() *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitNoMatch, Detail: t.run.m.sched.Explain(t.Class)}
 }
 
-// waitingSince returns since when t waits for a worker.
+// waitingSince returns when t began to wait for a worker.
 func (t *task) waitingSince() time.Time {
 	since := max(t.queuedAt, t.run.changeLocked().Released)
 	if rec := t.run.startRecordLocked(); rec != nil {

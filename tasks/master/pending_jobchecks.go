@@ -17,15 +17,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// conditions checks the jobs that a submission waits for, and reads their states. The jobs may belong to other nodes.
-// The waiting itself is the job of each run's start (pending_jobwait.go).
+// conditions validates the jobs that a submission depends on, and reads their states. The jobs may
+// belong to other nodes. The waiting itself is done by each run's start (pending_jobwait.go).
 type conditions struct {
 	m         *Master // constant
 	taskBells taskBells
 }
 
 const (
-	// askInterval is the time between two questions about a job of another node.
+	// askInterval is the polling interval for jobs on other nodes.
 	askInterval = 2 * time.Second
 	// maxAskTimeout bounds askTimeout.
 	maxAskTimeout = 15 * time.Second
@@ -34,7 +34,8 @@ const (
 // ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
 var ErrBlocked error = refusal.Error("the job can't start")
 
-// checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
+// checkJobInputs returns an error if t uses files of a job that isn't listed in when.Files. when
+// may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
 	if len(t.JobInputs) == 0 {
 		return nil
@@ -52,7 +53,8 @@ func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
 	return nil
 }
 
-// checkSuccess returns an error if the job with an id has not succeeded and cannot, unless it is retried.
+// checkSuccess returns an error if the job that s describes can no longer succeed without a retry.
+// id identifies the job in the message.
 func (s *Summary) checkSuccess(id tasks.ID) error {
 	bad := s.Unsuccessful()
 	switch {
@@ -68,7 +70,8 @@ func (s *Summary) checkSuccess(id tasks.ID) error {
 	return nil
 }
 
-// prepare checks and completes the Start of options. t is the task, which is empty for a batch.
+// prepare validates o.Start and fills in its derived fields. t is the submitted task, which is
+// empty for a batch.
 func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Task) error {
 	if o.Start == nil {
 		return checkJobInputs(nil, t)
@@ -103,7 +106,7 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if err := checkJobInputs(&when, t); err != nil {
 		return err
 	}
-	if rounds.IsRemake(o) { // it inherits the files of these jobs
+	if rounds.IsRemake(o) { // it inherits these jobs' files from earlier rounds
 		return nil
 	}
 
@@ -129,8 +132,8 @@ func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
 	return min(timeout, maxAskTimeout)
 }
 
-// checkJobs returns an error if a job that a submission names was removed. Otherwise it returns the release that each
-// job needs, which is 0 if its owner is away.
+// checkJobs returns an error if one of the jobs is unknown or was removed. Otherwise it returns the
+// release that each job needs, or 0 for a job whose owner doesn't answer.
 func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []uint8, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
@@ -144,15 +147,17 @@ func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []
 		if cn.isLocal(id) {
 			s.Release = cn.m.ReleaseOf(s.Run)
 		}
-		needed = append(needed, uint8(min(s.Release, release.Current))) // this release must read its own record
+		needed = append(needed, uint8(min(s.Release, release.Current))) // capped, so that this release can read its own record
 	}
 	return needed, nil
 }
 
-// errOmitted is the reason to wait for a job that its owner does not know at present.
+// errOmitted is the reason for waiting when a job's owner was downgraded, and so can't read the
+// job.
 var errOmitted = errors.New("its agent was downgraded and can't read it; hint: upgrade that agent")
 
-// mayBeOmitted reports whether the owner of an awaited job is too old for that job, or for one of its rounds.
+// mayBeOmitted reports whether the node that owns an awaited job is too old to read that job, or
+// one of its rounds.
 func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
 	if cn.isLocal(id) || cn.m.cfg.OwnerRelease == nil {
 		return false
@@ -163,7 +168,8 @@ func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
 	return owner != release.Any && i < len(when.Releases) && owner < release.Number(when.Releases[i])
 }
 
-// withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.
+// withoutRemovedJobs returns jobs without those that have been removed, and so must have ended.
+// Jobs in needed are always kept.
 func (cn *conditions) withoutRemovedJobs(ctx context.Context, jobs, needed []tasks.ID) []tasks.ID {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
@@ -198,12 +204,13 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 	return nil
 }
 
-// isLocal reports whether this master answers questions about a job itself.
+// isLocal reports whether this master looks up the job id itself, rather than asking another node.
 func (cn *conditions) isLocal(id tasks.ID) bool {
 	return strings.HasPrefix(cn.m.cfg.Node, id.Owner()) || cn.m.cfg.Jobs == nil
 }
 
-// job returns the state of a job, round or task of any node. The first id of a job stands for its retries too.
+// job returns the state of a job, round or task on any node. For the id of a job's first run, the
+// state includes all retries.
 func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 	m := cn.m
 	if !cn.isLocal(id) {
@@ -228,8 +235,9 @@ func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 	return r.summarize(), nil
 }
 
-// watchJob is job with a channel that is closed when the state may have changed. Only open jobs in memory have one, and
-// their summary may have only the counts.
+// watchJob returns the state of a job, and a channel that is closed when that state may have
+// changed. The channel is nil unless the job is open and in memory. For such jobs, the summary may
+// contain only the counts.
 func (cn *conditions) watchJob(ctx context.Context, id tasks.ID) (Summary, <-chan struct{}, error) {
 	if s, changed := cn.watchInMemory(id); changed != nil {
 		return s, changed, nil
@@ -248,7 +256,8 @@ func (cn *conditions) watchJob(ctx context.Context, id tasks.ID) (Summary, <-cha
 	return s, cn.watchOpenRoundLocked(s.Run), err
 }
 
-// watchInMemory is watchJob for an open task, or an open run without rounds. For other ids the channel is nil.
+// watchInMemory is the fast path of watchJob, for open tasks and for open runs that haven't been
+// retried. For other ids it returns a nil channel.
 func (cn *conditions) watchInMemory(id tasks.ID) (Summary, <-chan struct{}) {
 	m := cn.m
 	m.mu.Lock()
@@ -272,8 +281,8 @@ func (cn *conditions) isUnloadedLocked(run, id tasks.ID) bool {
 	return slices.ContainsFunc(r.batch.stored.item.Blocks, func(b retention.Block) bool { return !b.Loaded && b.Compare(id) == 0 })
 }
 
-// watchOpenRoundLocked listens to the bell of the only open run in the job of a run. It returns nil if that job has no open
-// run on this node, or several.
+// watchOpenRoundLocked returns a channel that is closed when a task ends in the only open run of
+// run's job. It returns nil if the job has no open run on this node, or several.
 func (cn *conditions) watchOpenRoundLocked(run tasks.ID) <-chan struct{} {
 	var open []*Run
 	for _, id := range cn.m.retention.RunsOf(run) {
@@ -288,8 +297,9 @@ func (cn *conditions) watchOpenRoundLocked(run tasks.ID) <-chan struct{} {
 	return open[0].taskEnded.listen()
 }
 
-// watchCondition is watchJob for the id in a condition. Later rounds may make up for an unsuccessful round,
-// so it looks at the whole job then. It returns the id that it has looked at.
+// watchCondition is like watchJob, for an id that a run depends on. If id is an unsuccessful retry
+// round, it watches the whole job instead, because later rounds may make up for the failure. It
+// returns the id that it watched.
 func (cn *conditions) watchCondition(ctx context.Context, id tasks.ID) (tasks.ID, Summary, <-chan struct{}, error) {
 	s, changed, err := cn.watchJob(ctx, id)
 	if err != nil || s.RetryOf.IsZero() || s.Unsuccessful() == 0 {

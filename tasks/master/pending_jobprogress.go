@@ -7,27 +7,29 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 )
 
-// A run may wait for thousands of jobs, and its record lists them all. So the run does not write its record for each job
-// that ends.
+// A run may wait for thousands of jobs, and its record lists them all. Rewriting that record
+// whenever one of them ends would be too expensive, so the writes are batched.
 const (
-	// promptSaves is how often a run writes its record at once, at equal steps through its jobs.
+	// promptSaves is how many times a run writes its record without delay, at evenly spaced points
+	// in its list of jobs.
 	promptSaves = 16
-	// Other progress is written after saveDelayPerJob for each job of the list, and at least after minSaveDelay.
+	// Other progress is written after a delay of saveDelayPerJob times the number of jobs, but at
+	// least minSaveDelay.
 	saveDelayPerJob = 5 * time.Millisecond
 	minSaveDelay    = time.Second
 )
 
-// awaited has the jobs that a pending run waits for. Master.mu guards it.
+// awaited tracks the jobs that a pending run is waiting for. Master.mu guards it.
 type awaited struct {
 	st *start
 
 	mustSucceed idset.Set
 	givesFiles  idset.Set
-	met         idset.Set // start.Met
-	count       int       // of all jobs
+	met         idset.Set // jobs that it no longer waits for, as in start.Met
+	count       int       // total number of jobs
 
-	unsaved int         // jobs in met that the journal lacks
-	timer   *time.Timer // saves them; nil if there are none
+	unsaved int         // number of jobs in met that aren't in the journal yet
+	timer   *time.Timer // saves those jobs; nil if there are none
 }
 
 func (st *start) newAwaitedLocked(count int) *awaited {
@@ -69,8 +71,8 @@ func (a *awaited) saveLocked() {
 	}
 }
 
-// taskBells has a bell for each open task that a run waits for. With the bell of its run, the end of each task would wake
-// the waiters of all others. Master.mu guards it.
+// taskBells has a separate bell for each open task that a run is waiting for. With only the bell of
+// the task's run, every task that ends would wake the waiters of all others. Master.mu guards it.
 type taskBells map[tasks.ID]*bell
 
 func (b taskBells) of(id tasks.ID) *bell {

@@ -19,8 +19,9 @@ type Jobs interface {
 	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found, RetryOf and Release of a job of another node,
 	// with its retries. The error is tasks.ErrUnknown if that node has forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
-	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
-	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
+	// Files copies the files of an ended task or run on any node to this node, and holds them.
+	// After an error, it still returns the files that it holds. The error is tasks.ErrUnknown or
+	// ErrBadTask if the files are gone.
 	Files(ctx context.Context, id tasks.ID) ([]JobFile, error)
 	// ScheduleFailed reports a run of a schedule that has ended without success.
 	ScheduleFailed(schedule tasks.ID, run Summary, first Failure)
@@ -62,14 +63,15 @@ func (st *start) awaitJobs(ctx context.Context, jobs []tasks.ID) error {
 	return err
 }
 
-// awaitJob is awaitJobs for one job. It gives the run the files of that job, and sets why while it waits.
+// awaitJob waits for one job, and gives the run that job's files if it needs them. It keeps *why up
+// to date while it waits.
 func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **tasks.Wait) error {
 	m := st.run.m
 	if all.givesFiles[id] {
 		ctx = context.WithValue(ctx, consumerKey{}, jobID(st.run.id, st.run.Options))
 	}
 
-	// The summaries in the loop have only counts if the job is on this node.
+	// Get the name now, because the summaries of local jobs in the loop below contain only counts.
 	name := ""
 	if m.conditions.isLocal(id) {
 		s, _ := m.conditions.job(ctx, id) // the loop reports errors
@@ -127,7 +129,8 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 	}
 }
 
-// meet ends the wait for a job that has ended. The run takes its files first, from the id that was watched.
+// meet records that the job id has ended. If the run uses that job's files, it first takes them
+// from watched.
 func (st *start) meet(ctx context.Context, all *awaited, id, watched tasks.ID, why **tasks.Wait) error {
 	meetLocked := func() {
 		*why = nil
@@ -144,7 +147,7 @@ func (st *start) meet(ctx context.Context, all *awaited, id, watched tasks.ID, w
 	return nil
 }
 
-// maxLabelLength is how many characters of a job's name or command the reason of a waiting job has.
+// maxLabelLength limits the length of a job's name or command in a reason for waiting.
 const maxLabelLength = 40
 
 // label returns the name of a job, or else its command. It is empty if the summary has neither.
@@ -152,15 +155,17 @@ func (s *Summary) label() string {
 	return tasks.Shorten(cmp.Or(s.Name, s.Line), maxLabelLength)
 }
 
-// awaitsFirstAnswerLocked reports whether r does not know yet why it waits for a job.
+// awaitsFirstAnswerLocked reports whether r depends on a job whose state it hasn't learned yet.
 func (r *Run) awaitsFirstAnswerLocked() bool {
 	isUnanswered := func(why *tasks.Wait) bool { return why.Is(tasks.WaitJobAnswer) }
 	return r.phase == life.RunPending && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
 }
 
-// TempHolder is implemented by a Jobs that protects the files which an unfinished job leaves on its workers.
+// TempHolder is an optional interface for a Jobs. It protects the temporary files that an
+// unfinished job leaves on its workers.
 type TempHolder interface {
-	// HoldTemp holds these files of a job of any node as its tasks end, and releases them when ctx ends.
+	// HoldTemp holds the temporary files of a job on any node as its tasks end, and releases them
+	// when ctx ends.
 	HoldTemp(ctx context.Context, id tasks.ID)
 }
 

@@ -9,16 +9,17 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// lateSelection is the last wait of a pending run: for the end of a hold, and then for the workers of a target that binds
-// tasks. The workers are those that are there when the run is not held. Only the goroutine of the run uses it.
+// lateSelection is the last stage of a pending run. It waits until the run is no longer on hold,
+// and then selects the workers if the target ties each task to a worker. Workers are only selected
+// while the run isn't on hold. Only the run's goroutine uses it.
 type lateSelection struct {
 	st *start
 
-	began    time.Time        // of the search; zero: there is none
-	released schedule.Stamp   // the end of the last hold at that time
-	sub      tasks.Submission // with the limits of the search
+	began    time.Time        // when the search for workers began; zero until then
+	released schedule.Stamp   // when the run's last hold had ended, as of began
+	sub      tasks.Submission // the submission, with the time limits for the search
 	search   workerSearch
-	settled  bool // it has waited for further workers after the first match
+	settled  bool // it has already waited for more workers after the first match
 }
 
 // stepLocked releases the run, or returns what it must wait for.
@@ -51,7 +52,7 @@ func (l *lateSelection) stepLocked() (*pause, error) {
 	}
 	l.noteAbsentLocked()
 
-	// The time for a first match begins again at the end of each hold.
+	// The wait for a first match starts again whenever a hold ends.
 	gaveUpEarly := errors.Is(err, tasks.ErrNoMatch) && r.changeLocked().Released != l.released
 	if r.onHoldLocked() || gaveUpEarly {
 		*l = lateSelection{st: st}
@@ -84,14 +85,16 @@ func (l *lateSelection) beginLocked() {
 	}
 }
 
-// expectsMoreLocked reports whether to look again a moment after a match, because hosts often start together.
+// expectsMoreLocked reports whether to search again shortly after a match, because hosts often
+// start at about the same time.
 func (l *lateSelection) expectsMoreLocked() bool {
 	m := l.st.run.m
 	hasWaited := l.sub.Options.Start == nil || time.Since(l.began) > m.cfg.DocumentWait
 	return !l.settled && (hasWaited || time.Since(m.resumedAt) < settleTime)
 }
 
-// noteAbsentLocked stores the workers that a run with a Start does not reach.
+// noteAbsentLocked records which workers were missing or left out when a run with a Start selected
+// its workers.
 func (l *lateSelection) noteAbsentLocked() {
 	if l.sub.Options.Start == nil {
 		return
@@ -105,14 +108,14 @@ func (l *lateSelection) noteAbsentLocked() {
 	st.WorkersLeftOut = leftOut(st.LeftOutList).line()
 }
 
-// releaseLocked ends the pending of the run. If there are workers, each gets a task.
+// releaseLocked makes a pending run active. Each of the given workers gets a task of its own.
 func (st *start) releaseLocked(workers []*schedule.Worker) {
 	r := st.run
 	m := st.run.m
 	for i, w := range workers {
 		if i == 0 {
 			r.tasks[0].Bound = w
-			r.tasks[0].referToWorker(1) // it is blocked
+			r.tasks[0].referToWorker(1) // a blocked task must keep its worker in memory
 			continue
 		}
 

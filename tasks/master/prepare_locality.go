@@ -14,21 +14,22 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// This file tells the scheduler the inputs of tasks, and notes their holders in Config.Hints.
+// This file lets the scheduler run tasks where their inputs already are. It describes each task's
+// inputs, and records in Config.Hints which workers have them.
 
 // maxPlacingFiles is how many of the largest inputs of a task decide where it runs.
 const maxPlacingFiles = 8
 
-// placing has the inputs that decide where a task runs.
+// placing lists the inputs that influence which worker a task is assigned to.
 type placing struct {
 	schedule.Files
-	lacksJobFiles bool // the files of earlier jobs are not among them yet
-	hasHeld       bool // see opaque.AddHeld
+	lacksJobFiles bool // the files from earlier jobs haven't been added yet
+	hasHeld       bool // it uses results of calls that stayed on their workers, see opaque.AddHeld
 
-	resultsKey hints.Key // stands among the files for the results that a project has; zero without one
+	resultsKey hints.Key // the entry in Files for the project's latest results; zero without a project
 }
 
-// describeFiles notes the inputs of t, if their holders matter.
+// describeFiles sets t.extra.placing, if it matters which workers already have the inputs of t.
 func (t *task) describeFiles(what *tasks.Task) {
 	if opaque.HasHeld(what) {
 		t.describeHeld()
@@ -40,11 +41,12 @@ func (t *task) describeFiles(what *tasks.Task) {
 		t.allocExtra().placing = &placing{Files: schedule.Files{List: files}, lacksJobFiles: hasJobFiles}
 	}
 
-	if what.Project == nil || t.run.FromInputs() { // a list needs all workers
+	if what.Project == nil || t.run.FromInputs() { // a batch needs all workers, so it prefers none
 		return
 	}
 
-	// Even for a small project, a command's worker has the build caches and the path that build files contain.
+	// Even for a small project, the worker that last ran a command has its build caches, and the
+	// path that its build files refer to.
 	if len(files) > 0 || what.Callee == nil {
 		extra := t.allocExtra()
 		if extra.placing == nil {
@@ -54,7 +56,9 @@ func (t *task) describeFiles(what *tasks.Task) {
 	}
 }
 
-// describeSiblings follows describeFiles. The label is hashed, so that it cannot stand for a content.
+// describeSiblings makes t prefer the same worker as other tasks with its sibling label
+// (opaque.SiblingsOf). Call it after describeFiles. The label is hashed, so that it can't pose as
+// the key of a file.
 func (t *task) describeSiblings(what *tasks.Task) {
 	label := opaque.SiblingsOf(what)
 	if label == "" {
@@ -70,7 +74,8 @@ func (t *task) describeSiblings(what *tasks.Task) {
 	extra.placing.AddSiblings(hints.Key(sum[:]))
 }
 
-// addResultsOf prefers the worker with the latest results of a project. No worker has the parts that now contain these.
+// addResultsOf makes the task prefer the worker with its project's latest results. This needs its
+// own key, because no worker has the new parts of the project that contain those results.
 func (p *placing) addResultsOf(what *tasks.Task) {
 	p.resultsKey = resultsKey(project.Family(what))
 
@@ -109,7 +114,8 @@ func placingFiles(what *tasks.Task) (files []schedule.File) {
 	return slices.Clone(files[:maxPlacingFiles])
 }
 
-// filesOf is Scheduler.FilesOf.
+// filesOf returns the inputs that influence where a task runs, or nil if there are none. It
+// implements Scheduler.FilesOf.
 func filesOf(seat *schedule.Task) *schedule.Files {
 	t := taskOf(seat)
 	if t.extra == nil || t.extra.placing == nil {
@@ -126,7 +132,8 @@ func filesOf(seat *schedule.Task) *schedule.Files {
 	return &p.Files
 }
 
-// addJobFiles adds the files that t takes from earlier jobs. After an error t fails when it is offered.
+// addJobFiles adds the files that t uses from earlier jobs to p. It ignores errors, because t then
+// fails when it is offered.
 func (t *task) addJobFiles(p *placing) {
 	rec := t.run.startRecordLocked()
 	if rec == nil || len(rec.Files) == 0 {
@@ -145,7 +152,8 @@ func (t *task) addJobFiles(p *placing) {
 	t.placeNear(&what, p)
 }
 
-// placeNear sets the files of t, and notes their holders.
+// placeNear sets p.List to the largest inputs of what, and records which workers store its
+// temporary inputs.
 func (t *task) placeNear(what *tasks.Task, p *placing) {
 	p.List = placingFiles(what)
 	for _, in := range what.Inputs {
@@ -164,7 +172,8 @@ func (a *attempt) noteInputsHeld(o *tasks.Outcome) {
 
 	m := a.t.run.m
 	for _, f := range files.List {
-		// A project belongs to its first worker until another returns files, see noteLatestResults.
+		// A project stays with its first worker until another one returns files, see
+		// noteLatestResults.
 		isTaken := f.Key == a.t.extra.placing.resultsKey && slices.ContainsFunc(m.cfg.Hints.Holders(f.Key), m.isOtherHostLocked)
 		if !isTaken {
 			m.cfg.Hints.Note(f.Key, a.worker().ID)
@@ -178,9 +187,11 @@ func (m *Master) isOtherHostLocked(node string) bool {
 	return w != nil && w.Listed && !w.IsLocal
 }
 
-// noteResultHeld lets the worker cache an output file that has arrived as c, and that it knows by name.
-// Outside of projects, the master tracks only copies of at least hints.MinBytes. A project's results of up to 64 KiB in total
-// arrive inline, so they are not cached either.
+// noteResultHeld records that the worker has an output file that was just downloaded as c, and
+// tells the worker its hash so that it can cache the file. name is the worker's name for it.
+//
+// Outside projects, only files of at least hints.MinBytes are tracked. A project's results of up to
+// 64 KiB in total are sent inline, so they aren't cached either.
 func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
 	isOfProject := f.kin.family != ""
 	isWorthKeeping := c.Size >= hints.MinBytes || isOfProject
@@ -201,8 +212,9 @@ func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
 	}
 }
 
-// askInventory asks w what it holds, once for each start of its agent. So a master also finds the files that came from
-// others, such as an earlier leader or temporary agent. All inventories together fit into the table.
+// askInventory asks w which contents it has, once per start of its agent. This reveals files that w
+// got from other masters, such as an earlier leader or a temporary agent. The answer is limited so
+// that all inventories together fit in Config.Hints.
 func (w *worker) askInventory() {
 	if w.link == nil || w.inventoryOf == w.link.Peer().Boot {
 		return

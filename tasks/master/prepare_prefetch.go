@@ -36,7 +36,8 @@ func (t *task) withdraw(w *worker) {
 	}
 }
 
-// dropInlineContents removes the contents inside a task, which travel with its offer.
+// dropInlineContents removes the inline contents from t, because they are sent with the offer
+// anyway.
 func dropInlineContents(t *tasks.Task) {
 	t.Inputs = slices.DeleteFunc(t.Inputs, func(in tasks.Input) bool { return in.Blob == "" })
 	for _, c := range []*tasks.Content{t.Stdin, t.Content, t.Tree} {

@@ -14,42 +14,48 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A worker prepares the inputs, the setup and the image of an attempt before its program starts. The task has the state
-// running and a phase meanwhile, and the step of the preparation is its reason for waiting.
+// Before an attempt's program starts, its worker prepares the inputs, the setup and the image.
+// Meanwhile the task is in the running state with a tasks.Phase, and the current step is shown as
+// its reason for waiting.
+//
+// This file tracks the preparation. prepare_setupfailure.go keeps a run away from workers on which
+// it fails, and prepare_reassignment.go moves a task away from a worker that prepares it too
+// slowly.
 
 const (
-	// maxPreparingShown is how many workers the reason for waiting of a run names.
+	// maxPreparingShown is the number of workers that a run's reason for waiting lists.
 	maxPreparingShown = 3
 	// maxBufferedOutput bounds preparation.output. It is less than wire.Window, so the worker never waits for credit.
 	maxBufferedOutput = wire.Window / 2
 )
 
-// runEnvironment is the state of a run whose tasks need a preparation. Master.mu guards it.
+// runEnvironment tracks how workers prepare the inputs, setups and images of a run's tasks.
+// Master.mu guards it.
 type runEnvironment struct {
 	preparing map[*attempt]struct{}
 	ticks     bool // a timer calls watchPreparationsLocked
-	shown     bool // the last notice had a step
+	shown     bool // the last notice to followers showed a step
 
-	failures   map[string]*setupFailure // by id of a worker
-	setupTimes map[string]time.Duration // likewise: its longest preparation of the setup and the image
+	failures   map[string]*setupFailure // by worker id
+	setupTimes map[string]time.Duration // by worker id, the longest time it took to prepare the setup and image
 
 	logs    setupLogs
 	retries setupRetries
 	delay   setupDelay
 
-	// These have the last lines of outputs of failures.
-	shownOutputs  map[string]bool // followers have got it
-	storedOutputs map[string]bool // a task has it
+	// These identify the outputs of failed setups by their last lines.
+	shownOutputs  map[string]bool // outputs that followers have received
+	storedOutputs map[string]bool // outputs that are stored in a task's result
 }
 
-// preparation is that of one attempt.
+// preparation tracks a worker's progress in preparing one attempt.
 type preparation struct {
 	wire.Prospect
-	taker  *worker    // to which it was asked to move, or nil
-	link   *wire.Link // on which it was reported last
+	taker  *worker    // the worker to which the attempt was asked to move, or nil
+	link   *wire.Link // the link on which it was last reported
 	step   string
 	since  time.Time
-	output []byte // standard error that followers have not got, because it may be that of a failed setup
+	output []byte // standard error withheld from followers, because it may come from a failed setup
 }
 
 // allocEnvironmentLocked returns the environment of r, and allocates it if it is nil.
@@ -85,7 +91,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	if a == nil || a.hasRun() || m.closed {
 		return
 	}
-	if report.Step == project.StoringStep { // it follows the program, so it is no preparation
+	if report.Step == project.StoringStep { // this step comes after the program, so it isn't a preparation
 		a.t.noteAwaitedChangesLocked()
 		return
 	}
@@ -129,7 +135,8 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	}
 }
 
-// noteSetupTime notes how long the worker has needed for the setup and the image of a, which were ready at a time.
+// noteSetupTime records how long the worker took to prepare the setup and image of a. ready is when
+// it finished.
 func (a *attempt) noteSetupTime(ready time.Time) {
 	if p := a.preparation(); p != nil && p.Phase != tasks.PhaseInputs && p.Phase != tasks.PhasePath {
 		times, id := a.t.run.extra.environment.setupTimes, a.worker().ID
@@ -137,7 +144,8 @@ func (a *attempt) noteSetupTime(ready time.Time) {
 	}
 }
 
-// preparationPhase returns the phase of the attempt that clients see. Older workers name none, and report only setups and images.
+// preparationPhase returns what the shown attempt of t is waiting for on its worker, or "". Older
+// workers send no phase and only report setups and images, so the default is PhaseSetup.
 func (t *task) preparationPhase() tasks.Phase {
 	a := t.shownAttempt()
 	if a == nil || a.preparation() == nil {
@@ -146,7 +154,7 @@ func (t *task) preparationPhase() tasks.Phase {
 	return cmp.Or(a.preparation().Phase, tasks.PhaseSetup)
 }
 
-// beginPreparation notes that the worker prepares a.
+// beginPreparation records that the worker has started to prepare a.
 func (a *attempt) beginPreparation(l *wire.Link) *preparation {
 	r := a.t.run
 	env := r.allocEnvironmentLocked()
@@ -159,7 +167,8 @@ func (a *attempt) beginPreparation(l *wire.Link) *preparation {
 		r.m.after(progressInterval, r.watchPreparationsLocked)
 	}
 
-	// The worker knows the deadline only as a timeout, which the preparation postpones.
+	// Enforce the deadline here. The worker only knows it as a timeout, which doesn't run during
+	// the preparation.
 	if deadline := r.extra.deadline; !deadline.IsZero() {
 		r.m.after(time.Until(deadline), func() { a.t.cancel(tasks.StopTimeout) })
 	}
@@ -187,7 +196,8 @@ func (a *attempt) dropPreparation() []byte {
 	return p.output
 }
 
-// endPreparation ends the preparation of a, if it has one. Output that was buffered becomes that of the attempt.
+// endPreparation ends the preparation of a, if any, and adds the buffered output to the attempt's
+// normal output.
 func (a *attempt) endPreparation() {
 	if buffered := a.dropPreparation(); len(buffered) > 0 {
 		a.addOutput(wire.Stderr, buffered)
@@ -197,8 +207,9 @@ func (a *attempt) endPreparation() {
 // hasOutput reports whether a has written anything that was not buffered.
 func (a *attempt) hasOutput() bool { return a.output != nil && a.output.Received > 0 }
 
-// bufferOutput keeps output from followers while the worker prepares a, and reports whether it has done so. A task for
-// one worker shows the output of its setup as its own.
+// bufferOutput withholds output from followers while the worker is preparing a, and reports whether
+// it did. It never does so for a task that is bound to one worker, which shows its setup's output
+// as its own.
 func (a *attempt) bufferOutput(s wire.Stream, b []byte) (buffered bool) {
 	p := a.preparation()
 	if p == nil || a.t.Bound != nil {
@@ -217,7 +228,8 @@ func (a *attempt) bufferOutput(s wire.Stream, b []byte) (buffered bool) {
 	return false
 }
 
-// timeoutRuns reports whether the clock of a's timeout is known to run, since its start.
+// timeoutRuns reports whether the timeout of a is known to be counting, which it doesn't during a
+// preparation.
 func (a *attempt) timeoutRuns() bool {
 	return a.preparation() == nil && (a.prepared || !a.t.Class.HasEnvironment())
 }
@@ -233,8 +245,8 @@ func (a *attempt) preparationText() string {
 	return text
 }
 
-// preparationsLocked returns how many tasks of r have been prepared for at least minAge, and describes the oldest
-// preparation of each worker.
+// preparationsLocked returns how many tasks of r have been in preparation for at least minAge, and
+// describes the oldest preparation on each worker.
 func (r *Run) preparationsLocked(minAge time.Duration) (n int, text string) {
 	env := r.environmentLocked()
 	if env == nil {
@@ -269,7 +281,8 @@ func comparePreparations(a, b *attempt) int {
 	return cmp.Or(a.preparation().since.Compare(b.preparation().since), a.t.ID.Compare(b.t.ID))
 }
 
-// watchPreparationsLocked shows the preparations of r and moves slow ones. It repeats that while there are any.
+// watchPreparationsLocked reports the preparations of r to followers, and moves slow ones to other
+// workers. It reschedules itself while any are left.
 func (r *Run) watchPreparationsLocked() {
 	r.noticePreparationsLocked()
 	r.requestMovesLocked()
@@ -281,8 +294,8 @@ func (r *Run) watchPreparationsLocked() {
 	}
 }
 
-// noticePreparationsLocked sends followers a notice about the preparations of r.
-// It leaves out short ones, which each task has whose environment is in the cache.
+// noticePreparationsLocked sends followers a notice about the preparations of r. It skips short
+// preparations, because even a task whose environment is cached has one.
 func (r *Run) noticePreparationsLocked() {
 	env := r.extra.environment
 	_, text := r.preparationsLocked(progressInterval / 2)
@@ -310,8 +323,9 @@ func (f *Follower) noticePreparationLocked(text string) {
 // progressInterval is the time between two notices about the transfer of an input.
 const progressInterval = time.Second
 
-// noticeProgressLocked sends the follower a notice about the input that is being transferred, and repeats that
-// while the run has inputs and goes on. shown tells whether the last notice described a transfer.
+// noticeProgressLocked sends f a notice about the input that is being uploaded. It reschedules
+// itself while the run has unfinished tasks with inputs. shown says whether the previous notice
+// described an upload.
 func (f *Follower) noticeProgressLocked(shown bool) {
 	if f.closed {
 		return

@@ -12,17 +12,18 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A task moves during its preparation if an idle worker could start it sooner. The master only asks for that. The worker
-// knows whether the program has started, and the next attempt waits for its result. So a move never runs a program twice.
+// A task that is still being prepared moves to an idle worker if it could start sooner there. The
+// master only requests the move, because only the worker knows whether the program has started. The
+// next attempt waits for the worker's result, so a move never runs a program twice.
 
-// speedLifetime is how long the speed of a worker counts as known.
+// speedLifetime is how long a measurement of a worker's download speed stays valid.
 const speedLifetime = 10 * time.Minute
 
-// reception is what decides about moves to a worker.
+// reception describes how quickly a worker could receive a task that is moved to it.
 type reception struct {
 	bytesPerSecond int64
 	measured       time.Time
-	incoming       int // preparations whose taker it is
+	incoming       int // number of attempts that were asked to move to this worker
 }
 
 // Speed notes how fast a worker receives inputs.
@@ -51,8 +52,9 @@ func (w *worker) speed() int64 {
 	return 0
 }
 
-// requestMovesLocked asks for the tasks of r that idle workers could start sooner, the oldest preparation first. A worker
-// ignores a request between two inputs, so each call decides again.
+// requestMovesLocked asks workers to give up the tasks of r that idle workers could start sooner,
+// oldest preparation first. Each call decides afresh, because a worker ignores a request that
+// arrives between two inputs.
 func (r *Run) requestMovesLocked() {
 	preparing := slices.SortedFunc(maps.Keys(r.extra.environment.preparing), comparePreparations)
 	for _, a := range preparing {
@@ -79,7 +81,7 @@ func (r *Run) requestMovesLocked() {
 	}
 }
 
-// takersLocked returns the reachable workers that have room for a task of r.
+// takersLocked returns the reachable idle workers to which a task of class c could move.
 func (r *Run) takersLocked(c *schedule.Class) (takers []schedule.Taker) {
 	for _, idle := range r.m.sched.IdleWorkers(c) {
 		if w := ownerOf(idle); w.answers() || w.isUntried() {
@@ -107,7 +109,8 @@ func (a *attempt) describePreparation() schedule.Preparation {
 	}
 }
 
-// mayMove reports whether the worker can give up a, which it prepares, and another one may get the task at once.
+// mayMove reports whether a, which is being prepared, could move: its worker can give it up, and
+// another worker may start the task at once.
 func (a *attempt) mayMove() bool {
 	t := a.t
 	if !a.preparation().Movable || a.worker().link == nil {
@@ -119,7 +122,8 @@ func (a *attempt) mayMove() bool {
 	return isOnlyAttempt && mayStartElsewhere
 }
 
-// setTaker reserves room on w against other moves. nil ends the reservation.
+// setTaker records that the attempt is moving to w, so that other moves don't count on the same
+// free slots. nil cancels that reservation.
 func (p *preparation) setTaker(w *worker) {
 	if p.taker != nil {
 		p.taker.reception.incoming--
@@ -130,8 +134,11 @@ func (p *preparation) setTaker(w *worker) {
 	p.taker = w
 }
 
-// handleMove closes an attempt that its worker has given up on request, and that does not count. It reports whether it
-// has done so. If the task has no taker, as after a restart, the caller handles o as the outcome of a busy worker.
+// handleMove handles the outcome of an attempt that its worker gave up on request. It closes the
+// attempt without counting it, assigns the task to the new worker, and returns true.
+//
+// It returns false for other outcomes, and if no new worker is reserved, as after a restart. The
+// caller then treats a given-up attempt like the outcome from a busy worker.
 func (a *attempt) handleMove(o *tasks.Outcome) (moved bool) {
 	if !o.Cause.Is(tasks.CauseMoved) {
 		return false
@@ -143,7 +150,7 @@ func (a *attempt) handleMove(o *tasks.Outcome) (moved bool) {
 		return false
 	}
 
-	// The task may return if the taker turns out to be slower.
+	// Record the speed, since the task may move back if the new worker turns out to be slower.
 	m, from, to := t.run.m, a.worker(), p.taker
 	if p.TotalBytes > 0 {
 		from.noteSpeed(int64(float64(p.ArrivedBytes) / max(1, time.Since(p.since).Seconds())))

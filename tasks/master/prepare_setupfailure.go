@@ -21,7 +21,7 @@ import (
 //   - A worker that lacks a program of a batch gets no more of its tasks while another may do better.
 
 const (
-	// maxNamedHosts is how many workers the text of a task names for which no worker is left.
+	// maxNamedHosts is the number of workers that a message lists before it only counts the rest.
 	maxNamedHosts = 10
 	// setupOutputWait is how long the remaining tasks wait for the output of a failed setup. Only one of the attempts
 	// that shared the setup has it, and that may be the last to report.
@@ -34,15 +34,15 @@ type setupFailure struct {
 	code   tasks.Code
 	cause  *tasks.Cause
 	text   string
-	output []byte // of the setup
-	shown  bool   // followers have got the output
+	output []byte // the setup's output
+	shown  bool   // followers have received the output
 }
 
-// repository is the one that the tasks of a batch share. Master.mu guards it.
+// repository describes the git repository that the tasks of a batch share. Master.mu guards it.
 type repository struct {
 	url, ref string
 	known    bool
-	differs  bool // not all tasks have the same
+	differs  bool // the tasks use different repositories or refs
 }
 
 // noteRepositoryLocked compares the repository of a new task with that of the earlier ones. A worker that cannot
@@ -70,7 +70,8 @@ func (a *attempt) lacksRepository(o *tasks.Outcome) bool {
 	return cannotClone && !t.run.m.sched.HasSucceeded(a.seat)
 }
 
-// lacksProgram reports whether o is that of a shell or a script that could not start a program.
+// lacksProgram reports whether o comes from a shell or script that couldn't start a program (exit
+// status 126 or 127).
 func lacksProgram(o *tasks.Outcome) bool {
 	const notExecutable, notFound = 126, 127
 
@@ -78,8 +79,9 @@ func lacksProgram(o *tasks.Outcome) bool {
 	return hasStatus && o.Fault != tasks.FaultStart && (o.Exit == notExecutable || o.Exit == notFound)
 }
 
-// handleSetupFailure moves the task to another worker, since that of a could not prepare it. That counts neither as an
-// attempt nor as a retry. It ends the task if no worker and no retry is left. A task for one worker uses its own retries.
+// handleSetupFailure moves the task to another worker, because the worker of a couldn't prepare it.
+// This counts neither as an attempt nor as a retry. If no worker and no setup retry is left, the
+// task ends. A task that is bound to one worker uses its normal retries instead.
 func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	t := a.t
 	r := t.run
@@ -88,7 +90,7 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 
 	requeue := life.Verdict{Reason: life.Unprepared, Outcome: o, Uncounted: true}
 	switch {
-	case t.Bound != nil: // such a task has no rivals
+	case t.Bound != nil: // a bound task has no other attempts
 		a.finish(life.Conclude(o, a.facts()))
 		return
 	case a.precedesSetupRetry():
@@ -114,7 +116,8 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 		m.sched.GiveUpIfBarred(&r.Group)
 	}
 
-	// The results name the last worker, but have only one of several different errors.
+	// Send a notice unless the results will say the same. They list the last worker, but include
+	// only one of several different errors.
 	noneLeft := m.sched.OnlyBarredLeft(&t.Task)
 	if !noneLeft || r.extra.environment.differsFromOthers(failure) {
 		a.noticeSetupFailure(failure)
@@ -128,7 +131,8 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	a.finish(requeue)
 }
 
-// noteSetupFailure stores the failure of a as that of its worker, and shows its output once.
+// noteSetupFailure records o as the reason why the worker of a gets no more tasks of the run, and
+// shows the setup's output once.
 func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	t, w := a.t, a.worker()
 	env := t.run.allocEnvironmentLocked()
@@ -146,7 +150,7 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	if buffered := a.dropPreparation(); len(buffered) > 0 {
 		failure.output = buffered
 		a.noticeSetupOutput(failure)
-	} else if a.hasOutput() { // followers have got it already
+	} else if a.hasOutput() { // followers have already received it
 		var stored tasks.Result
 		a.output.Store(&stored)
 		failure.output = stored.Stderr
@@ -155,7 +159,8 @@ func (a *attempt) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	return failure
 }
 
-// giveUp ends t, which was queued and for which only barred workers are left. Open attempts go on instead.
+// giveUp fails the queued task t, because all workers that could run it are barred from its run. It
+// does nothing if t has open attempts.
 func (t *task) giveUp(barred *worker) {
 	if t.open != nil {
 		return
@@ -172,8 +177,8 @@ func (t *task) giveUp(barred *worker) {
 	t.endWithSetupFailure(tasks.Outcome{Code: failure.code, Fault: tasks.FaultStart}, failure)
 }
 
-// endWithSetupFailure ends t with the text of a failure, and names all workers that have failed. Only the first
-// task stores the output, so that the logs of the run have it once.
+// endWithSetupFailure fails t with the text of failure, and lists all workers that have failed.
+// Only the first such task stores the setup's output, so that it appears once in the run's logs.
 func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	r := t.run
 	env := r.extra.environment
@@ -203,8 +208,8 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	t.end(tasks.StateFailed, &o)
 }
 
-// barredNames lists the workers that match t and get no more tasks of its run. It sets those apart whose error is not
-// that of failure.
+// barredNames lists the workers that match t but are barred from its run. Workers whose error
+// differs from failure are listed separately.
 func (t *task) barredNames(failure *setupFailure) string {
 	var same, others []*schedule.Worker
 	for _, w := range t.run.m.sched.Barred(&t.Task) {
@@ -222,7 +227,7 @@ func (t *task) barredNames(failure *setupFailure) string {
 	return names + "; with another error on " + joinNames(others)
 }
 
-// joinNames lists the first few of some workers.
+// joinNames lists the names of the first maxNamedHosts workers, and counts the others.
 func joinNames(workers []*schedule.Worker) string {
 	var names []string
 	for _, w := range workers {
@@ -240,7 +245,8 @@ func joinFirst(names []string) string {
 	return text
 }
 
-// noteMissingModule keeps further calls of the function from the worker of a.
+// noteMissingModule stops sending calls of the task's function to the worker of a, which lacks a
+// module that it needs.
 func (a *attempt) noteMissingModule(o *tasks.Outcome) {
 	t, w := a.t, a.worker()
 	t.run.m.sched.Lacks(a.seat)

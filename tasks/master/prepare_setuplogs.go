@@ -12,32 +12,33 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A run keeps the output of the setups for which its tasks have waited. It has them in memory until it ends, and in one
-// record of the journal. Workers repeat the output of running setups to a restarted master.
+// A run keeps the output of the setups that its tasks have waited for. The logs stay in memory
+// until the run ends, and are also stored in one journal record. After a master restarts, workers
+// resend the output of running setups.
 
 const (
-	// maxLogsOfWorker is how many setups of each worker a run keeps.
+	// maxLogsOfWorker is the number of setup logs that a run keeps for each worker.
 	maxLogsOfWorker = 4
-	// maxRunLogBytes is the size that the logs of a run share equally.
+	// maxRunLogBytes is the total size of a run's setup logs. Each log gets an equal share.
 	maxRunLogBytes = 1 << 20
-	// logSaveDelay collects the ends of several setups for one write.
+	// logSaveDelay delays writing the logs, so that one write covers several finished setups.
 	logSaveDelay = 5 * time.Second
-	// maxProgressLine is how many bytes of a setup's last line the reason for waiting has.
+	// maxProgressLine limits the length of a setup's last output line in a reason for waiting.
 	maxProgressLine = 100
 )
 
 // setupLog is the output of one setup.
 type setupLog struct {
 	tasks.SetupLog
-	link *wire.Link // that has brought its last part; nil after a restart
+	link *wire.Link // the link on which its last part arrived; nil after a restart
 }
 
-// setupLogs is the part of a runEnvironment that has the output of setups.
+// setupLogs contains the output of a run's setups.
 type setupLogs struct {
 	all     []*setupLog // the oldest first
 	unsaved bool
 	saves   bool   // a timer calls saveSetupLogsLocked
-	blocks  uint32 // their part of Run.blocks
+	blocks  uint32 // size of their record, which is included in Run.blocks
 }
 
 // SetupLog handles a part of the output of a setup.
@@ -83,7 +84,8 @@ func (ls *setupLogs) add(l *wire.Link, part tasks.SetupLog) {
 	}
 }
 
-// findOrAdd returns a log. A new one may displace the oldest of its worker.
+// findOrAdd returns the log of a worker's setup, creating it if necessary. A new log may replace
+// that worker's oldest one.
 func (ls *setupLogs) findOrAdd(worker string, id uint32) *setupLog {
 	var others []int
 	for i, log := range ls.all {

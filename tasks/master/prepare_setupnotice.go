@@ -22,7 +22,8 @@ func lastLineOf(output []byte) string {
 	return string(text[bytes.LastIndexAny(text, "\r\n")+1:])
 }
 
-// hasShown reports whether followers have got an output of the failure's worker, or an equal one.
+// hasShown reports whether followers have already received this failure's output, or an output with
+// the same last line.
 func (env *runEnvironment) hasShown(failure *setupFailure) bool {
 	return failure.shown || env.shownOutputs[failure.lastLine()]
 }
@@ -42,7 +43,7 @@ func (env *runEnvironment) differsFromOthers(failure *setupFailure) bool {
 	return false
 }
 
-// preparesOn reports whether w prepares a task of the run.
+// preparesOn reports whether w is preparing a task of the run.
 func (env *runEnvironment) preparesOn(w *worker) bool {
 	for a := range env.preparing {
 		if a.worker() == w {

@@ -19,11 +19,11 @@ import (
 // minSetupRetryDelay keeps a setup that fails at once from running in a tight loop.
 const minSetupRetryDelay = 100 * time.Millisecond
 
-// setupRetries is the part of a runEnvironment that counts retries.
+// setupRetries counts how often a run has let all workers retry its setup.
 type setupRetries struct {
 	begun int
-	last  schedule.Stamp // when the last one began
-	delay *record.Delay  // before the next one; nil: none is planned
+	last  schedule.Stamp // when the latest retry began
+	delay *record.Delay  // the delay before the next retry; nil if none is planned
 
 	// isRestored says that the delay began before a restart. The master no longer knows which workers have failed, so
 	// the tasks wait outside the scheduler.
@@ -33,7 +33,7 @@ type setupRetries struct {
 // mayRetrySetupLocked reports whether the workers get another try when all have failed.
 func (r *Run) mayRetrySetupLocked() bool { return r.extra.environment.retries.begun < r.Options.Retry }
 
-// awaitsSetupRetryLocked reports whether the delay before a retry runs.
+// awaitsSetupRetryLocked reports whether r is waiting out the delay before a setup retry.
 func (r *Run) awaitsSetupRetryLocked() bool {
 	env := r.environmentLocked()
 	return env != nil && env.retries.delay != nil
@@ -116,7 +116,8 @@ func (d *setupDelay) reason(t *task) *tasks.Wait {
 	return cmp.Or(t.run.diskReasonLocked(), wait)
 }
 
-// precedesSetupRetry reports whether a has started before the last retry, so that its failure has counted already.
+// precedesSetupRetry reports whether a started before the latest setup retry, in which case its
+// failure has already been counted.
 func (a *attempt) precedesSetupRetry() bool {
 	env := a.t.run.environmentLocked()
 	return env != nil && a.started && a.seat.StartedAt < env.retries.last

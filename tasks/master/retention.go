@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// This file connects package retention.
+// This file connects the Master to package retention, which removes ended runs.
 
 func (m *Master) newRetention() *retention.Store {
 	c := &m.cfg
@@ -20,7 +20,7 @@ func (m *Master) newRetention() *retention.Store {
 	return retention.New(uses, rules.Limits{Age: c.Retain, Tasks: c.MaxRetained, Bytes: c.RetainBytes})
 }
 
-// itemOwner is a Master as a retention.Owner. Master.mu guards it.
+// itemOwner adapts a Master to the retention.Owner interface. Master.mu guards it.
 type itemOwner Master
 
 func (m *itemOwner) Retained(e *retention.Item) {
@@ -81,7 +81,8 @@ func (m *Master) SetRetain(age time.Duration, tasks int, bytes int64) {
 	m.retention.SetLimits(rules.Limits{Age: age, Tasks: tasks, Bytes: bytes})
 }
 
-// watchDelivery returns the result for the client of an attended batch. Reading its large value counts as the delivery.
+// watchDelivery prepares a result for the client of an attended batch. If the return value is
+// stored as a file, loading it through the returned result marks it as delivered.
 func (m *Master) watchDelivery(r *tasks.Result) *tasks.Result {
 	if r.Load == nil || len(fileContents(r.Outputs)) > 1 { // the client removes the value with the other files
 		return r
@@ -113,7 +114,8 @@ func hasOutput(r *tasks.Result) bool {
 	return hasValue || r.StdoutBytes+r.StderrBytes > 0 || len(r.Stdout)+len(r.Stderr) > 0
 }
 
-// readNotes restores the notes, and adds their runs to those with remains.
+// readNotes restores the retention's notes about ended runs, and adds the ids of those runs to
+// remains.
 func (rs *restore) readNotes(remains map[tasks.ID]bool) {
 	for run, value := range rs.Records(record.KindNote, tasks.ID{}) {
 		var note record.Note

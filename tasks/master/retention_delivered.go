@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Delivered returns the results that clients have received, for the budget of the disk.
+// Delivered returns the results that clients have already received, as a surplus that the disk
+// budget can free.
 func (m *Master) Delivered() budget.Surplus { return deliveredResults{m} }
 
 type deliveredResults struct{ m *Master }
@@ -33,7 +34,8 @@ func (d deliveredResults) Clear() []budget.Entry {
 	return deliveredEntries(d.remove(listed, tasks.RemovedOnRequest))
 }
 
-// deliveredEntries names no job, because an id gives access to its job.
+// deliveredEntries describes the delivered results for the disk budget. The entries contain no job
+// ids, because an id grants access to its job.
 func deliveredEntries(stock rules.Stock) (entries []budget.Entry) {
 	add := func(bytes int64, label string) {
 		if bytes > 0 {
@@ -60,13 +62,14 @@ func (d deliveredResults) remove(wanted rules.Stock, why tasks.RemovalReason) (f
 
 // replicatedJournal is a Journal whose files are on several disks.
 type replicatedJournal interface {
-	// LeastFreeBytes returns the free space of the fullest one. It does not block.
+	// LeastFreeBytes returns the free space on the fullest disk. It does not block.
 	LeastFreeBytes() int64
 
 	FreeBytesOfMajority() int64
 }
 
-// keepRoomForJobs is called after a delivery. Delivered results give way before the journal has to refuse a job.
+// keepRoomForJobs removes delivered results if space is short, so that the journal needn't refuse
+// new jobs. It is called after each delivery.
 func (m *Master) keepRoomForJobs() {
 	if j, isMeasured := m.cfg.Journal.(measuredJournal); isMeasured && m.Delivered().Bytes() > 0 {
 		if missing := j.Shortage(nil, rules.Step).Bytes; missing > 0 {
@@ -111,8 +114,8 @@ func (rs *restore) readDeliveries() map[tasks.ID]bool {
 	return runs
 }
 
-// removeOrphanedRemains removes the files and notes of runs that an older release has removed. It follows the holds of all other
-// files, which may have the same contents.
+// removeOrphanedRemains removes the files and notes of runs that an older release has removed. Call
+// it after all other files are held, because they may share blobs with these.
 func (rs *restore) removeOrphanedRemains(runs map[tasks.ID]bool) {
 	for run := range runs {
 		if _, err := rs.Reader.Get(record.KindRun, run); errors.Is(err, journal.ErrNone) {

@@ -11,24 +11,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// maxLoggedIDs is how many removed runs one line of the log names.
+// maxLoggedIDs is the number of removed runs that one log message lists.
 const maxLoggedIDs = 10
 
-// measuredJournal is a Journal that knows its space.
+// measuredJournal is implemented by a Journal that can report how much space it has.
 type measuredJournal interface {
-	// Shortage returns what is missing for records and files. It is called without the lock of the master.
+	// Shortage returns how much space is missing to store rs and fileBytes of files. It is called
+	// without the Master's lock.
 	Shortage(rs []journal.Record, fileBytes int64) journal.Shortage
 	// MaxRetainedBytes bounds the records of ended tasks. It must not block.
 	MaxRetainedBytes() int64
 }
 
-// demand describes data that has not fit on the disk.
+// demand describes data that didn't fit on the disk.
 type demand struct {
 	records   []journal.Record
 	fileBytes int64
-	endBytes  int64 // of the ends of tasks, which wait in the journal
-	cause     error // with which the journal has refused the records
-	hasRun    bool  // the files are results, which may use the reserve of the journal
+	endBytes  int64 // size of the task results that are waiting to be written to the journal
+	cause     error // the error with which the journal refused the records
+	hasRun    bool  // the files are a task's results, so they may use the journal's reserve
 
 	isUpperBound bool // the files may be smaller
 }
@@ -42,7 +43,8 @@ func (d demand) bytes() int64 {
 	return n
 }
 
-// estimatedShortage is for a journal that does not know its space. Its records are assumed to free none for files.
+// estimatedShortage guesses the shortage for a journal that can't report its space. It assumes that
+// removing records frees no space for files.
 func (d demand) estimatedShortage() journal.Shortage {
 	s := journal.Shortage{Bytes: d.bytes()}
 	if d.fileBytes > 0 {
@@ -51,7 +53,7 @@ func (d demand) estimatedShortage() journal.Shortage {
 	return s
 }
 
-// firstIDs returns the first of some ids, with commas between them.
+// firstIDs formats up to maxLoggedIDs ids as a comma-separated list.
 func firstIDs(ids []tasks.ID) string {
 	var names []string
 	for _, id := range ids[:min(len(ids), maxLoggedIDs)] {
@@ -74,22 +76,24 @@ func (rm *room) shortage(d demand) journal.Shortage {
 	writeFailed := d.fileBytes > 0 || fsutil.NoSpace(d.cause)
 	switch {
 	case d.endBytes > 0:
-		// Removals of records would wait behind the ends, so only files help.
+		// Removing records would have to wait behind the unwritten results, so only removing files
+		// helps.
 		isOnlySlow := !writeFailed && s.Bytes <= s.Reserved
 		s.Exempt = s.Exempt || isOnlySlow
 		s.Bytes = d.endBytes
 		s.MinValueBytes = math.MaxInt32
 	case d.hasRun && s.Bytes > s.Reserved:
 		s.Bytes -= s.Reserved
-	case s.Bytes == 0 && !writeFailed: // the journal has not noticed yet that there is room again
+	case s.Bytes == 0 && !writeFailed: // the journal hasn't noticed yet that there is space again
 		s.Exempt = true
-	case d.hasRun, s.Bytes == 0: // the free space does not show the cause, such as a quota
+	case d.hasRun, s.Bytes == 0: // the free space doesn't explain the failure, as with a quota
 		s.Bytes = d.bytes()
 	}
 	return s
 }
 
-// removeForLocked removes what the rules allow for a shortage, and reports whether there was any.
+// removeForLocked removes as much as the retention rules allow to relieve a shortage, and reports
+// whether it removed anything.
 func (rm *room) removeForLocked(d demand, s journal.Shortage) bool {
 	m := rm.m
 	if s.Exempt || time.Since(rm.removedAt) < s.Delay { // the space of the last removal may not be free yet

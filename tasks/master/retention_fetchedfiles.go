@@ -7,11 +7,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// KeepFetched decides whether files must stay although a client has fetched them. id is that of r, or of one of its tasks.
-// It returns the unsuccessful job for which they stay: one that takes them, or for the id of r also its own job. After the
-// zero ID, the caller may drop the files.
+// KeepFetched decides whether files must be kept even though a client has downloaded them. id is
+// the id of r or of one of its tasks.
 //
-// Files that stay only for a possible retry give way on a full disk, because the client has a copy.
+// It returns the job that may still need the files: one that uses them and hasn't succeeded or, if
+// id is the id of r, r's own job if that was unsuccessful. If it returns the zero ID, the caller
+// may drop the files.
+//
+// Files that are only kept for a possible retry are removed when the disk is full, because the
+// client has a copy.
 func (r *Run) KeepFetched(ctx context.Context, id tasks.ID) (keptFor tasks.ID, err error) {
 	m := r.m
 	isTask := id != r.id
@@ -24,7 +28,8 @@ func (r *Run) KeepFetched(ctx context.Context, id tasks.ID) (keptFor tasks.ID, e
 		return keptFor, err
 	}
 
-	// The client of a task has many more to fetch, and must not wait for other nodes.
+	// A client that asks about a single task has many more to download, so don't make it wait for
+	// other nodes.
 	consumers := m.consumers.of(j)
 	if isTask {
 		if len(consumers) > 0 {
@@ -60,7 +65,8 @@ func (j *Job) hasStoredOutputs() bool {
 	})
 }
 
-// setSpare sets retention.Item.spare for all runs of the job.
+// setSpare sets retention.Item.Spare for all runs of the job. Spare outputs may be removed when the
+// disk is full.
 func (j *Job) setSpare(spare bool) {
 	m := j.First().m
 	m.mu.Lock()

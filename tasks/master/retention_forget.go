@@ -14,8 +14,11 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Forget removes the ended job of r with its results. Its key stays. Without force it refuses a job with unread results, or of
-// another user than caller. A schedule goes with its ended runs.
+// Forget removes the ended job that r belongs to, including its results. If the job succeeded, its
+// key stays in use. For a schedule, Forget also removes the ended runs that it started.
+//
+// Unless force is set, it refuses to remove a job that has unread results, or that caller doesn't
+// own.
 func (r *Run) Forget(ctx context.Context, caller ownership.Identity, force bool) error {
 	var jobs []unwantedJob
 	for _, run := range r.withScheduledRuns() {
@@ -53,7 +56,8 @@ func (r *Run) withScheduledRuns() []*Run {
 	return runs
 }
 
-// unwantedJob is a job with the facts that Forget reads without Master.mu.
+// unwantedJob is a job that Forget is about to remove, with the facts that it has to gather without
+// Master.mu.
 type unwantedJob struct {
 	*Job
 	listed       tasks.ID
@@ -108,7 +112,8 @@ func (m *Master) errNeededByLocked(id, other tasks.ID) error {
 	return cannotForget(id, fmt.Sprintf("is needed by %s, which hasn't ended; hint: wait for that job, or cancel it", other.Short()))
 }
 
-// checkUnusedLocked returns an error if the job is open, or an open one of this master waits for it.
+// checkUnusedLocked returns an error if the job hasn't ended, or if an unfinished job on this
+// master depends on it.
 func (j *Job) checkUnusedLocked(listed tasks.ID) error {
 	first := j.First()
 	m := first.m
@@ -163,7 +168,7 @@ func (j *Job) forgetLocked(listed tasks.ID, hasSucceeded bool) {
 		return
 	}
 
-	// The trace precedes the removal, so that no kill frees the key.
+	// Write the trace before removing the job, so that a crash in between can't free the key.
 	o := first.Options
 	keepsKey := hasSucceeded && slices.Contains(m.retention.RunsOf(e.ID), m.keys.runs[o.Key])
 	if keepsKey {
@@ -197,7 +202,8 @@ func (r *Run) forgetInMemoryLocked() {
 	m.store.forgetItem(&retention.Item{ID: r.id, Blocks: []retention.Block{}})
 }
 
-// standInLocked returns a run without results for a forgotten job whose key still counts, or nil.
+// standInLocked returns a placeholder run without results, for a forgotten job whose key is still
+// in use. For other runs it returns nil.
 func (m *Master) standInLocked(run tasks.ID) *Run {
 	t := m.names.Trace(run)
 	if t == nil || m.cfg.Clock.Now() >= t.KeyUntil {
@@ -220,7 +226,8 @@ func (m *Master) standInLocked(run tasks.ID) *Run {
 	return r
 }
 
-// Removal returns when the job of a run has last lost bulk, or was removed as a whole. It returns nil if that is not known.
+// Removal returns when and why a run's job was removed, or when it last lost files or output. It
+// returns nil if that isn't known.
 func (m *Master) Removal(run tasks.ID) *tasks.Removal {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,27 +22,27 @@ const (
 	journalRetryTime = 1500 * time.Millisecond
 	// roomInterval is the time between attempts to store files while the disk is full.
 	roomInterval = 5 * time.Second
-	// roomWatchInterval is the time between checks whether ends of tasks cannot be written.
+	// roomWatchInterval is the time between checks that the journal can still write task results.
 	roomWatchInterval = time.Second
 )
 
 // room frees disk space by removing ended tasks.
 type room struct {
 	m     *Master       // constant
-	token chan struct{} // has a token while space is freed
+	token chan struct{} // a semaphore, held while space is being freed
 	count atomic.Uint64 // how often space was freed
 
 	// guarded by Master.mu
 	removedAt      time.Time     // when ended tasks were last removed
 	watching       bool          // check runs or will run
-	refusal        error         // of the journal at the last check, if no room could be made
-	pendingEnds    []*task       // tasks whose ends were not yet written at the last check
-	stuckRuns      map[*Run]bool // of those tasks, if no room could be made
+	refusal        error         // the journal's error at the last check, if no space could be freed
+	pendingEnds    []*task       // tasks whose results were still unwritten at the last check
+	stuckRuns      map[*Run]bool // the runs of those tasks, if no space could be freed
 	waitingFetches int
-	warnedAt       time.Time // see warnOfUnfetchedLocked
+	warnedAt       time.Time // when warnOfUnfetchedLocked last logged a warning
 }
 
-// hasWaitersLocked reports whether records or files wait for room.
+// hasWaitersLocked reports whether records or files are waiting for disk space.
 func (rm *room) hasWaitersLocked() bool {
 	return rm.refusal != nil || len(rm.stuckRuns) > 0 || rm.waitingFetches > 0
 }
@@ -51,7 +51,8 @@ func (rm *room) hasWaitersLocked() bool {
 // It reports whether it freed any space.
 func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n, isUpperBound: true}) }
 
-// free is MakeRoom for any demand.
+// free tries to free disk space for d, first in the caches and then by removing ended jobs. It
+// reports whether it freed any.
 func (rm *room) free(d demand) bool {
 	m := rm.m
 	before := rm.count.Load()
@@ -80,8 +81,8 @@ func (rm *room) free(d demand) bool {
 	return made
 }
 
-// storeLocked offers records that the journal may refuse. Later records are written after these. The pause lasts until they
-// are stored or refused, whatever its context.
+// storeLocked starts writing records that the journal may refuse. Records that are written later
+// follow them. The returned pause lasts until they are stored or refused, even if its context ends.
 func (rm *room) storeLocked(rs ...journal.Record) *pause {
 	stored := rm.m.tryWrite(rs)
 	return &pause{wait: func(context.Context) error {
@@ -98,7 +99,8 @@ type notKept struct{ cause error }
 func (e notKept) Error() string   { return tasks.ErrNotKept.Error() + ": " + e.cause.Error() }
 func (e notKept) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
 
-// insist removes ended tasks and offers records again, while the journal is full. err is its last answer.
+// insist retries writing rs while the journal is full, and frees space before each try. err is the
+// result of the previous try.
 func (rm *room) insist(rs []journal.Record, err error) error {
 	for errors.Is(err, journal.ErrFull) {
 		d := demand{records: rs, cause: err}
@@ -114,7 +116,8 @@ func (rm *room) insist(rs []journal.Record, err error) error {
 	return err
 }
 
-// storeAgain offers records to the journal until that has noticed the free space, or journalRetryTime is over.
+// storeAgain retries writing rs until the journal notices the freed space, or journalRetryTime has
+// passed.
 func (rm *room) storeAgain(rs []journal.Record) error {
 	begin := time.Now()
 	for {
@@ -126,7 +129,8 @@ func (rm *room) storeAgain(rs []journal.Record) error {
 	}
 }
 
-// watchLocked checks after a while that the journal can write the ends of tasks.
+// watchLocked schedules a check that the journal can still write task results, unless one is
+// already scheduled.
 func (rm *room) watchLocked() {
 	if !rm.watching {
 		rm.watching = true
@@ -188,7 +192,8 @@ func (rm *room) check() {
 	}
 }
 
-// noticeUnrecordedLocked tells followers why their attempts are not sent.
+// noticeUnrecordedLocked tells followers that their attempts can't be sent, because the journal has
+// no space to record them.
 func (rm *room) noticeUnrecordedLocked() {
 	for _, w := range rm.m.roster.workers {
 		for t := range tasksOf(w.Tasks()) {

@@ -14,30 +14,33 @@ import (
 
 const (
 	maxLargest = 5
-	// unfetchedWarningPause separates the warnings of the log about results that nobody fetches.
+	// unfetchedWarningPause is the minimum time between log warnings about results that nobody has
+	// downloaded.
 	unfetchedWarningPause = time.Hour
 )
 
-// Storage describes the room that a master has for jobs.
+// Storage describes a master's disk space for jobs.
 type Storage struct {
 	Host   string
-	IsFull bool // jobs are refused, or wait for room
+	IsFull bool // new jobs are refused, or results are waiting for space
 
 	LimitBytes     int64
 	UnfetchedBytes int64
 
-	// Largest has the jobs and schedules with most of these bytes. It is empty unless they exceed the limit.
+	// Largest lists the jobs and schedules that contribute most to UnfetchedBytes. It is empty
+	// unless UnfetchedBytes exceeds LimitBytes.
 	Largest []UnfetchedJob
 }
 
-// UnfetchedJob is a job whose files wait for their reader, or a schedule with all such runs.
+// UnfetchedJob is a job whose files haven't been downloaded yet. For a schedule, it covers all such
+// runs together.
 type UnfetchedJob struct {
 	ID    tasks.ID
 	Name  string
 	Bytes int64
 }
 
-// Storage returns the present state.
+// Storage reports the current state of the master's disk space.
 func (m *Master) Storage() Storage {
 	m.mu.Lock()
 	s := Storage{Host: m.hostName(), LimitBytes: m.retention.Limits().Bytes, IsFull: m.room.hasWaitersLocked()}

@@ -12,9 +12,11 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A job that stays only for its reader loses the values of its secret variables. Their names stay, so a retry asks for them.
+// When a job is only kept because nobody has read its results, the values of its secret variables
+// are removed. Their names are kept, so that a retry asks for them.
 
-// removeSecrets rewrites the records of ended runs. After an error, the next start tries again.
+// removeSecrets removes the values of secret variables from the records of ended runs. After an
+// error, the next start of the master tries again.
 func (m *Master) removeSecrets(ctx context.Context, items []*retention.Item) {
 	for _, e := range items {
 		var need release.Need
@@ -73,7 +75,8 @@ func removeSecretsOfSpec(spec *[]byte) (hadSecrets bool) {
 	return hadSecrets
 }
 
-// replaceRecord stores a record of an item, unless that was removed meanwhile.
+// replaceRecord rewrites a record that belongs to e and waits for the write, unless e has been
+// removed in the meantime.
 func (m *Master) replaceRecord(e *retention.Item, r journal.Record) {
 	m.mu.Lock()
 	if m.retention.Item(e.ID) == e && !m.closed {

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// isEmptyInDoubt reports whether a success has an empty result, and evidence that it has not done all its work. Any other
-// doubtful success is kept with its cause, so that its notice appears again.
+// isEmptyInDoubt reports whether a successful result is empty, and there are signs that the task
+// didn't do all its work. Such a result isn't reused. Other doubtful results are stored with their
+// cause, so that the warning appears again on reuse.
 func (t *task) isEmptyInDoubt(r *tasks.Result) bool {
 	if cause := r.Cause.OrZero(); cause.NotFound == "" && cause.UnfinishedFile == "" {
 		return false

@@ -23,15 +23,15 @@ import (
 // With Options.Reuse, a task gets a key when it is submitted. The key leads to an earlier result (reuse_storage.go), which the task
 // looks up before it is queued (reuse_lookup.go).
 
-// maxKnownTrees is how many descriptions of trees are remembered. All are forgotten when there are more.
+// maxKnownTrees limits the cache of tree digests. When it is full, the whole cache is cleared.
 const maxKnownTrees = 64
 
-// readableContents is a Contents that streams a blob, after it has compared it with its hash.
+// readableContents is implemented by a Contents that can stream a blob, after verifying its hash.
 type readableContents interface {
 	OpenBlob(hash string) (io.ReadCloser, error)
 }
 
-// reuseKeys computes keys, without Master.mu.
+// reuseKeys computes the keys under which results are reused. It doesn't need Master.mu.
 type reuseKeys struct {
 	secret     []byte // constant after the restore
 	saveSecret sync.Once
@@ -40,7 +40,8 @@ type reuseKeys struct {
 	trees map[string]*digest.Tree
 }
 
-// setReuseKey gives the task of s its key. seen is that of its batch, or nil.
+// setReuseKey computes the reuse key of s.Task, and stores it in the task. seen counts the equal
+// tasks in the same batch, and is nil outside a batch.
 func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reuse.Occurrences) error {
 	if !m.isDurable(&s.Options) {
 		return fmt.Errorf("%w: -reuse needs an agent with a state directory, and a task that is not ephemeral", tasks.ErrBadOptions)
@@ -66,7 +67,7 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 		keys.mu.Unlock()
 	}
 
-	keys.saveSecret.Do(func() { // after an error, the results are not found after a restart
+	keys.saveSecret.Do(func() { // if this write fails, the results can't be found after a restart
 		m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindReusedEnd, Value: record.Encode(keys.secret)})
 	})
 
@@ -74,7 +75,9 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 	return nil
 }
 
-// targetInKeyOfRetry returns the target of the job if the retry stays on the worker that this names. A retry names it by its id.
+// targetInKeyOfRetry returns the target to use in a retry's reuse key. A retry refers to its worker
+// by id, which would change the key. So if the job's original target names the same worker, it
+// returns that target.
 func (m *Master) targetInKeyOfRetry(s *tasks.Submission) tasks.Target {
 	first, err := m.archive.Submission(s.Options.Round.Job)
 	if err != nil || len(s.Target.On) != 1 {
@@ -106,7 +109,8 @@ func (b *Batch) withReuseKey(ctx context.Context, t *tasks.Task) (*tasks.Task, e
 	return &s.Task, b.m.setReuseKey(ctx, &s, b.occurrences)
 }
 
-// wholeReuseKey adds the files of earlier jobs to the key of t. It returns zero if these are missing.
+// wholeReuseKey returns the reuse key of t, including the files that it uses from earlier jobs. It
+// returns zero if those files aren't available.
 func (t *task) wholeReuseKey() tasks.ID {
 	r := t.reuse()
 	if !r.takesJobFiles {

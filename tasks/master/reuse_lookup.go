@@ -16,22 +16,22 @@ import (
 
 // taskReuse is the state of a task with Options.Reuse. Master.mu guards it.
 type taskReuse struct {
-	ownKey        tasks.ID // without the files of earlier jobs
+	ownKey        tasks.ID // the key without the files from earlier jobs
 	takesJobFiles bool
-	lacksFiles    bool // it cannot run, see digest.Placeholder
+	lacksFiles    bool // its files weren't uploaded, so it can't run (see digest.Placeholder)
 
-	// See package reuse for these.
+	// These are copied from the task, see describeReuse and package reuse.
 	tags, claim    string
 	hasResultFiles bool
 	reason         reuse.Reason
 
-	key        tasks.ID // at the lookup
+	key        tasks.ID // the complete key at the time of the lookup
 	isLookedUp bool
-	found      *record.Reusable // its result; nil: it runs
-	listing    treeListing      // of its last attempt
+	found      *record.Reusable // the result that it reuses, or nil if it has to run
+	listing    treeListing      // the output tree of its last attempt
 }
 
-// reuse returns nil for a task without the option.
+// reuse returns the reuse state of t, or nil if t doesn't have Options.Reuse.
 func (t *task) reuse() *taskReuse {
 	if t.extra == nil {
 		return nil
@@ -62,9 +62,9 @@ func (t *task) needsLookup() bool {
 // isReused reports whether t has taken an earlier result.
 func (t *task) isReused() bool { return t.reuse() != nil && t.reuse().found != nil }
 
-// lookups is the blocker of the tasks whose earlier results a goroutine reads. Master.mu guards it.
+// lookups blocks tasks while a goroutine looks up their earlier results. Master.mu guards it.
 type lookups struct {
-	queue   []*task // it may have tasks that have left
+	queue   []*task // may include tasks that are no longer blocked here
 	running bool
 }
 
@@ -105,8 +105,11 @@ func (l *lookups) next(m *Master) (hadTask bool) {
 	return hadTask
 }
 
-// lookUp ends t or lets it run, unless a result must be read first. A retry reuses a result only for a task whose files were
-// never uploaded, as in an interrupted map. A task without its files fails if the result has vanished since the command asked.
+// lookUp ends t with an earlier result if there is one, and otherwise lets t run. If a result must
+// first be read from disk, it returns a pause and must be called again.
+//
+// A retry only reuses a result for a task whose files were never uploaded, as in an interrupted
+// map. Such a task fails if the result has disappeared since the command checked for it.
 func (t *task) lookUp(s *search) (read *pause) {
 	m, r := t.run.m, t.reuse()
 	r.key = t.wholeReuseKey()
@@ -114,10 +117,10 @@ func (t *task) lookUp(s *search) (read *pause) {
 	var kept *keptResult
 	var reason reuse.Reason
 	switch {
-	case t.run.Options.Renew: // if the task fails, the earlier result must not return
+	case t.run.Options.Renew: // remove it now, so that it isn't reused if the task fails
 		m.retention.RemoveReusable(r.key)
 		reason = reuse.Renewed
-	case t.run.Options.Round != nil && !r.lacksFiles: // a retry asks for a run, as for lost temporary files
+	case t.run.Options.Round != nil && !r.lacksFiles: // a retry wants the task to run, for example for lost temporary files
 	case m.retention.Reusable(r.key) == nil && !m.retention.NewestKey(r.ownKey).IsZero():
 		reason = reuse.Input
 	default:
@@ -148,7 +151,8 @@ func (t *task) continueAfterLookup(kept *keptResult) {
 	}
 }
 
-// noteWhyNotReused adds the reason to the result of a task that has run. A retry is reason enough.
+// noteWhyNotReused records in r why the task ran instead of reusing a result. Retries need no
+// explanation.
 func (t *task) noteWhyNotReused(r *tasks.Result) {
 	if t.reuse() == nil || t.reuse().reason == "" || r.Reused || r.Started.IsZero() || t.run.Options.Round != nil {
 		return
@@ -159,7 +163,8 @@ func (t *task) noteWhyNotReused(r *tasks.Result) {
 	r.Cause = &cause
 }
 
-// canTake is false if files would be missing, if t would mix versions of temporary files, or if its run cannot have the transcript.
+// canTake reports whether t can reuse kept. It can't if files would be missing, if it would mix
+// versions of temporary files, or if its run can't store the result's transcript.
 func (t *task) canTake(kept *keptResult) bool {
 	if len(kept.absent) > 0 && !t.claims(kept.absent) {
 		return false
@@ -197,7 +202,7 @@ func (t *task) endWithReused(kept *keptResult) {
 	t.reuse().found = kept.rec
 	m.retention.Redeem(t.reuse().key)
 
-	if tags := t.reuse().tags; kept.rec.Tags == "" && tags != "" { // so the next tag is noticed for a result of release 6 too
+	if tags := t.reuse().tags; kept.rec.Tags == "" && tags != "" { // so that a changed tag is also noticed for results from release 6
 		kept.rec.Tags = tags
 		m.write(journal.Record{Kind: record.KindReusable, ID: t.reuse().key, Value: record.Encode(kept.rec)})
 	}
@@ -220,7 +225,8 @@ func (t *task) endWithReused(kept *keptResult) {
 	t.end(tasks.StateDone, &o)
 }
 
-// selectionForReuseLocked admits a submission without a worker if it may need none.
+// selectionForReuseLocked accepts a submission for which no worker matches, if it may be able to
+// reuse a result and so not need one.
 func (ro *roster) selectionForReuseLocked(s *tasks.Submission) (_ selection, ok bool) {
 	if !s.Options.Reuse || s.Options.Renew || s.Options.Round != nil {
 		return selection{}, false

@@ -10,18 +10,18 @@ import (
 	"github.com/scagent/scagent/tasks/reuse"
 )
 
-// keptResult is a result of Options.Reuse after it was read and checked.
+// keptResult is a stored result for Options.Reuse that has been read and verified.
 type keptResult struct {
 	*tasks.Result
 	rec    *record.Reusable
-	absent []tasks.OutputFile // the outputs that only a submitter can have
+	absent []tasks.OutputFile // outputs that the master no longer has, but the submitter may have
 }
 
 // search finds the result of a key. It takes several steps, because it reads without Master.mu.
 type search struct {
 	m *Master
 
-	// These are of the last read.
+	// These describe the last read.
 	rec      *record.Reusable
 	end      []byte
 	result   *tasks.Result
@@ -29,7 +29,8 @@ type search struct {
 	err      error
 }
 
-// stepLocked returns a result, or a pause that reads it, or why there is none. It removes what is damaged.
+// stepLocked returns the result for key, or the reason why there is none, or a pause that reads the
+// result. It removes damaged results.
 func (s *search) stepLocked(key tasks.ID, tags string) (*keptResult, reuse.Reason, *pause) {
 	m := s.m
 	switch rec := m.retention.Reusable(key); {
@@ -92,7 +93,9 @@ func (m *Master) checkBlobs(blobs []record.File) error {
 	return nil
 }
 
-// withoutFiles returns the result with the listing in place of its tree, or nil if the files of a submitter would not complete it.
+// withoutFiles returns the result for use when its files are gone, with a listing in place of its
+// output tree. It returns nil if even the submitter's copies of the files couldn't complete the
+// result.
 func (s *search) withoutFiles() *keptResult {
 	r := *s.result
 	if value := r.ValueContent(r.Kind); value != nil && value.Blob != "" && !s.rec.HasValueFile {
@@ -117,10 +120,13 @@ func (m *Master) HasReusable(ctx context.Context, s tasks.Submission, promise bo
 	return miss == nil && err == nil, err
 }
 
-// FindReusable returns nil if a submission with Options.Reuse would get an earlier result. Its task may have placeholders.
-// With promise, that result stays for it, or is removed for Options.Renew.
+// FindReusable checks whether a submission with Options.Reuse would reuse an earlier result. It
+// returns nil if so, and otherwise describes the miss. The task may contain placeholders instead of
+// files. If promise is set, the result is kept until the submission arrives or, with Options.Renew,
+// is removed.
 //
-// A task that takes files of other jobs has no key yet. It always misses, with the files that its last result lacks.
+// A task that uses files of other jobs doesn't have a complete key yet, so it always misses. The
+// Miss then lists the files that its latest result lacks.
 func (m *Master) FindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) {
 	if err := m.setReuseKey(ctx, &s, nil); err != nil {
 		return nil, err

@@ -16,9 +16,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// This file stores the results of Options.Reuse. The retention has them as delivered results.
+// This file stores results for Options.Reuse. The retention treats them as delivered results.
 
-// keepForReuse stores the success of t, or says in it why not.
+// keepForReuse stores the successful result r of t for later reuse. If it can't, it records the
+// reason in r.Cause.NotReusable.
 func (t *task) keepForReuse(r *tasks.Result) {
 	if t.reuse() == nil || r.State != tasks.StateDone || r.Reused {
 		return
@@ -79,7 +80,8 @@ type treeListing struct {
 
 func isStoredTree(f tasks.OutputFile) bool { return f.Mode == tasks.TreeMode && f.Blob != "" }
 
-// listTree reads the tree of a success. After an error, only the claim of this result is not possible.
+// listTree lists the files in the output tree of a successful outcome. It ignores errors, which
+// only mean that a submitter can't complete this result with its own copies of the files.
 func (m *Master) listTree(ctx context.Context, o *tasks.Outcome) (l treeListing) {
 	i := slices.IndexFunc(o.Outputs, isStoredTree)
 	if i < 0 || o.Code != tasks.OK {
@@ -97,7 +99,8 @@ func (m *Master) listTree(ctx context.Context, o *tasks.Outcome) (l treeListing)
 	return l
 }
 
-// takeListing returns the listing for a result, or nil. Another attempt may have made the last one.
+// takeListing returns and clears the stored listing of the output tree. It returns nil if the
+// listing doesn't belong to result, because another attempt produced it.
 func (r *taskReuse) takeListing(result *tasks.Result) []tasks.OutputFile {
 	listing := r.listing
 	r.listing = treeListing{}
@@ -108,7 +111,8 @@ func (r *taskReuse) takeListing(result *tasks.Result) []tasks.OutputFile {
 	return listing.files
 }
 
-// withListedTree returns a result in which a listing replaces a tree of small files, if that saves room.
+// withListedTree saves space by replacing an inline output tree of at least 1 KiB with a listing of
+// its files. If there is no such tree, it returns r unchanged.
 func withListedTree(r *tasks.Result) (_ *tasks.Result, isUnchanged bool) {
 	const minTreeBytes = 1 << 10
 

@@ -35,7 +35,8 @@ func (t *task) cancel(r tasks.StopReason) {
 	}
 }
 
-// setStop notes that t gets no other attempt. With dropped, the attempts that have started may go on.
+// setStop records that t must not get another attempt. If dropped is set, attempts that have
+// already started may finish.
 func (t *task) setStop(r tasks.StopReason, dropped bool) {
 	t.Stop = r
 	t.dropped = dropped
@@ -62,7 +63,8 @@ func (a *attempt) stop(r tasks.StopReason) {
 	}
 }
 
-// sendStop stops an attempt that the master closes. If the request is lost, the next link stops the attempt.
+// sendStop asks w to stop an attempt that the master is closing. If the request is lost, the
+// attempt is stopped when w reconnects.
 func (w *worker) sendStop(k wire.Key, r tasks.StopReason) {
 	w.noteUnconfirmedStop()
 	if w.link != nil {
@@ -70,14 +72,16 @@ func (w *worker) sendStop(k wire.Key, r tasks.StopReason) {
 	}
 }
 
-// noteUnconfirmedStop notes that w may still run an attempt that the master has closed. The master dials w until a link
-// has told it.
+// noteUnconfirmedStop records that w may still be running an attempt that the master has closed.
+// The master keeps dialling w until it has been able to tell it.
 func (w *worker) noteUnconfirmedStop() { w.unconfirmedStop = time.Now() }
 
-// awaitsStop reports whether w should be dialled for an unconfirmed stop. A failed worker is dialled when it is back.
+// awaitsStop reports whether w should be dialled, to tell it to stop a closed attempt. A failed
+// worker is only dialled once it is back in the pool.
 func (w *worker) awaitsStop() bool { return !w.unconfirmedStop.IsZero() && w.Listed }
 
-// unstartedAttempts adds to keys the attempts of t that may wait at a worker with a link.
+// unstartedAttempts adds the attempts of t that may still be queued on a connected worker to keys,
+// grouped by link.
 func (t *task) unstartedAttempts(keys map[*wire.Link][]wire.Key) {
 	for a := range t.attempts {
 		if l := a.worker().link; l != nil && a.mayWait() {
@@ -86,11 +90,11 @@ func (t *task) unstartedAttempts(keys map[*wire.Link][]wire.Key) {
 	}
 }
 
-// A stopped task may save its state during its grace. Only tasks.StopKill shortens that time, or
-// gives up the saved files.
+// A cancelled task may save its state during its grace period. Only tasks.StopKill shortens that
+// period, or abandons the saved files.
 
 const (
-	// usualGrace is the grace of a task that has none in its options: the default of workers.
+	// usualGrace is the workers' default grace period, for tasks whose options don't set one.
 	usualGrace = 5 * time.Second
 	// reconnectTime is how long a worker may take to reconnect after the grace of a task.
 	reconnectTime = 10 * time.Second
@@ -102,24 +106,26 @@ func (t *task) repeatsStop(r tasks.StopReason) bool {
 	return t.stopping() && t.open != nil && r != tasks.StopKill
 }
 
-// stopEndsFetch reports whether the stop of its task ends the transfer of a's files.
+// stopEndsFetch reports whether cancelling the task should also cancel the download of a's files.
 func (a *attempt) stopEndsFetch() bool { return a.t.Stop == tasks.StopKill || !a.extra.fetchesSaved }
 
-// The results of cancelled tasks name the user who has cancelled them first.
+// The results of cancelled tasks record the first user who cancelled them.
 
-// noteCancellerLocked is called before a user, who may be unknown, cancels r.
+// noteCancellerLocked records that the user by is about to cancel r. by is empty if the user is
+// unknown.
 func (r *Run) noteCancellerLocked(by string) {
 	if by == "" || r.hasEndedLocked() {
 		return
 	}
 
 	e := r.allocExtraLocked()
-	if r.phase != life.RunHalting { // otherwise the master was first
+	if r.phase != life.RunHalting { // otherwise the master stopped the run first
 		e.cancelledBy = cmp.Or(e.cancelledBy, by)
 	}
 }
 
-// noteCanceller is called before a user, who may be unknown, cancels t alone.
+// noteCanceller records that the user by is about to cancel only the task t. by is empty if the
+// user is unknown.
 func (t *task) noteCanceller(by string) {
 	if by != "" && !t.state().Final() && t.cancelledBy() == "" {
 		t.allocExtra().cancelledBy = by
@@ -156,7 +162,7 @@ func (r *Run) cancelLocked(reason tasks.StopReason) int {
 	return n + r.m.cancelAllLocked(r.tasksLocked(), reason)
 }
 
-// CancelAs is Cancel on behalf of a user, whom the results name.
+// CancelAs is like Cancel, but records the user by as the canceller in the results.
 func (m *Master) CancelAs(by string, id tasks.ID, reason tasks.StopReason) (int, error) {
 	r, only, err := m.find(id)
 	if err != nil {

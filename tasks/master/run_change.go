@@ -18,18 +18,19 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A change holds a run, or replaces its priority or a limit. The options of the run are constant, so the change is a
-// record of its own. All tasks of a changed run pass its pacing (run_pacing.go) on their way to a queue, also those that
-// return from a worker.
+// A change puts a run on hold, or replaces its priority or a limit. A run's options are constant,
+// so the change is stored as a separate record. All tasks of a changed run go through its pacing
+// (run_pacing.go) before they are queued, including tasks that return from a worker.
 
-// leastBatchWindow is the lowest limit that clients give to a batch only to bound its memory. Summaries omit such limits.
+// leastBatchWindow separates real concurrency limits from memory bounds. Clients only set a batch
+// limit this high to bound memory, so summaries don't show it.
 const leastBatchWindow = 1000
 
-// Settings has the values of an open run that a tasks.Change can replace.
+// Settings contains the current values of an open run that a tasks.Change can replace.
 type Settings struct {
 	Held     bool
 	Priority int
-	AtOnce   int    // 0: no limit
+	AtOnce   int    // how many tasks may run at once; 0 means no limit
 	Limits   string // as in tasks.Options
 }
 
@@ -55,7 +56,7 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 
 	err := r.m.change(ctx, c, func() ([]*Run, error) { return r.m.runsToChangeLocked(r.id, c) })
 	if err == nil && c.Limit != (tasks.Limit{}) {
-		r.m.syncJournal() // for saveLimitsLocked
+		r.m.syncJournal() // wait for the writes of saveLimitsLocked
 	}
 	return err
 }
@@ -107,7 +108,7 @@ func (m *Master) change(ctx context.Context, c tasks.Change, selectLocked func()
 	return nil
 }
 
-// changedRun is a run with the new sum of its changes.
+// changedRun pairs a run with the combined effect of all its changes, including the new one.
 type changedRun struct {
 	run *Run
 	sum record.Change
@@ -122,7 +123,8 @@ func (m *Master) runsToChangeLocked(id tasks.ID, c tasks.Change) ([]*Run, error)
 	return runs, nil
 }
 
-// planChangeLocked checks a change, and returns what it makes of each run.
+// planChangeLocked checks that c can be applied to each run. It returns each run's combined
+// changes, and the journal records to write.
 func (m *Master) planChangeLocked(runs []*Run, c tasks.Change) (sums []changedRun, records []journal.Record, err error) {
 	for _, r := range runs {
 		if err := r.checkLimit(c.AtOnce); err != nil {
@@ -146,7 +148,7 @@ func (m *Master) planChangeLocked(runs []*Run, c tasks.Change) (sums []changedRu
 	}
 
 	if len(records) > 0 {
-		// Any keeper may lead next, and an older one could not change the limit back.
+		// Any keeper may become the next leader, and an older one couldn't change the limit back.
 		feature := release.Changes
 		if c.Limit != (tasks.Limit{}) {
 			feature = release.LimitChanges
@@ -159,13 +161,15 @@ func (m *Master) planChangeLocked(runs []*Run, c tasks.Change) (sums []changedRu
 	return sums, records, nil
 }
 
-// notStored is the error for a change that the journal has refused. It has the code of tasks.ErrNotKept, but not its text.
+// notStored is the error for a change that the journal refused. It wraps tasks.ErrNotKept, but has
+// its own message.
 type notStored struct{ cause error }
 
 func (e notStored) Error() string   { return "can't save the change: " + e.cause.Error() }
 func (e notStored) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
 
-// openRunsLocked returns the runs that an id stands for, as far as they have not ended.
+// openRunsLocked returns the unfinished runs that id refers to. The id of a job's first run refers
+// to all its rounds too.
 func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 	ids := []tasks.ID{id}
 	if m.retention.RetryOf(id).IsZero() {
@@ -180,8 +184,8 @@ func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 	return open
 }
 
-// checkLimit returns an error for a new limit that would have no effect. A client that halts its batch sends no more
-// tasks than its own limit allows. atOnce may be nil.
+// checkLimit returns an error if a new concurrency limit would have no effect. A client that
+// applies -halt itself never sends more tasks than its original limit allows. atOnce may be nil.
 func (r *Run) checkLimit(atOnce *int) error {
 	if atOnce == nil {
 		return nil
@@ -199,7 +203,7 @@ func (r *Run) checkLimit(atOnce *int) error {
 // changedLocked reports whether r was changed since its submission.
 func (r *Run) changedLocked() bool { return r.extra != nil && r.extra.change != nil }
 
-// changeLocked returns the sum of the changes of r, which is zero if there were none.
+// changeLocked returns the combined effect of all changes to r. It is zero if r was never changed.
 func (r *Run) changeLocked() record.Change {
 	if !r.changedLocked() {
 		return record.Change{}
@@ -207,7 +211,7 @@ func (r *Run) changeLocked() record.Change {
 	return r.extra.change.Change
 }
 
-// onHoldLocked reports whether a user has held r.
+// onHoldLocked reports whether r is on hold, so that none of its tasks may start.
 func (r *Run) onHoldLocked() bool { return r.changedLocked() && r.extra.change.Held }
 
 // runChange is the state of a run that was changed.
@@ -215,15 +219,16 @@ type runChange struct {
 	record.Change
 	replaced bell
 
-	// The journal has neither of these.
+	// These two aren't stored in the journal.
 	heldSince time.Time     // when the last hold began
-	heldFor   time.Duration // see Summary.HeldFor
+	heldFor   time.Duration // total duration of earlier holds, see Summary.HeldFor
 }
 
 // heldForUnknown is the Summary.HeldFor of a run that was held before a restart.
 const heldForUnknown = -time.Second
 
-// countHoldLocked adds the hold that has just ended to the time for which r was held since its start.
+// countHoldLocked adds the hold that has just ended to the total time that r has spent on hold
+// since it started.
 func (r *Run) countHoldLocked() {
 	var s Summary
 	r.describeLocked(&s)
@@ -235,7 +240,7 @@ func (r *Run) countHoldLocked() {
 	c.heldFor += max(0, min(time.Since(c.heldSince), time.Since(s.StartedAt)))
 }
 
-// setChangeLocked gives r the sum of its changes. No task of r may be in a queue.
+// setChangeLocked stores c as the combined changes of r. None of r's tasks may be queued.
 func (r *Run) setChangeLocked(c record.Change) {
 	if !r.changedLocked() {
 		r.allocExtraLocked().change = &runChange{}
@@ -248,15 +253,15 @@ func (r *Run) setChangeLocked(c record.Change) {
 	}
 }
 
-// applyChangeLocked lets a new sum of changes take effect. The tasks that have not started return to the pacing, which
-// queues them with the new priority as far as the hold and the limit allow.
-// It also recalls the tasks that were sent to a worker but have not started.
+// applyChangeLocked makes the combined changes c take effect. Unstarted tasks return to the pacing,
+// which requeues them with the new priority, as far as the hold and the limit allow. Tasks that
+// were sent to a worker but haven't started are recalled.
 func (r *Run) applyChangeLocked(c record.Change) {
 	m := r.m
 	wasHeld := r.onHoldLocked()
 	if c.Detached && !r.changeLocked().Detached {
 		r.detachLocked()
-		defer r.sendDetachLocked() // the terms follow from the new sum
+		defer r.sendDetachLocked() // deferred, because the lease depends on the new change
 	}
 
 	var unsent []*task
@@ -268,7 +273,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 			unsent = append(unsent, t)
 		default:
 			t.withdrawEntry()          // the next review queues it again, as far as the change allows
-			t.unstartedAttempts(ahead) // Accept recalls those of workers without a link
+			t.unstartedAttempts(ahead) // Accept recalls the attempts of disconnected workers later
 		}
 	}
 
@@ -349,7 +354,8 @@ func (m *Master) settingsOf(id tasks.ID) Settings {
 	return Settings{}
 }
 
-// readChanges reads the changes of all runs. A run whose change cannot be read is held, because it may have been.
+// readChanges reads the changes of all runs. If a run's change is unreadable, the run is put on
+// hold, because the change may have been a hold.
 func (rs *restore) readChanges() {
 	rs.changes = map[tasks.ID]record.Change{}
 	for id, b := range rs.Records(record.KindChange, tasks.ID{}) {

@@ -5,19 +5,26 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// form says where a run has its tasks, how they are recorded, and how their results are delivered. It is chosen when the
-// run is made or restored, and only Change.Detach alters it. It follows from the options, so the journal does not store it.
+// form bundles the four strategies in which runs differ:
+//
+//   - set stores the tasks.
+//   - ledger records the run and its results.
+//   - attempts records the attempts, if the run continues after a restart.
+//   - delivery hands the results to clients.
+//
+// The form is chosen when a run is created or restored, and only Change.Detach alters it. It is
+// derived from the options, so the journal doesn't store it.
 type form struct {
 	set      taskSet
 	ledger   ledger
 	attempts attemptLedger
 	delivery delivery
 
-	batch   *Batch // through which the run gains tasks; nil if it is sealed at once
-	durable bool   // the journal has the run and its results
+	batch   *Batch // the batch that adds tasks to the run; nil for a single submission
+	durable bool   // the run and its results are stored in the journal
 	resumes bool   // the run continues after a restart of this agent
 
-	storesFirst bool // clients see an end only when the journal has it
+	storesFirst bool // clients only see a result once it is in the journal
 	pacesLimit  bool // Batch.Add does not wait, so the pacing enforces the limit
 }
 
@@ -36,7 +43,7 @@ var (
 	}
 )
 
-// formOfSubmission returns the form of a run that is sealed at once.
+// formOfSubmission returns the form of a run that isn't a batch.
 func formOfSubmission(durable bool) *form {
 	if durable {
 		return durableForm
@@ -51,7 +58,8 @@ func formOfBatch(b *Batch, o *tasks.Options) *form {
 		return f
 	}
 
-	// An attended batch ends with its client. Unless it is rejoinable, only its results survive a restart.
+	// A batch that isn't detached ends with its client. Unless it is rejoinable, only its results
+	// survive a restart.
 	f.durable = true
 	f.set = storedSet{growingSet{b}}
 	f.ledger = lateBlockRecords{blockRecords{b}}
@@ -67,7 +75,8 @@ func formOfBatch(b *Batch, o *tasks.Options) *form {
 	return f
 }
 
-// detach lets a durable batch record all that a client would otherwise know.
+// detach switches the form of a durable batch to run without a client, by recording everything in
+// the journal first.
 func (f *form) detach() {
 	f.resumes = true
 	f.storesFirst = true

@@ -5,19 +5,20 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
-// halt says why the master has stopped a run. The results of its cancelled tasks repeat that.
+// halt explains why the master itself stopped a run. It is copied into the results of the run's
+// cancelled tasks.
 type halt struct {
 	text  string
 	cause *tasks.Cause
 }
 
-// beginHaltLocked lets no more tasks of r start. The caller cancels them.
+// beginHaltLocked prevents any more tasks of r from starting. The caller must cancel them.
 func (r *Run) beginHaltLocked(code tasks.CauseCode, text string) {
 	r.allocExtraLocked().halt = halt{text, &tasks.Cause{Code: code}}
 	r.moveLocked(life.RunHalting)
 }
 
-// haltLocked returns the zero value unless the master has stopped r.
+// haltLocked returns why the master stopped r, or the zero value if it didn't.
 func (r *Run) haltLocked() halt {
 	if r.extra == nil {
 		return halt{}
@@ -25,7 +26,7 @@ func (r *Run) haltLocked() halt {
 	return r.extra.halt
 }
 
-// haltIfReachedLocked halts r, which is open, if its condition is true.
+// haltIfReachedLocked halts the open run r if its Pace.Halt condition is met.
 func (r *Run) haltIfReachedLocked() {
 	pace := r.Options.Pace
 	if pace == nil || pace.Halt == (tasks.Halt{}) || r.phase == life.RunHalting {
@@ -43,7 +44,7 @@ func (r *Run) haltIfReachedLocked() {
 	}
 
 	r.beginHaltLocked(tasks.CauseHalted, text)
-	r.m.after(0, func() { // the end of a task is not complete yet
+	r.m.after(0, func() { // deferred, because a task is still in the middle of ending
 		if pace.Halt.Now {
 			r.cancelLocked(tasks.StopCancel)
 		} else {

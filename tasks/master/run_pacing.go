@@ -12,12 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// pacing is the blocker of the tasks that their run does not let start: it is pending or on hold, or as many tasks go on as it
-// allows. Master.mu guards it.
+// pacing blocks the tasks that their run doesn't allow to start yet, because the run is pending, is
+// on hold, or has reached its concurrency limit. Master.mu guards it.
 type pacing struct {
-	later   sortedTasks // zero until the first task
-	resting int         // places that are free after a pause
-	unsent  int         // see Batch.CountUnsent
+	later   sortedTasks // the blocked tasks; zero until the first is added
+	resting int         // places that stay unused until a -pause is over
+	unsent  int         // number of calls of Batch.CountUnsent
 }
 
 func (r *Run) pacingLocked() *pacing { return &r.allocExtraLocked().pacing }
@@ -49,7 +49,8 @@ func (p *pacing) len() int {
 // isPaced reports whether t waits for the pacing.
 func (t *task) isPaced() bool { return t.phase == life.Blocked && t.blocker() == t.run.pacingLocked() }
 
-// pacedLocked reports whether new tasks of r wait for advanceLocked.
+// pacedLocked reports whether new tasks of r must wait in the pacing until advanceLocked queues
+// them.
 func (r *Run) pacedLocked() bool {
 	hasLimit := r.Options.Pace != nil || r.pacesLimit
 	return hasLimit || r.phase == life.RunPending || r.changedLocked()
@@ -67,7 +68,8 @@ func (t *task) start() {
 	}
 }
 
-// resume queues a task that has had its turn. The task of a changed run must pass the pacing once more.
+// resume requeues a task that has already been through the pacing. If its run was changed, the task
+// must go through the pacing again.
 func (t *task) resume(again bool) {
 	if t.run.changedLocked() {
 		t.block(t.run.pacingLocked())
@@ -77,11 +79,13 @@ func (t *task) resume(again bool) {
 	t.enqueue(again)
 }
 
-// advanceAfterReturnLocked is advanceLocked after tasks have returned to the pacing.
+// advanceAfterReturnLocked calls advanceLocked after tasks have returned to the pacing, and records
+// that the attempts of those still blocked are closed.
 func (r *Run) advanceAfterReturnLocked(returned ...*task) {
 	r.advanceLocked()
 
-	// A task may wait for long, so a restart must not look for its last attempt on a worker.
+	// A task may wait for a long time, and a restart must not look for its last attempt on a
+	// worker.
 	for _, t := range returned {
 		if t.attempt > 0 && t.phase == life.Blocked {
 			t.run.attempts.closed(t, t.attempt)
@@ -134,7 +138,8 @@ func (r *Run) pause() time.Duration {
 	return r.Options.Pace.Pause
 }
 
-// restLocked keeps the place of an ended task free for some time, if the task has run.
+// restLocked implements -pause. If the ended task really ran, its place stays unused for the
+// duration pause.
 func (r *Run) restLocked(ended *tasks.Result, pause time.Duration) {
 	if pause <= 0 || ended.Attempt == 0 || ended.Reused {
 		return
@@ -153,8 +158,8 @@ func (r *Run) resumePauseLocked(ended *tasks.Result) {
 	r.restLocked(ended, pause.Left(r.m.cfg.Now()))
 }
 
-// CountUnsent counts a task that the client could not make as a failure for the Halt of the batch, which is then
-// listed as interrupted.
+// CountUnsent reports a task that the client was unable to create. It counts as a failure for the
+// batch's Halt condition, and the batch is listed as interrupted.
 func (b *Batch) CountUnsent() error {
 	if b.durable && b.Options.Detached {
 		return fmt.Errorf("%w: a detached batch doesn't accept unsent; hint: remove that line", tasks.ErrBadTask)

@@ -34,7 +34,8 @@ func (r *Run) moveLocked(to life.RunPhase) {
 	}
 }
 
-// openLocked is called when a new run is accepted, or a stored one is restored. Its tasks may have ended by then.
+// openLocked makes a newly accepted or restored run pending or active. It ends the run at once if
+// all its tasks have already ended.
 func (r *Run) openLocked() {
 	r.m.addNameLocked(r.id, r.Options)
 

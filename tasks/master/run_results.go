@@ -12,7 +12,8 @@ type delivery interface {
 	// taskEnded is called when clients may see the result of a task.
 	taskEnded(*task)
 
-	// results is Run.Results. take returns the next ended tasks for a caller that has had i.
+	// results implements Run.Results. take returns the next ended tasks for a caller that has
+	// already received i of them.
 	results(context.Context, *Run) iter.Seq[tasks.Result]
 	take(r *Run, i int) []*task
 
@@ -27,7 +28,7 @@ type delivery interface {
 	limitChanged()
 }
 
-// replay is the delivery of a single submission. Each client gets all results from memory.
+// replay is the delivery for runs that aren't batches. Every client gets all results from memory.
 type replay struct{}
 
 func (replay) taskEnded(t *task)     { t.run.addEndedLocked(t) }
@@ -44,19 +45,20 @@ func (replay) take(r *Run, i int) []*task {
 
 func (replay) read(_ *Follower, _ *task, result *tasks.Result) *tasks.Result { return result }
 
-// handover is the delivery of a batch with a client. That takes each result once, which makes room for another task.
+// handover is the delivery for a batch with a client. The client takes each result once, which
+// allows it to add another task.
 type handover struct {
-	consumer *Follower // takes the results; nil: callers of Results do
-	ended    []*task   // wait for these callers
+	consumer *Follower // the follower that takes the results; if nil, callers of Results do
+	ended    []*task   // ended tasks that those callers haven't taken yet
 	taken    int
-	hasRoom  bell // rings for Add
+	hasRoom  bell // wakes Add
 }
 
 func (h *handover) hasClient(*Run) bool { return true }
 func (h *handover) limitChanged()       { h.hasRoom.ring() }
 
 func (h *handover) taskEnded(t *task) {
-	if h.consumer == nil && !t.run.Options.Rejoinable { // a client that returns reads the journal
+	if h.consumer == nil && !t.run.Options.Rejoinable { // a rejoining client reads the journal instead
 		h.ended = append(h.ended, t)
 	}
 }

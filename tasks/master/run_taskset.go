@@ -11,12 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
-// taskSet has the tasks of a run. Master.mu guards it, but each and overview are called without the lock.
+// taskSet stores the tasks of a run. Master.mu guards it, but each and overview are called without
+// the lock.
 type taskSet interface {
 	// inMemory returns the tasks in memory, in order of their index.
 	inMemory(*Run) []*task
 
-	// unloaded returns the number of open tasks that are only in the journal. refill loads more of them if there is room.
+	// unloaded returns the number of open tasks that are only in the journal. refill loads more of
+	// them if few are left in memory.
 	unloaded() int
 	refill()
 
@@ -26,14 +28,16 @@ type taskSet interface {
 	// limit returns how many tasks may be open at once.
 	limit() int
 
-	// entered is called with the repository of a task that comes into memory, and moved when its state changes.
+	// entered is called with a task's repository when the task is loaded into memory. moved is
+	// called when a task's state changes.
 	entered(url, ref string)
 	moved(t *task, was, is tasks.State)
 
 	counts(*Run) Counts
 	describe(*Run, *Summary)
 
-	// each is Run.Each. overview returns the tasks for Master.Overview: all, or only the notable ones.
+	// each implements Run.Each. overview returns the tasks for Master.Overview: either all, or only
+	// the running and unsuccessful ones.
 	each(*Run) iter.Seq[tasks.Result]
 	overview(r *Run, all bool) []tasks.Result
 
@@ -44,7 +48,7 @@ type taskSet interface {
 	isStopped(*Run) bool
 }
 
-// fixedSet is the taskSet of a single submission. Run.tasks has all its tasks.
+// fixedSet is the taskSet for runs that aren't batches. All their tasks are in Run.tasks.
 type fixedSet struct{}
 
 func (fixedSet) inMemory(r *Run) []*task               { return r.tasks }

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// inMemory is a Master as an archive.Memory.
+// inMemory adapts a Master to the archive.Memory interface.
 type inMemory Master
 
 func (m *Master) newArchive() *archive.Archive { return archive.New(m.cfg.Journal, (*inMemory)(m)) }
@@ -53,7 +53,7 @@ func (m *inMemory) selected(q *archive.Query) (ts []*task) {
 				return false
 			}
 			if !q.Wants(t.state()) {
-				return i == endedList // the others are in another state too
+				return i == endedList // all other tasks in a queued or running list have the same state
 			}
 
 			if t.run.phase != life.RunAccepting && q.Owner.Selects(t.run.Options) {
@@ -65,7 +65,8 @@ func (m *inMemory) selected(q *archive.Query) (ts []*task) {
 	return archive.SortAndLimit(q, ts, func(t *task) tasks.ID { return t.ID })
 }
 
-// Unended describes a task that waits, or was cancelled before it started.
+// Unended describes a batch task that has no stored result, because it hasn't been loaded yet or
+// was cancelled before that.
 func (m *inMemory) Unended(id tasks.ID) (*tasks.Result, error) {
 	if run, isAside := m.unread.runOf[id]; isAside {
 		return nil, asideError{run}

@@ -7,16 +7,19 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Clients subtract the start of a task or a run from its end, or from the present. So when the wall clock is set, the
-// starts of open tasks and runs move with it. The times of ended ones stay.
+// Clients compute running times by subtracting a start time from the end time or the current time.
+// So when the wall clock jumps, the start times of open tasks and runs are shifted by the same
+// amount. The times of ended ones don't change.
 
-// span replaces the times that a run has from its tasks, once the clock was set while it ran.
+// span overrides the start and end times that a run would derive from its tasks. It is used once
+// the wall clock has jumped during the run.
 type span struct {
 	start time.Time
-	end   time.Time // of the task that has ended last
+	end   time.Time // when the last task ended
 }
 
-// readClockLocked returns the time of the wall clock. It must be called before a start is stored or used.
+// readClockLocked returns the wall-clock time. If the clock has jumped, it first shifts the start
+// times of open tasks and runs, so call it before storing or using a start time.
 func (m *Master) readClockLocked() time.Time {
 	now, step := m.wallClock.Read()
 	if step == 0 {
@@ -70,14 +73,15 @@ func (r *Run) describeLocked(s *Summary) {
 	}
 }
 
-// noteEndLocked is called when a task of r ends.
+// noteEndLocked updates the end of r's span, if it has one. It is called when a task of r ends.
 func (r *Run) noteEndLocked(at time.Time) {
 	if r.extra != nil && r.extra.span != nil {
 		r.extra.span.end = at
 	}
 }
 
-// loadSpan gives a run that was rebuilt from its results the times that it had at its end. No other goroutine knows r yet.
+// loadSpan restores the start and end times of a rebuilt run from its stored totals. It needs no
+// lock, because no other goroutine knows r yet.
 func (r *Run) loadSpan() {
 	if r.count < 2 {
 		return

@@ -16,12 +16,12 @@ func (m *Master) List(after tasks.ID, states []tasks.State, limit int) []tasks.R
 	return m.list(archive.Query{After: after, States: states, Limit: limit})
 }
 
-// Newest is List, but it returns the last limit tasks instead of the first.
+// Newest is like List, but returns the last limit tasks instead of the first.
 func (m *Master) Newest(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return m.list(archive.Query{After: after, States: states, Limit: limit, Newest: true})
 }
 
-// Before is Newest for the tasks before the given id (zero: all tasks).
+// Before is like Newest, but only returns tasks before the given id. A zero id selects all tasks.
 func (m *Master) Before(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return m.list(archive.Query{Before: before, States: states, Limit: limit, Newest: true})
 }
@@ -59,7 +59,8 @@ type snapshot struct {
 	outputOnDisk bool // the result lacks the output, which is in the journal
 }
 
-// snapshots returns the states of tasks. waits, which may be nil, is that of schedule.Scheduler.Wait.
+// snapshots returns the current states of ts. waits caches the reasons for waiting by class, and
+// may be nil.
 func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []snapshot {
 	all := make([]snapshot, len(ts))
 	specs := make([][]byte, len(ts))
@@ -92,34 +93,34 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []
 	return all
 }
 
-// Owned has the lists of a Master for one owner.
+// Owned lists the runs and tasks of a single owner.
 type Owned struct {
 	m     *Master
 	owner archive.OwnerFilter
 }
 
-// OwnedBy returns the lists with the jobs of an owner.
+// OwnedBy returns a view that only lists the jobs that belong to who.
 func (m *Master) OwnedBy(who ownership.Identity) Owned {
-	if who.Node == m.cfg.Node { // it has submitted all jobs here, so the lists need not read their submissions
+	if who.Node == m.cfg.Node { // this node submitted all jobs here, so lists needn't read the submissions to check
 		who.Node = ""
 	}
 	return Owned{m, archive.OwnerFilter{Identity: &who}}
 }
 
-// Runs is as Master.Runs.
+// Runs is like Master.Runs, but only returns the owner's runs.
 func (o Owned) Runs(limit int) []Summary { return o.m.runsOf(o.owner, limit) }
 
-// List is as Master.List.
+// List is like Master.List, but only returns the owner's tasks.
 func (o Owned) List(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return o.m.list(archive.Query{Owner: o.owner, After: after, States: states, Limit: limit})
 }
 
-// Newest is as Master.Newest.
+// Newest is like Master.Newest, but only returns the owner's tasks.
 func (o Owned) Newest(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return o.m.list(archive.Query{Owner: o.owner, After: after, States: states, Limit: limit, Newest: true})
 }
 
-// Before is as Master.Before.
+// Before is like Master.Before, but only returns the owner's tasks.
 func (o Owned) Before(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return o.m.list(archive.Query{Owner: o.owner, Before: before, States: states, Limit: limit, Newest: true})
 }

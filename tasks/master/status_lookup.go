@@ -15,8 +15,9 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 	loaded := m.loadedBlocks.Load()
 	r, err := m.readTask(id)
 
-	// A waiting task may have entered the memory while the journal was read. The journal then had its end too early,
-	// or lacked it, as for a cancelled task. After either answer the task no longer waits, so a second read is right.
+	// The task may have been loaded into memory while the journal was being read. The journal may
+	// then have shown its result too early, or no result, which looks like a cancelled task. In
+	// both cases the task is no longer only on disk, so a second read is correct.
 	if err == nil && r.State.Final() && m.loadedBlocks.Load() != loaded {
 		r, err = m.readTask(id)
 	}
@@ -64,8 +65,8 @@ func (m *Master) Run(id tasks.ID) (*Run, error) {
 	return m.storedRun(id)
 }
 
-// runOf returns the run with the id or, if there is none, the task with the id and its run. It also returns the task
-// if its run is unknown.
+// runOf looks up id as a run, and then as a task. For a task, it returns both the task and its run.
+// The task is returned even if its run is unknown.
 func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	if r, err = m.Run(id); !errors.Is(err, tasks.ErrUnknown) {
 		return r, nil, err
@@ -79,7 +80,7 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	return r, &t, err
 }
 
-// find looks up an id. For that of a run, the task is nil.
+// find returns the run and the task that id refers to. If id refers to a run, the task is nil.
 func (m *Master) find(id tasks.ID) (*Run, *task, error) {
 	if err := m.loadTask(id); err != nil {
 		return nil, nil, err
@@ -103,13 +104,13 @@ func (m *Master) find(id tasks.ID) (*Run, *task, error) {
 	switch {
 	case only.Index < len(r.tasks):
 		return r, r.tasks[only.Index], nil
-	case !only.State.Final(): // its end is on the way to the disk
+	case !only.State.Final(): // its result is still being written
 		return nil, nil, tasks.ErrUnknown
 	}
 	return r, r.endedTask(only), nil
 }
 
-// selectLocked returns one task of r or, if that is nil, all in memory.
+// selectLocked returns just the task only, or all tasks of r in memory if only is nil.
 func (r *Run) selectLocked(only *task) []*task {
 	if only != nil {
 		return []*task{only}
@@ -130,7 +131,7 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 	return r.followLocked(r.selectLocked(only), only == nil, true), nil
 }
 
-// endedTask returns a task of r with its result.
+// endedTask creates an ended task of r from a stored result.
 func (r *Run) endedTask(res *tasks.Result) *task {
 	t := &task{run: r, phase: life.Ended, result: res, index: uint32(res.Index), attempt: res.Attempt, shown: res.Attempt, output: output.Of(res)}
 	t.ID = res.ID
@@ -158,7 +159,7 @@ func (r *Run) StoredTask(id tasks.ID) (t tasks.Task, position int, found bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	// The tasks that r has never got are the last ones of a round.
+	// Tasks that were never added to r are the last tasks of a retry round.
 	for _, run := range append([]tasks.ID{r.id}, m.retention.RunsOf(r.id)[1:]...) {
 		before, all, found := m.retention.Item(run).Locate(id)
 		switch {

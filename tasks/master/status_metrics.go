@@ -11,10 +11,10 @@ import (
 
 // Figures are statistics of all tasks, including ephemeral ones.
 type Figures struct {
-	Queued, Running int              // now
-	Ended           map[Ending]Ended // since the start
+	Queued, Running int              // current numbers
+	Ended           map[Ending]Ended // since the Master was created
 
-	// WantedSlots is how many further slots the waiting tasks could use now.
+	// WantedSlots is how many more slots the waiting tasks could use right now.
 	WantedSlots int64
 }
 
@@ -87,8 +87,9 @@ func (m *Master) Figures() Figures {
 	return c
 }
 
-// wantedSlotsLocked returns Figures.WantedSlots. Its cost does not grow with the number of queued tasks.
-// A followed map counts as one task until the first worker matches, and then as the inputs that it has sent so far.
+// wantedSlotsLocked computes Figures.WantedSlots, at a cost that doesn't grow with the number of
+// queued tasks. A foreground map counts as one task until the first worker matches, and then as the
+// number of inputs that it has sent so far.
 func (m *Master) wantedSlotsLocked() int64 {
 	n := m.sched.WantedSlots() + m.roster.wantedSlots
 	for _, b := range m.waitingBatchesLocked() {
@@ -108,7 +109,8 @@ func (b *Batch) startableOnDiskLocked() int {
 	return min(places, b.stored.waiting)
 }
 
-// NeedForFigures returns how much the unfinished tasks depend on the busy slots and the load that Update provides.
+// NeedForFigures returns how much the unfinished tasks depend on up-to-date figures about workers,
+// namely the busy slots and load that Update provides.
 func (m *Master) NeedForFigures() schedule.Need {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,20 +10,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// maxNamed bounds the answer of Named.
+// maxNamed is the maximum number of jobs that Named returns.
 const maxNamed = 100
 
-// NamedJob is a job that a name may mean.
+// NamedJob is a job that a name could refer to.
 type NamedJob struct {
 	Run     tasks.ID
-	Listed  tasks.ID // its only task, or else Run
+	Listed  tasks.ID // the id that lists show: the job's only task, or else Run
 	IsOpen  bool
 	Dir     string         // where it was submitted; may be empty
-	Removal *tasks.Removal // nil: the master has it
+	Removal *tasks.Removal // nil unless the job has been removed
 }
 
-// Named returns jobs of an owner with a name: the newest, the open ones, and the newest of each further directory. The empty
-// name stands for the newest of all jobs. A schedule stands for its runs.
+// Named returns the owner's jobs that have the given name: the newest one, all open ones, and the
+// newest one from each other directory. An empty name selects the newest of all jobs. A schedule is
+// returned in place of its runs.
 func (m *Master) Named(name string, owner ownership.Identity) []NamedJob {
 	found := m.findNamed(name, owner)
 	for i, job := range found {
@@ -73,7 +74,8 @@ func (r *Run) listedIDLocked() tasks.ID {
 	return r.id
 }
 
-// addNameLocked adds a new or restored run to the index, if a user has submitted it as a job.
+// addNameLocked adds a new or restored run to the index of job names. It skips ephemeral runs,
+// retries and scheduled runs.
 func (m *Master) addNameLocked(run tasks.ID, o *tasks.Options) {
 	if o.Ephemeral || o.Round != nil || isOfSchedule(o) {
 		return
@@ -97,14 +99,15 @@ func (m *Master) pruneTracesLocked() {
 	}
 }
 
-// readTraces restores the traces of removed jobs. It follows the runs.
+// readTraces restores the traces that removed jobs leave behind. Call it after the runs are
+// restored.
 func (rs *restore) readTraces() {
 	m := rs.m
 	for run, value := range rs.Records(record.KindTrace, tasks.ID{}) {
 		m.ids.Past(run)
 
 		t := &record.Trace{}
-		if err := record.Decode(value, t); err != nil || m.retention.Item(run) != nil { // a kill has prevented its removal
+		if err := record.Decode(value, t); err != nil || m.retention.Item(run) != nil { // the job still exists if a crash interrupted its removal
 			continue
 		}
 

@@ -10,17 +10,18 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/archive"
 )
 
-// OpenJob is what a job takes of the pool at the moment, with all its rounds.
+// OpenJob describes how much of the pool an unfinished job is using, including its retries.
 type OpenJob struct {
-	ID                      tasks.ID // as in lists; zero for the ephemeral tasks of an owner and a name
+	ID                      tasks.ID // the id that lists show; zero for ephemeral tasks, which are grouped by owner and name
 	Owner, Name, Line       string
 	From                    string // see tasks.Options
 	Slots, Running, Waiting int
 	QueuedAt                time.Time
-	Wait                    tasks.WaitCode // empty: no task waits
+	Wait                    tasks.WaitCode // empty if no task is waiting
 }
 
-// OpenJobs returns all jobs that hold slots, and of the others the newest limit, in no order.
+// OpenJobs returns all jobs that occupy slots, plus the newest limit other unfinished jobs. The
+// order is unspecified.
 func (m *Master) OpenJobs(limit int) []OpenJob {
 	runs := m.recentRuns(archive.AnyOwner, limit)
 	slots, calls := m.heldSlots()
@@ -62,7 +63,8 @@ func (j OpenJob) withRun(s *Summary, slots int) OpenJob {
 	return j
 }
 
-// heldSlots returns the slots of the running attempts of each run. Ephemeral ones are in no list, so it describes them itself.
+// heldSlots returns how many slots the running attempts of each run occupy. Ephemeral runs appear
+// in no list, so they are returned as calls instead, grouped by owner and name.
 func (m *Master) heldSlots() (slots map[*Run]int, calls []OpenJob) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

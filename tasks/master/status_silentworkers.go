@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// attemptsText says which workers of t are silent, and what happens when. It is "" for a task with one attempt on a
-// worker that answers.
+// attemptsText describes the attempts of t: which workers are silent, and what will happen when. It
+// returns "" if t has a single attempt on a worker that answers.
 func (t *task) attemptsText() string {
 	if t.open == nil || t.hasEnded() {
 		return ""
@@ -42,7 +42,8 @@ func (t *task) attemptsText() string {
 	return strings.Join(parts, ", ")
 }
 
-// restoredText says that the worker of t may have an attempt from an earlier start of the master. Otherwise it is "".
+// restoredText returns a note that an attempt from before the master's restart may still be
+// running, or "" if t has no such attempt.
 func (t *task) restoredText() string {
 	if a := t.shownAttempt(); a != nil && a.restored {
 		return fmt.Sprintf("attempt %d may still be running there", a.number)
@@ -78,7 +79,8 @@ func spanText(d time.Duration) string {
 	return fmt.Sprintf("%d min", d.Round(time.Minute)/time.Minute)
 }
 
-// silenceReasonLocked returns the state of the attempts of a task of r whose worker is away, or nil.
+// silenceReasonLocked describes the attempts of the first task of r that is on an unreachable
+// worker. It returns nil if there is no such task.
 func (r *Run) silenceReasonLocked() *tasks.Wait {
 	var first *task
 	for _, w := range r.m.roster.workers {
@@ -101,8 +103,8 @@ func (r *Run) silenceReasonLocked() *tasks.Wait {
 	return nil
 }
 
-// SilentWorkers returns the sorted names of the workers that do not answer, and may still run one of the tasks or runs
-// with the ids.
+// SilentWorkers returns the sorted names of the unreachable workers that may still be running one
+// of the given tasks or runs.
 func (m *Master) SilentWorkers(ids []tasks.ID) (names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,10 +119,11 @@ func (m *Master) SilentWorkers(ids []tasks.ID) (names []string) {
 	return names
 }
 
-// isOutOfReach reports whether w has no link, and is away.
+// isOutOfReach reports whether w is disconnected, and not just for a moment.
 func (w *worker) isOutOfReach() bool { return w.link == nil && w.away() }
 
-// mayRunOneOf reports whether w has an attempt without a result at one of the tasks or runs with the ids.
+// mayRunOneOf reports whether w has an unfinished attempt that belongs to one of the given tasks or
+// runs.
 func (w *worker) mayRunOneOf(ids []tasks.ID) bool {
 	for a := range w.attempts() {
 		isMeant := slices.Contains(ids, a.t.ID) || slices.Contains(ids, a.t.run.id)

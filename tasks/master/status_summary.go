@@ -37,7 +37,8 @@ func (c *Counts) of(s tasks.State) *int {
 	return &c.Lost
 }
 
-// move counts a task that goes from one state to another; "" is no state.
+// move updates the counts for a task that changes from state was to state is. Either may be "", for
+// a task that is added or removed.
 func (c *Counts) move(was, is tasks.State) {
 	if was != "" {
 		*c.of(was)--
@@ -62,38 +63,42 @@ type Summary struct {
 	Owner      string // see tasks.Options
 	Several    bool   // see Run.Several
 	Growing    bool   // tasks can still be added
-	// Interrupted: the client was gone before the end, or the run was stopped before its last input. So tasks were never
-	// sent or were cancelled.
+	// Interrupted is set if the client went away early, or the run was stopped before its last
+	// input. Some tasks were then cancelled or never sent.
 	Interrupted bool
-	Unsent      int  // tasks of its List that the client has not added; Counts omits them
+	Unsent      int  // number of tasks in its List that were never added; not included in Counts
 	Stopping    bool // all tasks that have not ended were cancelled
 	Search      bool // it halts after a number of successes, see tasks.Halt
-	Found       bool // it is a search that has had these successes
+	Found       bool // it is a search, and has reached that number
 	Counts
-	QueuedAt, StartedAt time.Time // StartedAt is that of the first task; zero: none has started
-	FinishedAt          time.Time // zero: it has not ended
+	QueuedAt, StartedAt time.Time // StartedAt is when the first task started, or zero if none has
+	FinishedAt          time.Time // zero until the run has ended
 
-	// RetryOf is the first run of the job if this is a round of it, or a task of a round.
+	// RetryOf is the id of the job's first run if this summary describes a retry round or one of
+	// its tasks. Otherwise it is zero.
 	RetryOf tasks.ID
 
-	// Release is what Master.ReleaseOf returns. Only Jobs.State sets it.
+	// Release is the oldest release that can read the job, see Master.ReleaseOf. Only Jobs.State
+	// sets it.
 	Release release.Number
 
 	Settings Settings // zero if the run has ended
 
-	// HeldFor is the time since StartedAt that the run has spent in holds that have ended. It is negative if a restart
-	// has lost that time, and zero if the run has ended.
+	// HeldFor is how long the run has been on hold since StartedAt, not counting a current hold. It
+	// is negative if a restart has lost that information, and zero if the run has ended.
 	HeldFor time.Duration
 
-	allRead bool // see Batch
+	allRead bool // it had received all its tasks when it was interrupted
 
-	// Waits is the reason why a task is still queued. While workers prepare tasks, it has their steps.
+	// Waits explains why a task is still queued. While workers are preparing tasks, it describes
+	// their progress instead.
 	Waits string
 	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
 	Wait *tasks.Wait
 	// Preparing is how many of the running tasks wait for their inputs, their setup or their image.
 	Preparing int
-	// Only is the result of the single task, in the form that lists have; nil if there are several.
+	// Only is the result of the run's single task, trimmed as in lists. It is nil if there are
+	// several tasks.
 	Only *tasks.Result
 }
 
@@ -118,14 +123,15 @@ func (s *Summary) setSearch(o *tasks.Options) {
 	s.Found = s.Search && halt.Reached(0, s.Done, total) != ""
 }
 
-// progress counts the tasks of a batch. An ephemeral one has only counts. Master.mu guards it.
+// progress tracks the tasks of a batch. For an ephemeral batch, only counts is set. Master.mu
+// guards it.
 type progress struct {
 	counts              Counts
-	line                string         // see Summary
+	line                string         // the command, for Summary.Line
 	firstStart, lastEnd schedule.Stamp // when the first task started, and the last ended
 }
 
-// moved is called when t goes from one state to another.
+// moved updates the progress when t changes from state was to state is.
 func (b *progress) moved(t *task, was, is tasks.State) {
 	b.counts.move(was, is)
 	if t.run.Options.Ephemeral {
@@ -203,7 +209,7 @@ func (r *Run) summaryLocked() Summary {
 // stopping reports whether t was cancelled. A task that was only dropped may run to its end.
 func (t *task) stopping() bool { return t.Stop != 0 && !t.dropped }
 
-// addTasksLocked adds the tasks of r, which is no batch, to the summary.
+// addTasksLocked adds the tasks of r to the summary. r must not be a batch.
 func (s *Summary) addTasksLocked(r *Run) {
 	for _, t := range r.tasks {
 		*s.of(t.state())++
@@ -243,7 +249,7 @@ func (r *Run) summarize() Summary {
 // ended and, if these are fewer, the newest that have.
 func (m *Master) Runs(limit int) []Summary { return m.runsOf(archive.AnyOwner, limit) }
 
-// runsOf is Runs for the owners that a filter selects.
+// runsOf implements Runs, restricted to the owners that the filter selects.
 func (m *Master) runsOf(of archive.OwnerFilter, limit int) []Summary {
 	var open, ended []Summary
 	seen := map[tasks.ID]bool{}
@@ -282,7 +288,7 @@ func (m *Master) recentRuns(of archive.OwnerFilter, limit int) map[*Run]bool {
 	return runs
 }
 
-// maxEndsBytes is the largest size of the records of a run with one task that needs no totals.
+// maxEndsBytes is the record size up to which a single-task run is stored without totals.
 const maxEndsBytes = 16 << 10
 
 // record returns the totals of an ended run for the journal, so that lists need not read its results.
@@ -306,7 +312,7 @@ func (s Summary) record(e *retention.Item) journal.Record {
 		Unfetched:   e.Unfetched,
 		HasOutput:   e.HasOutput,
 		Found:       s.Found,
-		AllRead:     s.allRead && s.Unsent == 0, // releases up to 5 know no lists
+		AllRead:     s.allRead && s.Unsent == 0, // releases up to 5 don't support stored lists
 		Unsent:      s.Unsent,
 		Verbatim:    true,
 	}
@@ -329,10 +335,10 @@ func countsOf(rec *record.Totals) Counts {
 // maxNotable is how many tasks Overview returns.
 const maxNotable = 1000
 
-// Overview returns the summary of a run, and its tasks in the form that lists have. Of more than
-// maxNotable tasks, it returns only running and unsuccessful ones, and of these the first maxNotable.
-// If id is that of a task, it returns this task alone. The error is ErrUnknown if there is neither a
-// run nor a task.
+// Overview returns the summary of a run, and its tasks trimmed as in lists. If the run has more
+// than maxNotable (1,000) tasks, it only returns the first maxNotable that are running or
+// unsuccessful. If id refers to a task, it returns that task alone. The error is ErrUnknown if id
+// is neither a run nor a task.
 func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	r, err := m.Run(id)
 	if errors.Is(err, tasks.ErrUnknown) {
@@ -354,7 +360,8 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	return s, r.set.overview(r, s.Tasks() <= maxNotable), nil
 }
 
-// overviewOf returns all of some tasks for Overview, or only the notable ones.
+// overviewOf returns the states of up to maxNotable tasks in ts. Unless all is set, it only
+// includes running and unsuccessful tasks.
 func (m *Master) overviewOf(ts []*task, all bool) (rs []tasks.Result) {
 	for _, a := range m.snapshots(ts, map[*schedule.Class]*tasks.Wait{}) {
 		isNotable := a.State != tasks.StateQueued && a.State != tasks.StateDone

@@ -11,15 +11,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Sample has the results from which the times and the memory of a job are told. Its cost does not grow with the job.
+// Sample is a selection of a job's results, from which its running times and memory use are
+// estimated. Its cost doesn't grow with the size of the job.
 type Sample struct {
-	Spread    []tasks.Result // from all parts of the job
-	IsPartial bool           // Spread lacks some tasks
-	Extremes  []tasks.Result // with IsPartial: the slowest and the largest of all; they may repeat
-	IsTail    bool           // the job is not stored, and Spread has only its last tasks
+	Spread    []tasks.Result // results spread across the whole job
+	IsPartial bool           // Spread doesn't include all tasks
+	Extremes  []tasks.Result // if IsPartial, the slowest and largest tasks of the job; may contain duplicates
+	IsTail    bool           // the job isn't stored, so Spread only contains its last tasks
 }
 
-// Sample returns up to n of the newest results, in the form that lists have. Of a job that is no batch, it returns all.
+// Sample returns the newest results of up to n of the job's tasks, trimmed as in lists. If the job
+// isn't a batch, it includes all tasks.
 func (j *Job) Sample(n int) Sample {
 	if j.view.Size() == 0 {
 		return j.First().sampleFromMemory()
@@ -39,7 +41,8 @@ func (j *Job) Sample(n int) Sample {
 	return s
 }
 
-// sampleFromMemory is for a batch that is not stored, such as a stream. Config.MaxKept bounds it.
+// sampleFromMemory samples a batch that isn't stored, such as a stream. Config.MaxKept limits the
+// size of the sample.
 func (r *Run) sampleFromMemory() (s Sample) {
 	for result := range r.eachInMemory() {
 		s.Spread = append(s.Spread, *archive.Trim(&result))
@@ -52,7 +55,7 @@ func (r *Run) sampleFromMemory() (s Sample) {
 	return s
 }
 
-// NeedOf returns the resources that a task of the job has asked for in its newest round.
+// NeedOf returns the resources that a task requested in its latest round.
 func (j *Job) NeedOf(task tasks.ID) string {
 	for r := range j.view.At(task).Each() {
 		if run, _, err := j.First().m.runOf(cmp.Or(r.Retry, r.ID)); err == nil {
@@ -73,7 +76,8 @@ func (j *Job) extremes() (list []tasks.Result) {
 	return list
 }
 
-// extremes returns none for a batch of an older release.
+// extremes returns the slowest and largest tasks of a batch. Batches stored by older releases have
+// none.
 func (r *Run) extremes() (all []record.Ranked) {
 	r.m.mu.Lock()
 	if b := r.batch; b != nil && b.stored != nil {
@@ -87,7 +91,8 @@ func (r *Run) extremes() (all []record.Ranked) {
 	return readExtremes(r.m.cfg.Journal, r.id).All()
 }
 
-// readExtremes treats a damaged record as a missing one, because no result depends on it.
+// readExtremes reads the record of a run's slowest and largest tasks. It treats a damaged record as
+// missing, because no result depends on it.
 func readExtremes(from journal.Reader, run tasks.ID) *record.Extremes {
 	x, err := record.Read[record.Extremes](from, record.KindExtremes, run)
 	if err != nil {
@@ -96,7 +101,7 @@ func readExtremes(from journal.Reader, run tasks.ID) *record.Extremes {
 	return x
 }
 
-// removeStrayExtremes removes those whose run an older release has removed.
+// removeStrayExtremes removes the records of extremes whose runs were removed by an older release.
 func (rs *restore) removeStrayExtremes() {
 	for _, id := range slices.Collect(rs.AllIDs(record.KindExtremes, tasks.ID{})) {
 		if _, err := rs.Reader.Get(record.KindRun, id); errors.Is(err, journal.ErrNone) {

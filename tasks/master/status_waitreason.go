@@ -51,7 +51,8 @@ func (f *Follower) Notify() {
 	f.run.noticeKeptHereLocked()
 }
 
-// waitReason returns the reason why t does not start or end, or nil. known is that of schedule.Scheduler.Wait.
+// waitReason returns why t isn't starting or ending, or nil. known caches the reasons by class, and
+// may be nil.
 func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 	switch t.phase {
 	case life.Blocked:
@@ -68,7 +69,8 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 	return nil
 }
 
-// blockedReason names a hold first, because only the user can end it. The reason of a schedule includes its hold.
+// blockedReason returns why the blocked task t is waiting. A hold takes precedence, because only
+// the user can end it. A schedule's own reason already mentions its hold.
 func (t *task) blockedReason() *tasks.Wait {
 	if r := t.run; r.onHoldLocked() && !r.keepsTimesLocked() {
 		return r.holdReason()
@@ -116,7 +118,7 @@ func (t *task) attemptReason() *tasks.Wait {
 	return t.workerReason()
 }
 
-// workerReason returns the reason why t has not started on the worker that it has.
+// workerReason returns why t hasn't started on the worker to which it is assigned.
 func (t *task) workerReason() *tasks.Wait {
 	if t.lacksRoomForAttempt() {
 		return &tasks.Wait{Code: tasks.WaitAgent, Detail: t.run.m.room.refusal.Error()}
@@ -131,7 +133,8 @@ func (t *task) workerReason() *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.options().Need, Holders: holders}
 }
 
-// diskReasonLocked returns a reason if the tasks of r wait because the files of another one have no room, or else nil.
+// diskReasonLocked returns a reason for waiting if r is paused because one of its tasks has no disk
+// space for its files. Otherwise it returns nil.
 func (r *Run) diskReasonLocked() *tasks.Wait {
 	if r.extra == nil || r.extra.noRoom == 0 {
 		return nil
@@ -139,7 +142,7 @@ func (r *Run) diskReasonLocked() *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitDisk}
 }
 
-// boundReason returns the reason why the only worker that may run t has not got it.
+// boundReason returns why t hasn't been assigned to the only worker that may run it.
 func (t *task) boundReason() *tasks.Wait {
 	w := t.bound()
 	wait := &tasks.Wait{Worker: w.Info.Name, Bound: true}
@@ -158,17 +161,17 @@ func (t *task) boundReason() *tasks.Wait {
 	return wait
 }
 
-// waitText is waitReason as a sentence.
+// waitText returns why t is waiting as a sentence, or "".
 func (t *task) waitText() string { return wording.Wait(t.waitReason(nil)) }
 
-// setWait gives r a reason for waiting, which may be nil, and its sentence.
+// setWait sets r.Wait to wait, which may be nil, and r.Waits to the corresponding sentence.
 func setWait(r *tasks.Result, wait *tasks.Wait) {
 	r.Wait = wait
 	r.Waits = wording.Wait(wait)
 }
 
-// slotsHeldBy returns which other runs have tasks on the workers that match t, the two with most, in the form of an addition
-// to its waitText.
+// slotsHeldBy returns a suffix for waitText that lists the two other runs with the most tasks on
+// the workers that match t. It returns "" if there are none.
 func (t *task) slotsHeldBy() string {
 	m := t.run.m
 	held := map[*Run]int{}

@@ -20,7 +20,8 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (res tasks.Resul
 	return res, err
 }
 
-// call is Call without copies of the result, which would enlarge the stack of each waiting caller.
+// call implements Call. It returns a pointer, because copies of the result would enlarge the stack
+// of every waiting caller.
 func (m *Master) call(ctx context.Context, s *tasks.Submission) (*tasks.Result, error) {
 	s.Options.Ephemeral = true
 	s.Task.Awaited = true
@@ -66,8 +67,8 @@ func (m *Master) call(ctx context.Context, s *tasks.Submission) (*tasks.Result, 
 	}
 }
 
-// endedError is the error of a context that has ended with a cause of the caller. Its text is that of
-// the cause. It also matches context.Canceled or context.DeadlineExceeded.
+// endedError is the error of a context that was cancelled with a custom cause. It has the cause's
+// message, and also matches context.Canceled or context.DeadlineExceeded.
 type endedError struct{ cause, err error }
 
 func (e endedError) Error() string   { return e.cause.Error() }
@@ -160,8 +161,8 @@ func (c *call) abandon(ctx context.Context) (*tasks.Result, error) {
 // unschedulableInterval is the time between checks whether a worker still matches a call.
 const unschedulableInterval = time.Second
 
-// check ends the call if no worker matches it any more. It first waits for a new worker, at most
-// Options.WaitWorkers. The next check is due when next is closed.
+// check fails the call if no worker has matched it for Options.WaitWorkers. The returned channel is
+// closed when the next check is due.
 func (c *call) check() (next chan struct{}) {
 	r, m := c.run, c.run.m
 	m.mu.Lock()

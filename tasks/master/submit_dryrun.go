@@ -9,12 +9,12 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Choice is a worker in a dry run.
+// Choice is the verdict of a dry run for one worker.
 type Choice struct {
 	Worker tasks.Worker
-	Takes  bool   // it could get the task
-	Why    string // the reason
-	TooOld bool   // the reason is its release
+	Takes  bool   // the worker could get the task
+	Why    string // why it could or couldn't
+	TooOld bool   // it couldn't, because its release is too old
 }
 
 // DryRun reports for each worker whether it could get the task. If Submit would return an error,
@@ -39,7 +39,8 @@ func (m *Master) DryRun(ctx context.Context, s tasks.Submission) ([]Choice, erro
 	return choices, err
 }
 
-// choicesLocked judges each worker. sel has no tasks unless the target is resolved.
+// choicesLocked returns a Choice for each worker in the pool. sel.count is 0 if the target couldn't
+// be resolved.
 func (m *Master) choicesLocked(s *tasks.Submission, c *schedule.Class, sel selection) []Choice {
 
 	all := m.roster.listedLocked()

@@ -25,16 +25,17 @@ type keys struct {
 	ofRun    map[tasks.ID]string
 	requests map[string]acceptedRequest
 	claimed  map[claim]bool
-	released bell // a claim has ended
+	released bell // rings when a claim is released
 }
 
-// claim is a key, a request, or the first run of a job, that one submission at a time may have.
+// claim identifies something that only one submission may use at a time: a key, a request, or a job
+// that is being retried.
 type claim struct {
 	key, request string
 	job          tasks.ID
 }
 
-// setLocked makes a run that of a key, which may be empty.
+// setLocked records run as the newest run with key. It does nothing if key is empty.
 func (k *keys) setLocked(key string, run tasks.ID) {
 	if key != "" {
 		delete(k.ofRun, k.runs[key])
@@ -51,9 +52,9 @@ func (k *keys) forgetLocked(run tasks.ID) {
 	}
 }
 
-// submit calls submit unless the key in the options belongs to another job that has not ended, or has succeeded. It
-// also rejects a round if its job has got another one meanwhile. Submissions with one key take turns, as do the rounds
-// of one job.
+// submit calls the function submit, unless the key in o belongs to another job that is unfinished
+// or has succeeded. It also rejects a retry if the job has been retried again in the meantime.
+// Submissions with the same key are serialised, and so are retries of the same job.
 func (k *keys) submit(ctx context.Context, o *tasks.Options, submit func() (*Run, error)) (*Run, error) {
 	if o.Round != nil {
 		release, err := k.claim(ctx, claim{job: o.Round.Job})
@@ -101,7 +102,7 @@ func (k *keys) submitWithKey(ctx context.Context, o *tasks.Options, submit func(
 	return r, err
 }
 
-// claim waits until no other submission has a claim, and takes it.
+// claim waits until no other submission has claimed c, and then claims it until release is called.
 func (k *keys) claim(ctx context.Context, c claim) (release func(), err error) {
 	m := k.m
 	m.mu.Lock()
@@ -122,7 +123,8 @@ func (k *keys) claim(ctx context.Context, c claim) (release func(), err error) {
 	}, nil
 }
 
-// holder returns the newest run of the job that keeps a submission from using its key, or nil.
+// holder returns the newest run of the job that prevents a submission from using o.Key, or nil if
+// the key is free.
 func (k *keys) holder(o *tasks.Options) (*Run, error) {
 	m := k.m
 	m.mu.Lock()
@@ -153,13 +155,13 @@ func (k *keys) holder(o *tasks.Options) (*Run, error) {
 	return r, nil
 }
 
-// HoldsKey reports whether a job keeps other submissions from using a key.
+// HoldsKey reports whether key is in use by a job, so that other submissions can't use it.
 func (m *Master) HoldsKey(key string) bool {
 	holder, _ := m.keys.holder(&tasks.Options{Key: key}) // a submission reports the error
 	return holder != nil
 }
 
-// KeysWithPrefix returns the newest run of each key that begins with a text.
+// KeysWithPrefix returns the newest run for each key that starts with prefix.
 func (m *Master) KeysWithPrefix(prefix string) map[string]tasks.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()

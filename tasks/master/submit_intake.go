@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// intake makes runs of submissions. It prepares each one without the lock, admits it when there are workers for it,
-// accepts all of them into the journal, and then queues their tasks.
+// intake turns submissions into runs. It prepares each submission without the lock, and admits it
+// once workers match. It then writes all of them to the journal, and queues their tasks.
 type intake struct {
 	m *Master // constant
 
@@ -27,11 +27,11 @@ type intake struct {
 	journalOff bool // the journal refuses submissions
 }
 
-// submission is a tasks.Submission while the master makes a run of it.
+// submission is the state of a tasks.Submission while the master turns it into a run.
 type submission struct {
 	*tasks.Submission
 	spec         []byte   // the encoded task
-	unique       tasks.ID // see schedule.Scheduler.Class
+	unique       tasks.ID // the group id for schedule.Scheduler.Class; zero unless Target.N > 1
 	class        *schedule.Class
 	workerSearch // gives the number of tasks, and their workers if they are bound
 	run          *Run
@@ -110,7 +110,8 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	return err
 }
 
-// admitLocked makes the run of a submission, once there are workers for it.
+// admitLocked creates the run for a submission. It returns a pause while it has to wait for
+// workers.
 func (in *intake) admitLocked(n *submission) (*pause, error) {
 	m := in.m
 	if m.isDurable(&n.Options) {
@@ -131,7 +132,7 @@ func (in *intake) admitLocked(n *submission) (*pause, error) {
 	switch {
 	case n.Options.Start == nil: // it starts now, and so needs its workers now
 		p, err = m.roster.searchLocked(&n.workerSearch, n.Submission, c)
-	case n.Options.Round != nil && len(n.Target.On) > 0: // each task repeats that of one worker, also if it never starts
+	case n.Options.Round != nil && len(n.Target.On) > 0: // each task retries a certain worker's task, even if it never starts
 		p, err = m.roster.searchLocked(&n.workerSearch, n.Submission, c)
 		n.pending = true
 	default: // it starts later, and its workers are selected then
@@ -162,7 +163,7 @@ func (in *intake) admitLocked(n *submission) (*pause, error) {
 	return nil, nil
 }
 
-// checkFullLocked returns ErrFull if there is no room for n more tasks.
+// checkFullLocked returns ErrFull if n more tasks would exceed Config.MaxQueued.
 func (in *intake) checkFullLocked(n int) error {
 	m := in.m
 	if m.figures.open()+n > m.cfg.MaxQueued {
@@ -274,7 +275,8 @@ func (in *intake) setJournalOffLocked(err error) {
 	in.journalOff = err != nil
 }
 
-// discardLocked removes a new run that no client knows. The next start removes the ends of tasks that were cancelled meanwhile.
+// discardLocked removes a new run that no client has seen. If some of its tasks were cancelled in
+// the meantime, the next start of the master removes their results.
 func (in *intake) discardLocked(n submission) {
 	for _, t := range n.run.tasks {
 		if t.phase == life.Accepting {
@@ -287,7 +289,7 @@ func (in *intake) discardLocked(n submission) {
 	delete(in.m.runs, n.run.id)
 }
 
-// historySubmittedLocked adds to the history that a client gets the ids of the run and its tasks.
+// historySubmittedLocked records in the history that the run and its tasks were submitted.
 func (in *intake) historySubmittedLocked(n submission) {
 	m := in.m
 	if !m.cfg.History.On() {
@@ -319,8 +321,8 @@ func (in *intake) queueRunLocked(r *Run) {
 	r.beginLocked()
 }
 
-// latest has the options and the program of the last submission. Equal ones in a row share one copy, since there may
-// be millions of runs. Master.mu guards it.
+// latest caches the options and program name of the last submission. Consecutive submissions with
+// equal values share one copy, since there may be millions of runs. Master.mu guards it.
 type latest struct {
 	options *tasks.Options
 	program *string

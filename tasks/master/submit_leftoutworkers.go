@@ -10,11 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// LeftOut names the workers that the target meant at the submission, and that got no task because they are too old, or
-// because of its setup, its mounts, its image or its lack of an image. It is one line with the reasons, or empty.
+// LeftOut lists the workers that the target selected at the submission, but that got no task. A
+// worker is left out if it is too old, or because of the task's setup, mounts, image or lack of an
+// image. The result is one line with the reasons, or "".
 func (r *Run) LeftOut() string { return leftOut(r.LeftOutWorkers()).line() }
 
-// LeftOutWorkers is LeftOut as fields.
+// LeftOutWorkers returns the same information as LeftOut, in structured form.
 func (r *Run) LeftOutWorkers() []tasks.LeftOutWorker {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
@@ -25,8 +26,8 @@ func (r *Run) LeftOutWorkers() []tasks.LeftOutWorker {
 	return r.extra.leftOut
 }
 
-// LeftOutAtStart is LeftOut for the time at which a run with a Start selected its workers. It is empty for other runs,
-// and before that time.
+// LeftOutAtStart is like LeftOut, but for the time at which a run with a Start selected its
+// workers. It returns "" for other runs, and before that time.
 func (r *Run) LeftOutAtStart() (string, error) {
 	if r.Options.Start == nil {
 		return "", nil
@@ -36,7 +37,8 @@ func (r *Run) LeftOutAtStart() (string, error) {
 	return rec.WorkersLeftOut, err
 }
 
-// LeftOutWorkersAtStart is LeftOutAtStart as fields. A run that an older version has started has none.
+// LeftOutWorkersAtStart returns the same information as LeftOutAtStart, in structured form. It
+// returns nothing for a run that an older version started.
 func (r *Run) LeftOutWorkersAtStart() ([]tasks.LeftOutWorker, error) {
 	if r.Options.Start == nil {
 		return nil, nil
@@ -46,11 +48,13 @@ func (r *Run) LeftOutWorkersAtStart() ([]tasks.LeftOutWorker, error) {
 	return rec.LeftOutList, err
 }
 
-// leftOut has the workers that a target leaves out, with the reasons of schedule.Class.LeftOut.
+// leftOut lists the workers that a target selects but that get no task, with the reasons from
+// schedule.Class.LeftOut.
 type leftOut []tasks.LeftOutWorker
 
-// leftOutLocked returns the workers that are left out now. Apart from those in answers, only a target for each worker
-// that matches has any.
+// leftOutLocked returns the workers that the target currently leaves out. Workers that have refused
+// a mount in answers are always included. Others are only included if the target asks for a task on
+// every matching worker.
 func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class, answers mountAnswers) leftOut {
 	wantsEach := schedule.BindsTasks(*target) && len(target.On) == 0 && target.Percent == 0
 	if !wantsEach && len(answers) == 0 {
@@ -79,7 +83,8 @@ func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class, answers
 	return list
 }
 
-// noticeLeftOutLocked tells the followers which of some workers get no tasks of c.
+// noticeLeftOutLocked tells the followers which of the given workers won't get tasks of class c,
+// and why.
 func (r *Run) noticeLeftOutLocked(c *schedule.Class, workers ...*schedule.Worker) {
 	var list leftOut
 	for _, w := range workers {

@@ -19,7 +19,7 @@ const absentAge = 10 * time.Minute
 // Missing is a worker that would have been a target of a submission if it had not failed or left.
 type Missing struct {
 	ID, Name string
-	Left     bool // in an orderly way
+	Left     bool // it left in an orderly way, rather than failing
 	At       time.Time
 }
 
@@ -29,7 +29,8 @@ func (a Missing) String() string {
 	return fmt.Sprintf("%s is down (%s ago)%s", a.Name, a.departure(time.Since(a.At)), a.hint())
 }
 
-// Before is String for a run that has started at a given time, such as "web2 was down (left 40 s before the start)".
+// Before is like String, but gives the time relative to a run's start, as in "web2 was down (left
+// 40 s before the start)".
 func (a Missing) Before(start time.Time) string {
 	return fmt.Sprintf("%s was down (%s before the start)%s", a.Name, a.departure(start.Sub(a.At)), a.hint())
 }
@@ -77,7 +78,8 @@ func missingRecords(missing []Missing) (records []record.Missing) {
 	return records
 }
 
-// withoutBound removes the workers that get a task all the same. That task waits for its worker, and has a result.
+// withoutBound removes the workers in bound from missing. They get a task anyway, which waits for
+// its worker and has its own result.
 func withoutBound(missing []Missing, bound []*schedule.Worker) []Missing {
 	if len(missing) == 0 {
 		return missing

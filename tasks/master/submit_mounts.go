@@ -10,21 +10,22 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// The document of a worker does not list its directories. So the master asks the workers before it selects several of
-// them for a task with mounts. A task for any one worker needs no question, because it moves on, see prepare_setupfailure.go.
+// Workers don't publish which directories they have. So before the master selects several workers
+// for a task with mounts, it asks them. A task for any single worker needs no such question,
+// because it moves to another worker if the mount fails (prepare_setupfailure.go).
 
 // mountAnswerWait is how long the workers have to answer.
 // A worker that does not answer in time is not excluded.
 const mountAnswerWait = 3 * time.Second
 
-// mountAnswers has, by id of each worker that was asked, why it cannot mount the directories of a task. The value is
-// zero if it can, or has not answered.
+// mountAnswers maps the id of each worker that was asked to the reason why it can't mount a task's
+// directories. The value is zero if the worker can, or didn't answer.
 type mountAnswers map[string]tasks.Mismatch
 
-// excludes reports whether w has said no.
+// excludes reports whether w answered that it can't mount the directories.
 func (as mountAnswers) excludes(w *schedule.Worker) bool { return as[w.ID].Found() }
 
-// steer keeps a task that is not bound from the workers that have said no.
+// steer makes the unbound task t avoid the workers that can't mount its directories.
 func (as mountAnswers) steer(t *task) {
 	for id, why := range as {
 		if why.Found() {
@@ -33,10 +34,12 @@ func (as mountAnswers) steer(t *task) {
 	}
 }
 
-// mountQuestion returns the answer of a worker.
+// mountQuestion asks a worker whether it can mount a task's directories, and returns the reason if
+// it can't.
 type mountQuestion func(ctx context.Context, node string) tasks.Mismatch
 
-// questionFor returns what the matching workers must answer before the target of s is resolved, or nil.
+// questionFor returns the question to ask the matching workers before the target of s is resolved,
+// or nil if none is needed.
 func (m *Master) questionFor(s *tasks.Submission, isDryRun bool) mountQuestion {
 	if isDryRun && project.RequiresPath(&s.Task) && m.cfg.AskProjectPath != nil {
 		t := s.Task
@@ -51,7 +54,8 @@ func (m *Master) questionFor(s *tasks.Submission, isDryRun bool) mountQuestion {
 	return func(ctx context.Context, node string) tasks.Mismatch { return m.cfg.AskMounts(ctx, node, mounts) }
 }
 
-// unaskedLocked returns the matching workers that have not got a question, which may be nil.
+// unaskedLocked returns the workers that match c and haven't been asked yet. It returns nil if
+// question is nil.
 func (ro *roster) unaskedLocked(question mountQuestion, c *schedule.Class, answers mountAnswers) []*schedule.Worker {
 	if question == nil {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// OlderWorkers names the workers that may get tasks of a detached run, and are too old to finish them while this master is
-// away. It returns "" if there are none.
+// OlderWorkers lists the workers that may get tasks of a detached run, but are too old to finish
+// them while this master is away. It returns "" if there are none.
 func (r *Run) OlderWorkers() string {
 	if !r.Options.Detached {
 		return ""

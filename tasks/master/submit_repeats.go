@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// ErrRepeated accompanies the DuplicateError for a submission that this master has accepted before, see tasks.Options.Request.
+// ErrRepeated is wrapped together with a DuplicateError when this master has already accepted the
+// same request, see tasks.Options.Request.
 var ErrRepeated = errors.New("the request was repeated")
 
-// A sender repeats its request as soon as the keepers have their next leader.
+// A sender repeats its request as soon as the keepers have elected a new leader.
 const (
 	requestAge        = time.Hour   // how long a request is remembered
-	removedRequestAge = time.Minute // the same if its job was removed, so that the limits of jobs bound the memory
+	removedRequestAge = time.Minute // applies instead if its job was removed, so that job limits also bound this memory
 )
 
 type acceptedRequest struct {
@@ -25,7 +26,8 @@ type acceptedRequest struct {
 	at  schedule.Stamp
 }
 
-// requestOf returns the request of a job. Its rounds and the runs of a schedule only inherit that.
+// requestOf returns the request id with which a job was submitted. It returns "" for retries and
+// scheduled runs, which only inherit the id.
 func requestOf(o *tasks.Options) string {
 	if o.Round != nil || isOfSchedule(o) {
 		return ""
@@ -33,7 +35,8 @@ func requestOf(o *tasks.Options) string {
 	return o.Request
 }
 
-// submitOnce calls submit unless a run has that request.
+// submitOnce calls submit, unless a run was already accepted for the same request. In that case it
+// returns that run with ErrRepeated.
 func (k *keys) submitOnce(ctx context.Context, request string, submit func() (*Run, error)) (*Run, error) {
 	m := k.m
 	release, err := k.claim(ctx, claim{request: request})
@@ -83,7 +86,7 @@ func (k *keys) forgetOldRequestsLocked() {
 		return r.at < oldest || isRemoved && r.at < oldestRemoved
 	})
 
-	if len(k.requests) == 0 { // a map does not shrink
+	if len(k.requests) == 0 { // Go maps don't shrink
 		k.requests = nil
 	}
 }

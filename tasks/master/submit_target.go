@@ -14,12 +14,12 @@ import (
 
 // selection is the result of resolving a target: the tasks go to certain workers, or to any that match.
 type selection struct {
-	bound   []*schedule.Worker // nil: any that match
+	bound   []*schedule.Worker // one worker for each task, or nil if any matching worker will do
 	count   int                // number of tasks
 	pending bool               // the run does not start yet, see pending.go
 
 	mounts      mountAnswers // also set with ErrNoMatch
-	allDeclined bool         // workers match, and all of them have said no
+	allDeclined bool         // workers match, but none of them can mount the directories
 }
 
 // resolveLocked resolves a target with the present workers. The result is provisional if the
@@ -128,8 +128,8 @@ func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedu
 	return ws, nil
 }
 
-// listedByNameLocked returns the workers in the pool for each of some names and ids. It reads the roster once, because
-// a pattern or a retry may name all workers.
+// listedByNameLocked maps each of names, which may also be ids, to the workers in the pool that
+// have it. It scans the roster only once, because a pattern or a retry may name all workers.
 func (ro *roster) listedByNameLocked(names []string) map[string][]*schedule.Worker {
 	listed := make(map[string][]*schedule.Worker, len(names))
 	for _, name := range names {
@@ -150,8 +150,9 @@ func (ro *roster) listedByNameLocked(names []string) map[string][]*schedule.Work
 	return listed
 }
 
-// byNameLocked returns the only worker with a name or id. found has those in the pool. With orMissing, the result may
-// be a missing worker.
+// byNameLocked returns the only worker with the given name or id, or an error. found lists the
+// workers in the pool with that name. If there are none and orMissing is set, it may return a
+// worker that has failed or left.
 func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing bool) (*schedule.Worker, error) {
 	if len(found) == 0 && orMissing {
 		if w := ro.missingByNameLocked(name); w != nil {
@@ -185,8 +186,8 @@ func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	return wording.NoMatch("worker %q %s%s", w.Info.Name, wording.Predicate(why, 1), remedy)
 }
 
-// withoutExceptedLocked returns the names in t.On that t.Except leaves. If it leaves none, all are returned, so that the
-// error can say which worker is excepted.
+// withoutExceptedLocked returns the names in t.On that t.Except doesn't exclude. If all are
+// excluded, it returns them all, so that the error can say which worker is excluded.
 func (ro *roster) withoutExceptedLocked(t *tasks.Target) []string {
 	left := slices.DeleteFunc(slices.Clone(t.On), func(name string) bool {
 		if w := ro.workers[name]; w != nil {
@@ -202,7 +203,8 @@ func (ro *roster) withoutExceptedLocked(t *tasks.Target) []string {
 	return left
 }
 
-// expandNamesLocked returns the names of a target, with the ids of the workers that match in place of each pattern.
+// expandNamesLocked returns the names in t.On, with each pattern replaced by the ids of the
+// matching workers.
 func (ro *roster) expandNamesLocked(t *tasks.Target) (names []string) {
 	var eligible []*schedule.Worker // nil until a pattern needs them
 	for _, name := range ro.withoutExceptedLocked(t) {

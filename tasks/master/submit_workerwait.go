@@ -14,7 +14,7 @@ type workerSearch struct {
 	selection // the result
 
 	isDryRun bool
-	began    time.Time // of the wait
+	began    time.Time // when the wait began
 	answers  mountAnswers
 }
 
@@ -78,7 +78,8 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	return nil, err
 }
 
-// unmatchedSelection returns the selection of a submission that Options.Unmatched accepts although no worker matches yet.
+// unmatchedSelection reports whether Options.Unmatched allows s to be accepted while no worker
+// matches, and returns the selection to use in that case.
 func unmatchedSelection(s *tasks.Submission) (sel selection, accepted bool) {
 	switch o := &s.Options; {
 	case !o.Unmatched || len(s.Target.On) > 0 || o.Expect > 1 || o.ExpectAll:
@@ -118,7 +119,8 @@ func (ro *roster) pauseForChangeLocked(s *tasks.Submission, c *schedule.Class, a
 	return p
 }
 
-// checkPendingLocked is searchLocked for a submission whose workers are selected later. It waits only for Resume.
+// checkPendingLocked takes the place of searchLocked for a submission whose workers are selected
+// later. It only checks the names in the target, and only returns a pause to wait for Resume.
 func (ro *roster) checkPendingLocked(s *tasks.Submission) (*pause, error) {
 	switch m := ro.m; {
 	case m.closed:

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// This file queues a task again, and keeps it from workers. Package internal/life decides when.
+// This file requeues tasks after a delay, and makes them avoid workers on which they failed.
+// Package internal/life decides when.
 
 // avoidTime is how long a task avoids workers on which it has failed.
 const avoidTime = 10 * time.Minute
@@ -40,10 +41,10 @@ func (m *Master) newDelayLocked(length time.Duration) *record.Delay {
 	return &record.Delay{Until: schedule.StampOf(m.cfg.Now().Add(length)), Length: length}
 }
 
-// retryDelay is the blocker of one task before its next attempt.
+// retryDelay blocks a single task until the delay before its next attempt is over.
 type retryDelay struct {
 	delay *record.Delay
-	task  *task // nil once it has left
+	task  *task // nil once the task is no longer blocked
 }
 
 func (d *retryDelay) add(t *task) {
@@ -75,7 +76,7 @@ func (t *task) requeue() {
 	}
 
 	if t.Stop != 0 {
-		t.withdrawEntry() // the result must name no worker
+		t.withdrawEntry() // so that the result doesn't mention a worker
 		t.end(tasks.StateCancelled, &life.NeverStarted)
 		return
 	}
@@ -94,7 +95,8 @@ func (m *Master) drawDelayLocked(d life.Delay) time.Duration {
 	return d.Fixed + time.Duration(m.sched.Random.Int64N(int64(d.Jitter)))
 }
 
-// avoidWorker keeps the task from the worker of a: for avoidTime, or for good after a refusal.
+// avoidWorker makes the task avoid the worker of a for avoidTime, or permanently if the worker
+// refused it.
 func (a *attempt) avoidWorker(why schedule.Aversion) {
 	a.t.Avoid(a.worker().ID, why)
 	if why != schedule.Refused {

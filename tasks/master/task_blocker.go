@@ -5,11 +5,13 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 )
 
-// blocker is a reason why tasks wait outside the scheduler. It must end each wait, mostly by task.requeue. A task may
-// leave it earlier, such as by a cancellation. The journal has no blockers: a restored task meets its reason again.
+// blocker keeps tasks waiting outside the scheduler, for one particular reason. It is responsible
+// for ending each wait, usually with task.requeue. A task may also leave earlier, for example when
+// it is cancelled. Blockers aren't stored in the journal, because a restored task runs into the
+// same reason again.
 //
-// The blockers are pacing, lookups, limitWait, retryDelay, setupDelay, recovery, holderWatch, inquiry, clientAbsence and lastTurns.
-// Master.mu guards them.
+// The blockers are pacing, lookups, limitWait, retryDelay, setupDelay, recovery, holderWatch,
+// inquiry, quarantine, clientAbsence and lastTurns. Master.mu guards them.
 type blocker interface {
 	// add and remove are called by task.move, and must not move the task.
 	add(*task)
@@ -19,10 +21,11 @@ type blocker interface {
 	reason(*task) *tasks.Wait
 }
 
-// block lets t, which has no open attempt, wait for b.
+// block makes t wait for b. t must not have an open attempt.
 func (t *task) block(b blocker) { t.move(destination{phase: life.Blocked, blocker: b}) }
 
-// blockerBeforeOffer returns a reason why t, which has no open attempt, must not be sent to its worker now, or nil.
+// blockerBeforeOffer returns the blocker that prevents t from being sent to its worker now, or nil.
+// t must not have an open attempt.
 func (t *task) blockerBeforeOffer() blocker {
 	if t.isQuarantined() {
 		return t.run.m.quarantine
@@ -48,7 +51,8 @@ func (t *task) blockerBeforeOffer() blocker {
 	return nil
 }
 
-// blocker returns what t, which is blocked, waits for. Millions may wait for the pacing, so a task does not store that one.
+// blocker returns what the blocked task t is waiting for. To save memory, tasks don't store the
+// blocker if it is the pacing, for which millions may be waiting.
 func (t *task) blocker() blocker {
 	if t.extra != nil && t.extra.blocker != nil {
 		return t.extra.blocker
@@ -70,7 +74,8 @@ func (t *task) leaveBlocker() {
 	}
 }
 
-// enqueue gives t to the scheduler. With again, t was queued before, and returns to its place.
+// enqueue hands t to the scheduler, unless it must first wait for a reuse lookup or its shared
+// limits. again means that t was queued before, and returns to its old position.
 func (t *task) enqueue(again bool) {
 	if t.needsLookup() {
 		t.block(&t.run.allocExtraLocked().lookups)

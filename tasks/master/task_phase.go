@@ -44,7 +44,8 @@ func (t *task) move(to destination) {
 	}
 }
 
-// leave takes t from the place of its phase, unless the next phase needs that place.
+// leave removes t from the data structures of its current phase, unless the next phase still needs
+// them.
 func (t *task) leave(next life.Phase) {
 	if t.phase == life.Blocked {
 		t.leaveBlocker()
@@ -66,7 +67,7 @@ func (t *task) leave(next life.Phase) {
 	}
 }
 
-// arrive puts t into the place of its new phase.
+// arrive adds t to the data structures of its new phase.
 func (t *task) arrive(to destination) {
 	m := t.run.m
 	if to.phase.IsBeforeQueue() {
@@ -136,8 +137,8 @@ func (t *task) recount(was, is tasks.State) {
 
 }
 
-// notify reports the new state of t to the followers of its run, callers that wait for results, and Config.Changed,
-// from which the web page, scagent top and hooks learn.
+// notify reports the new state of t to the run's followers, to callers that wait for results, and
+// to Config.Changed. The web page, scagent top and hooks get their updates through Config.Changed.
 func (t *task) notify() {
 	r, state := t.run, t.state()
 	if !r.Options.Ephemeral {
@@ -152,7 +153,8 @@ func (t *task) notify() {
 	}
 }
 
-// noteBadMoveLocked reports a transition that its table lacks. Only a bug can cause that.
+// noteBadMoveLocked logs a phase transition that the transition table doesn't allow. Only a bug can
+// cause one.
 func (m *Master) noteBadMoveLocked(id tasks.ID, err error) {
 	m.badMove = err
 	m.cfg.log().Error("tasks: unexpected transition", "id", id, "err", err)

@@ -57,6 +57,6 @@ func programIn(words []string) string {
 	return words[0]
 }
 
-// interpreters has the names of common interpreters, and of commands that run another command, without
-// version numbers.
+// interpreters lists common interpreters, and commands that run another command, without version
+// numbers.
 var interpreters = []string{"sh", "bash", "dash", "zsh", "env", "python", "perl", "ruby", "node", "php", "java", "Rscript", "lua", "sudo", "nice", "time"}

@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// mayDecline reports whether w may return t because it lacks a program of the shell line, see package programs.
-// A task comes back to such a worker only if no better one is left, and then it must run.
+// mayDecline reports whether w may hand t back if it lacks a program in the task's shell command,
+// see package programs. A task only returns to such a worker when no better one is left, and the
+// worker must then run it.
 func (t *task) mayDecline(w *worker) bool {
 	if t.Bound != nil || !bytes.Contains(t.Spec, []byte(taskmeta.Programs)) {
 		return false
@@ -22,14 +23,16 @@ func (t *task) mayDecline(w *worker) bool {
 	return !sched.IsUnable(&t.Task, &w.Worker) && sched.HasWorker(&t.Task, schedule.Refused, &w.Worker)
 }
 
-// noteDeclined keeps the other tasks of the run from the worker of a, which lacks a program of their line.
+// noteDeclined keeps the run's other tasks away from the worker of a, which lacks a program that
+// their command needs.
 func (a *attempt) noteDeclined() {
 	if a.t.Program != nil {
 		a.t.run.m.sched.Lacks(a.seat)
 	}
 }
 
-// needsNewerWorkerForBash reports whether t has a line of bash, and its worker gives each line to sh.
+// needsNewerWorkerForBash reports whether the command of t needs bash, but its worker is so old
+// that it runs all commands with sh.
 func (t *task) needsNewerWorkerForBash() bool {
 	if t.worker().Release().Has(release.ShellChoice) {
 		return false
@@ -39,13 +42,14 @@ func (t *task) needsNewerWorkerForBash() bool {
 	return err == nil && programs.NeedsBash(&what)
 }
 
-// noteOlderShell sets tasks.Cause.BashSyntax for a worker that is too old for that.
+// noteOlderShell sets tasks.Cause.BashSyntax in a successful result if the command uses bash
+// syntax, and the worker is too old to report that itself.
 func (t *task) noteOlderShell(r *tasks.Result) {
 	if r.State != tasks.StateDone || r.Reused || r.Kind.ReturnsValue() || t.worker() == nil || t.worker().Release().Has(release.ShellChoice) {
 		return
 	}
 
-	what, _ := wire.DecodeTask(t.Spec) // after an error it has no line
+	what, _ := wire.DecodeTask(t.Spec) // after an error, the command is empty
 	if constructs := programs.BashSyntax(&what); len(constructs) > 0 {
 		cause := r.Cause.OrZero()
 		cause.BashSyntax = constructs[0]

@@ -6,10 +6,11 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The result of a call may stay on its worker, see package opaque. The master keeps it in use there. A restart forgets
-// that, and the caller repeats the call if the cache then evicts the file.
+// The result of a call may stay on its worker, see package opaque. The master holds it, so that the
+// worker doesn't evict it. These holds are lost in a restart, and the caller repeats the call if
+// the file is then evicted.
 
-// heldResults has these results by task. Master.mu guards it.
+// heldResults maps tasks to the call results that the master holds on workers. Master.mu guards it.
 type heldResults map[tasks.ID]heldResult
 
 type heldResult struct {
@@ -45,7 +46,8 @@ func (r *Run) releaseResultsLocked() {
 	}
 }
 
-// describeHeld is describeFiles for a task with held inputs. After an error t fails when it is offered.
+// describeHeld sets t.extra.placing for a task whose inputs include results that stayed on their
+// workers. It ignores errors, because t then fails when it is offered.
 func (t *task) describeHeld() {
 	p := &placing{hasHeld: true}
 	t.allocExtra().placing = p
@@ -63,8 +65,9 @@ func (t *task) hasHeldInputs() bool {
 	return t.extra != nil && t.extra.placing != nil && t.extra.placing.hasHeld
 }
 
-// hasLostHeldInput reports whether the caller has to make an input of t again. No other worker could run t, and its own
-// failure would hide this cause.
+// hasLostHeldInput reports whether o says that an earlier call's result, which t needs, is lost and
+// must be recreated by the caller. No other worker could run t either, and its failure would hide
+// this cause.
 func (t *task) hasLostHeldInput(o *tasks.Outcome) bool {
 	return t.hasHeldInputs() && o.Cause.Is(tasks.CauseTempLost)
 }

@@ -9,15 +9,17 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// holderWatch asks the former holders of the files that a round makes again, until each has answered. It cancels the
-// tasks whose files are back, and their job then keeps its earlier results.
+// holderWatch checks whether lost temporary files come back while a round is recreating them. It
+// polls the workers that stored the files, called holders, until each has answered. If a task's
+// files are back, it cancels the task, and the job keeps its earlier result.
 //
-// It also blocks a task that would start on such a holder before that was asked, because the task might replace intact
-// files by other bytes. Master.mu guards it.
+// It also blocks tasks from starting on a holder that hasn't been asked yet, because they might
+// overwrite intact files with different contents. Master.mu guards it.
 type holderWatch struct {
 	run *Run // constant
 
-	// silent has the holders without an answer, each with its link at the last question. It is nil until they are known.
+	// silent maps each holder that hasn't answered to its link at the time it was last asked. It is
+	// nil until the holders are known.
 	silent  map[string]*wire.Link
 	blocked map[*task]bool
 }
@@ -28,7 +30,8 @@ func (hw *holderWatch) reason(*task) *tasks.Wait {
 	return rounds.CheckingWait(hw.run.Options.Round.Job)
 }
 
-// watchHoldersLocked starts the watch of a new or restored run, if that makes lost files again.
+// watchHoldersLocked starts a holderWatch for a new or restored run, if the run recreates lost
+// temporary files.
 func (r *Run) watchHoldersLocked() {
 	if !rounds.IsRemake(r.Options) || r.m.cfg.TempFiles == nil || r.m.closed {
 		return
@@ -39,7 +42,8 @@ func (r *Run) watchHoldersLocked() {
 	r.m.wg.Go(hw.begin)
 }
 
-// blockingWatch returns the watch that must first ask the worker of t, or nil.
+// blockingWatch returns the holderWatch that must ask the worker of t before t may start there, or
+// nil.
 func (t *task) blockingWatch() *holderWatch {
 	if t.run.extra == nil || t.run.extra.holderWatch == nil {
 		return nil
@@ -78,7 +82,8 @@ func (hw *holderWatch) begin() {
 	hw.releaseLocked()
 }
 
-// watch returns when a holder has answered, or the run has ended.
+// watch polls a holder until it answers or the run ends. It cancels the tasks whose files the
+// holder still has.
 func (hw *holderWatch) watch(holder string, repetitions []rounds.Repetition) {
 	m := hw.run.m
 	for !hw.run.hasEnded() {
@@ -109,7 +114,8 @@ func (hw *holderWatch) linkTo(holder string) *wire.Link {
 	return nil
 }
 
-// noteQuestion lets tasks start on a holder that was asked while it had a link.
+// noteQuestion records that holder was asked while link was its link, and requeues the blocked
+// tasks.
 func (hw *holderWatch) noteQuestion(holder string, link *wire.Link, answered bool) {
 	m := hw.run.m
 	m.mu.Lock()

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// A run whose tasks make temporary files is their recipe. Until it is removed, it keeps its inputs and the files that it
-// took from other jobs. It is not removed while an open run or another recipe takes its files.
+// A run whose tasks create temporary files is called their recipe, because it can recreate them.
+// Until it is removed, it keeps its inputs and the files that it took from other jobs. It isn't
+// removed while an open run or another recipe uses its files.
 
 // noteRecipeLocked makes r a recipe if one of its tasks makes temporary files.
 func (r *Run) noteRecipeLocked(t *tasks.Task) {
@@ -22,12 +23,14 @@ func (r *Run) noteRecipeLocked(t *tasks.Task) {
 
 func (r *Run) isRecipeLocked() bool { return r.extra != nil && r.extra.isRecipe }
 
-// mayRunAgain reports whether a round may repeat t after it has ended in a state. It then keeps its inputs.
+// mayRunAgain reports whether t may be rerun after ending in state s, in which case its inputs must
+// be kept.
 func (t *task) mayRunAgain(s tasks.State) bool {
 	return s != tasks.StateDone || t.run.isRecipeLocked()
 }
 
-// storedStartLocked is startRecordLocked for the journal, where an ended recipe still lists the files of other jobs.
+// storedStartLocked returns the start record of r to write to the journal. Unlike
+// startRecordLocked, it still lists the files from other jobs after a recipe has ended.
 func (r *Run) storedStartLocked() *record.Start {
 	files := r.m.retention.TakenBy(r.id)
 	if files == nil {
@@ -39,8 +42,9 @@ func (r *Run) storedStartLocked() *record.Start {
 	return &rec
 }
 
-// inheritFilesLocked gives a round that makes lost files again the newest files that its job took from others. Those jobs
-// may have been fetched or removed since.
+// inheritFilesLocked is for a round that recreates lost temporary files. It gives the round the
+// files that its job most recently took from other jobs, because those jobs may have been
+// downloaded or removed since.
 func (st *start) inheritFilesLocked() {
 	m := st.run.m
 	met := idset.Of(st.Met)

@@ -19,15 +19,18 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A task whose worker cannot get a temporary file of an earlier job is blocked by a recovery. Its run asks
-// that job to make lost files again (temp_remake.go), takes the job's files once more, and queues the task.
+// When a worker can't get a temporary file from an earlier job, a recovery blocks the task. The
+// recovery asks that job to recreate its lost files (temp_remake.go), takes the job's files again,
+// and requeues the task.
 //
-// The journal has none of this state. After a restart the task misses the file again, and finds the round that was begun.
+// None of this state is stored in the journal. After a restart, the task misses the file again, and
+// finds the round that was already started.
 
-// maxMisses is how often in a row a task waits for one file. The holder then answers the master, but not the workers.
+// maxMisses limits how many times in a row a task waits for the same file. It is reached if the
+// worker with the file answers the master, but not the other workers.
 const maxMisses = 10
 
-// recoveries has the state of a run that has missed temporary files. Master.mu guards it.
+// recoveries is the state of a run whose tasks have missed temporary files. Master.mu guards it.
 type recoveries struct {
 	open   map[tasks.ID]*recovery // by the job that made the files
 	failed map[tasks.ID]error     // why the files of a job are lost for good
@@ -36,7 +39,7 @@ type recoveries struct {
 
 // miss counts how often in a row a task has missed one file.
 type miss struct {
-	job   tasks.ID // that made the file
+	job   tasks.ID // the job that created the file
 	file  heldBlob
 	count int
 }
@@ -44,11 +47,12 @@ type miss struct {
 // heldBlob is a temporary file on a worker.
 type heldBlob struct{ blob, holder string }
 
-// recovery replaces the files that a run has taken from one job.
+// recovery replaces the lost temporary files that a run took from one job. It blocks the tasks that
+// need them.
 type recovery struct {
 	st     *start   // constant
 	job    tasks.ID // constant
-	holder string   // constant: the worker that has not supplied a file
+	holder string   // constant: the worker that failed to supply a file
 	blobs  []string // constant: the temporary files of the job that open tasks need
 
 	why     *tasks.Wait    // guarded by Master.mu
@@ -63,7 +67,8 @@ func (rc *recovery) add(t *task)              { rc.blocked[t] = true }
 func (rc *recovery) remove(t *task)           { delete(rc.blocked, t) }
 func (rc *recovery) reason(*task) *tasks.Wait { return rc.why }
 
-// recoveriesLocked returns nil unless r has missed a file.
+// recoveriesLocked returns the recoveries of r, or nil if none of its tasks has missed a temporary
+// file.
 func (r *Run) recoveriesLocked() *recoveries {
 	if r.startRecordLocked() == nil {
 		return nil
@@ -77,8 +82,8 @@ func missesTemp(o *tasks.Outcome) bool {
 	return isMissing && o.Fault == tasks.FaultStart
 }
 
-// awaitTemp lets the task of a wait for the file that o names. That counts neither as an attempt nor as a retry. It
-// returns false if waiting cannot help.
+// awaitTemp makes the task of a wait until the missing temporary file in o is available again. This
+// counts neither as an attempt nor as a retry. It returns false if waiting can't help.
 func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	t := a.t
 	m := t.run.m
@@ -113,7 +118,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 			st.beginRecoveriesLocked(file.holder)
 		}
 		t.requeue()
-	case job.IsZero(): // the file was replaced after the offer, or a restarted worker no longer knows which it was
+	case job.IsZero(): // the file was replaced after the offer, or a restarted worker forgot which file it was
 		t.requeue()
 	case st.recoveries.failed[job] != nil:
 		t.failForTemp(st.recoveries.failed[job])
@@ -126,7 +131,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	return true
 }
 
-// countMiss returns how often in a row t has missed a file, with this time.
+// countMiss records that t has missed file, and returns how many times in a row that has happened.
 func (rs *recoveries) countMiss(t *task, job tasks.ID, file heldBlob) int {
 	last := rs.misses[t.ID]
 	if last.file != file {
@@ -138,7 +143,7 @@ func (rs *recoveries) countMiss(t *task, job tasks.ID, file heldBlob) int {
 	return last.count
 }
 
-// preferOtherWorker keeps the task from the worker of a, unless no other is left.
+// preferOtherWorker makes the task avoid the worker of a, unless no other worker is left.
 func (a *attempt) preferOtherWorker() {
 	t := a.t
 	sched := t.run.m.sched
@@ -152,7 +157,8 @@ func (a *attempt) preferOtherWorker() {
 	}
 }
 
-// tempInputs yields the temporary files that t takes, each with its job. The run of t must have a start.
+// tempInputs yields the temporary files that t uses, each with the job that created it.
+// t.run.extra.start must be set.
 func (t *task) tempInputs(yield func(tasks.ID, heldBlob) bool) {
 	what, err := wire.DecodeTask(t.Spec)
 	if err != nil { // the task fails when it is offered
@@ -166,7 +172,8 @@ func (t *task) tempInputs(yield func(tasks.ID, heldBlob) bool) {
 	}
 }
 
-// findTempInput returns the input of t with a hash, and its job. That is zero if t has no such input.
+// findTempInput returns the temporary input of t with the given hash, and the job that created it.
+// The job is zero if t has no such input.
 func (t *task) findTempInput(hash string) (tasks.ID, heldBlob) {
 	for job, file := range t.tempInputs {
 		if file.blob == hash {
@@ -176,8 +183,8 @@ func (t *task) findTempInput(hash string) (tasks.ID, heldBlob) {
 	return tasks.ID{}, heldBlob{}
 }
 
-// beginRecoveriesLocked starts a recovery for each job that has needed files on a worker. Files are mostly lost together,
-// and their tasks should not be repeated one after the other.
+// beginRecoveriesLocked starts a recovery for each job that stored files on holder which open tasks
+// need. Files are usually lost together, so this avoids recreating them one after the other.
 func (st *start) beginRecoveriesLocked(holder string) {
 	needed := map[tasks.ID]map[string]bool{}
 	affected := idset.Set{}
@@ -213,8 +220,8 @@ func (st *start) beginRecoveriesLocked(holder string) {
 	}
 }
 
-// blockingRecovery returns a recovery for a worker from which t needs a file, or nil. An attempt would only take a slot
-// until it misses that file too.
+// blockingRecovery returns a running recovery for a worker from which t needs a file, or nil.
+// Starting t would only waste a slot until it missed the file too.
 func (t *task) blockingRecovery() *recovery {
 	rs := t.run.recoveriesLocked()
 	if rs == nil || len(rs.open) == 0 {
@@ -280,7 +287,7 @@ func (rc *recovery) run() {
 		}
 	}
 
-	// Tasks with a silent attempt were not blocked. They may get a further one now.
+	// Tasks with an attempt on a silent worker weren't blocked. They may get a further attempt now.
 	for _, t := range rc.st.run.tasksLocked() {
 		if t.open != nil && rs.misses[t.ID].job == rc.job {
 			t.review()
@@ -297,14 +304,15 @@ func (rc *recovery) needsAllFiles(t *task) bool {
 	return !slices.ContainsFunc(rc.blobs, func(hash string) bool { return !taken[hash] })
 }
 
-// replaceFiles returns when the run has available files of the job, or has ended.
+// replaceFiles waits until the job's files are available again, and gives them to the run. It
+// returns early if the run ends.
 func (rc *recovery) replaceFiles(ctx context.Context) error {
 	r := rc.st.run
 	for !r.hasEnded() {
 		state, err := r.m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs, rc.round)
 		rc.round = cmp.Or(rc.round, state.Round)
 		rc.newest = cmp.Or(state.Job, rc.newest)
-		if state.Wait != nil && state.Wait.Detail == "" { // a check that goes on says nothing new
+		if state.Wait != nil && state.Wait.Detail == "" { // an ongoing check has nothing new to report
 			rc.explain(state.Wait)
 		}
 
@@ -349,7 +357,7 @@ func (rc *recovery) explain(why *tasks.Wait) {
 	rc.st.run.noticeLocked(string(why.Code), "waiting: "+wording.Wait(why))
 }
 
-// awaitEnd returns when a job or the waiting run has ended.
+// awaitEnd waits until the given job has ended, or the run that needs its files has.
 func (rc *recovery) awaitEnd(ctx context.Context, job tasks.ID) error {
 	m := rc.st.run.m
 	for {
@@ -385,8 +393,8 @@ func (rc *recovery) takeFiles(ctx context.Context, from tasks.ID) error {
 	})
 }
 
-// addTempCause completes the outcome of a worker that is too old to report a missing temporary file. Such a worker has
-// asked this node for the file.
+// addTempCause sets o.Cause for a worker that is too old to report a missing temporary file. Such a
+// worker requests the file through this node, so this node knows what went wrong.
 func (a *attempt) addTempCause(o *tasks.Outcome) {
 	isUnexplained := o.Code == tasks.Internal && o.Fault == tasks.FaultStart && o.Cause == nil
 	if !isUnexplained || a.worker().Release().Has(release.TempFiles) {

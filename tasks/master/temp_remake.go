@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
 )
 
-// Temporary files (tasks.Task.OutputsTemp) stay on the worker that made them. If they are lost, a round repeats their
-// task. Package internal/rounds has the side of the job that made them, and temp_recovery.go that of a run that needs them.
+// Temporary files (tasks.Task.OutputsTemp) stay on the worker that created them. If they are lost,
+// a round reruns their task, which is called a remake. Package internal/rounds implements this for
+// the job that created the files, and temp_recovery.go for a run that needs them.
 
 // ErrCannotRemake is returned for temporary files that are lost for good. It wraps tasks.ErrBadOptions.
 var ErrCannotRemake error = rounds.ErrCannotRemake
@@ -20,17 +21,21 @@ var ErrCannotRemake error = rounds.ErrCannotRemake
 type TempFiles interface {
 	// Missing returns the hashes of the files that their holder does not have. An error means that it did not answer.
 	Missing(ctx context.Context, files []tasks.Content) ([]string, error)
-	// Unsupplied returns why this node has just failed to pass a file on to a worker, or nil. It does not block.
+	// Unsupplied returns why this node has just failed to forward a file to a worker, or nil. It
+	// does not block.
 	Unsupplied(c *tasks.Content) *tasks.Cause
-	// Remake is Run.Remake for a job of any node.
+	// Remake is like Run.Remake, for a job on any node.
 	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error)
 }
 
-// Remaking is the state of some temporary files.
+// Remaking is the answer of Run.Remake. It says whether the temporary files are available, or are
+// still being recreated.
 type Remaking struct {
-	// Job is the job or task whose newest results name the files. Files that were made again may have other hashes.
+	// Job is the job or task whose newest results list the files. Recreated files may have
+	// different hashes.
 	Job tasks.ID
-	// Wait says why the caller must ask again later. It is nil if it can read these results now.
+	// Wait says why the caller must ask again later. It is nil if the results of Job can be read
+	// now.
 	Wait *tasks.Wait
 	// Waits is Wait as a sentence.
 	Waits string
@@ -38,9 +43,10 @@ type Remaking struct {
 	Round int
 }
 
-// Remake checks temporary files that a job has made, and starts a round for the tasks whose files are lost. id is that of
-// r, or of one of its tasks. Remake does not wait for the round, and any number of callers share it. awaited is
-// the Round of the previous answer to this caller, or 0.
+// Remake checks whether the temporary files blobs of a job still exist, and starts a round to rerun
+// the tasks whose files are lost. It doesn't wait for that round, and any number of callers share
+// it. id is the id of r or of one of its tasks. awaited is the Round from the previous answer to
+// this caller, or 0.
 func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error) {
 	j, err := r.wholeJob()
 	if err != nil {
@@ -54,7 +60,7 @@ func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited i
 	return Remaking{Job: view.ID(), Wait: p.Wait, Waits: wording.Wait(p.Wait), Round: cmp.Or(awaited, p.Round)}, err
 }
 
-// remakeHost is a Master as a rounds.Host.
+// remakeHost adapts a Master to the rounds.Host interface.
 type remakeHost Master
 
 func (m *remakeHost) Missing(ctx context.Context, files []tasks.Content) ([]string, error) {

@@ -10,24 +10,27 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A task that makes its temporary files again may write other bytes. All results of a later job rest on one version of
-// these files: the first success, or a checkpoint, decides which. A task with another version fails.
+// A task that recreates its temporary files may produce different bytes. All results of a later job
+// must be based on a single version of those files. The first success or checkpoint decides which,
+// and a task that gets another version fails.
 //
-// Each result stores its versions, and a run reads them whenever it takes files. So the record of the run, which may be
-// large, is only written for a use that excludes files which the run has already.
+// Each result stores the versions that it used, and a run reads them whenever it takes files. The
+// run's own record may be large, so it is only rewritten when a use rules out files that the run
+// already has.
 
 // JobFileVersion identifies the temporary files that one run of a task has made.
 type JobFileVersion = jobfiles.Version
 
-// VersionOfTemp returns the JobFile.Version for a task with some temporary files. task is its id in the first round.
+// VersionOfTemp returns the JobFile.Version for the temporary files temp that a task created. task
+// is its id in the job's first run.
 func VersionOfTemp(task tasks.ID, temp []tasks.Input) *JobFileVersion {
 	return jobfiles.VersionOf(task, temp)
 }
 
-// BasisOfFiles returns the JobFile.Basis for a result with a tasks.Outcome.TempUsed.
+// BasisOfFiles returns the JobFile.Basis for a result whose tasks.Outcome.TempUsed is used.
 func BasisOfFiles(used []byte) string { return jobfiles.BasisOf(used) }
 
-// takesTempLocked reports whether r has files of a job with temporary files.
+// takesTempLocked reports whether r uses the files of a job that created temporary files.
 func (r *Run) takesTempLocked() bool {
 	rec := r.startRecordLocked()
 	return rec != nil && jobfiles.HaveVersions(rec.Files)
@@ -38,7 +41,8 @@ func (t *task) jobInputs() []tasks.JobInput {
 	return what.JobInputs
 }
 
-// versionsOf returns the versions that an attempt of t has got, or will get.
+// versionsOf returns the versions of temporary files that the given attempt of t received, or will
+// receive.
 func (t *task) versionsOf(attempt uint32) []jobfiles.Version {
 	st := t.run.extra.start
 	if versions, found := st.Usage.Offered(t.ID, attempt); found {
@@ -47,7 +51,8 @@ func (t *task) versionsOf(attempt uint32) []jobfiles.Version {
 	return jobfiles.SelectedVersions(t.jobInputs(), st.Files)
 }
 
-// checkVersions returns the failure of an attempt of t whose files do not belong to the other results of the job, or nil.
+// checkVersions returns a failure if an attempt of t uses different versions of temporary files
+// than the job's other results. Otherwise it returns nil.
 func (t *task) checkVersions(attempt uint32) *tasks.Outcome {
 	if !t.run.takesTempLocked() {
 		return nil
@@ -77,7 +82,8 @@ func (t *task) checkVersions(attempt uint32) *tasks.Outcome {
 	}
 }
 
-// commitVersions binds the job to the versions of a successful attempt. If it has used others, o becomes a failure.
+// commitVersions ties the job to the versions of temporary files that a successful attempt used. If
+// the job is already tied to other versions, it turns o into a failure.
 func (a *attempt) commitVersions(o *tasks.Outcome) {
 	t := a.t
 	if o.Code != tasks.OK || !t.run.takesTempLocked() {
@@ -115,7 +121,7 @@ func (t *task) hasCheckpointCopy() bool {
 	return c != nil && len(c.Copies) > 0
 }
 
-// useVersionsLocked notes a use in all open runs of the job of r.
+// useVersionsLocked records in all open runs of r's job that these versions have been used.
 func (r *Run) useVersionsLocked(versions []jobfiles.Version) {
 	r.extra.start.useLocked(versions)
 
@@ -135,7 +141,8 @@ func (st *start) useLocked(versions []jobfiles.Version) {
 	}
 }
 
-// noteOpenUsesLocked remembers the versions of open attempts and of checkpoints, before the run takes other files.
+// noteOpenUsesLocked records which versions the open attempts and checkpoints use. Call it before
+// the run's files are replaced.
 func (st *start) noteOpenUsesLocked() {
 	for _, t := range st.run.tasksLocked() {
 		if t.hasEnded() {

@@ -28,7 +28,7 @@ func (st *start) keepTimes(ctx context.Context, when *tasks.Start) error {
 	}
 
 	m.mu.Lock()
-	if when.At.IsZero() { // the submission is not one of its times
+	if when.At.IsZero() { // the time of the submission isn't a scheduled time
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
 	st.times = timetable.NewLocked(timetable.Config{
@@ -95,7 +95,8 @@ func (h scheduleHost) reportFailure(run Summary, first Failure) {
 	}
 }
 
-// warnOfChangedDays logs that a schedule which release 3 has stored now runs on other days.
+// warnOfChangedDays logs a warning if a schedule that release 3 stored runs on different days in
+// this release.
 func (st *start) warnOfChangedDays(when *tasks.Start) {
 	isFromRelease3 := !when.ExactZone
 	if !isFromRelease3 || !calendar.DaysChangedSinceRelease3(when.Every) {
@@ -111,7 +112,8 @@ func (r *Run) keepsTimesLocked() bool {
 	return r.phase == life.RunPending && r.extra.start.times != nil
 }
 
-// submitCopy starts a run of a schedule. at is zero for a run outside its times.
+// submitCopy starts a run of a schedule. at is its scheduled time, or zero for a run that RunNow
+// requested.
 func (st *start) submitCopy(ctx context.Context, at time.Time, changes Changes) (*Run, error) {
 	st.run.m.mu.Lock()
 	s := st.sub
@@ -130,7 +132,8 @@ func (st *start) submitCopy(ctx context.Context, at time.Time, changes Changes) 
 	return st.run.m.Submit(ctx, s)
 }
 
-// noteCopyLocked tells a schedule of a restored run that it has started. when is the Start of any run, or nil.
+// noteCopyLocked tells a schedule that it has already started the restored run. when is the run's
+// Start option. It does nothing if when is nil, or the run doesn't belong to a schedule.
 func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 	if when == nil {
 		return

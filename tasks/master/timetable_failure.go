@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A schedule leaves out its times while its last run has not ended. So a run of a schedule does not wait days for a
-// worker, as other detached jobs do. It fails early, and the schedule reports the failure.
+// A schedule skips its start times while its previous run is unfinished. So unlike other detached
+// jobs, a scheduled run doesn't wait days for a worker. It fails early, and the schedule reports
+// the failure.
 
 // Failure describes the first task of a run that has ended without success.
 type Failure struct {
@@ -34,8 +35,8 @@ func scheduledWait(o *tasks.Options) time.Duration {
 	return o.WaitWorkers
 }
 
-// graceLeftLocked returns how long workers may still take to return, if the agent has restarted since the submission
-// of the schedule with the id.
+// graceLeftLocked returns how much time workers have left to reconnect after a restart. It returns
+// 0 if the schedule id was submitted after that restart.
 func (m *Master) graceLeftLocked(id tasks.ID) time.Duration {
 	switch {
 	case !m.resumed:
@@ -46,7 +47,8 @@ func (m *Master) graceLeftLocked(id tasks.ID) time.Duration {
 	return max(0, m.cfg.Grace-time.Since(m.resumedAt))
 }
 
-// firstFailure describes the first task of a run that has ended without success. target is that of the run.
+// firstFailure describes the first unsuccessful task of a run, and returns the last line of its
+// output. target is the run's target.
 func (m *Master) firstFailure(run tasks.ID, target tasks.Target) (_ Failure, lastLine string) {
 	_, results, _ := m.Overview(run) // a run that was removed meanwhile has no results
 	i := slices.IndexFunc(results, func(r tasks.Result) bool { return r.State != tasks.StateDone })

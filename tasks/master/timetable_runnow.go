@@ -13,14 +13,16 @@ import (
 )
 
 var (
-	// ErrNoSchedule is returned by RunNow for a run that is no schedule, or a cancelled one.
+	// ErrNoSchedule is returned by RunNow if the run isn't a schedule, or the schedule was
+	// cancelled.
 	ErrNoSchedule = timetable.ErrInactive
 	// ErrNotNow is returned by RunNow while the schedule waits for other jobs, or for the end of its last run.
 	ErrNotNow = timetable.ErrNotNow
 )
 
-// Changes makes one run differ from its schedule. Both functions may be nil. They must replace slices and maps instead
-// of changing them, because the schedule shares these.
+// Changes modifies a single run of a schedule, without affecting the schedule. Both functions may
+// be nil. They must replace slices and maps rather than modify them, because the schedule shares
+// them.
 type Changes struct {
 	Run   func(*tasks.Submission) error           // for a batch, the submission has only the target and the options
 	Input func(index uint32, t *tasks.Task) error // for each task of a batch
@@ -33,7 +35,8 @@ func (c Changes) applyToRun(s *tasks.Submission) error {
 	return c.Run(s)
 }
 
-// Every returns the times of a schedule, also of a cancelled one. It is empty for other runs.
+// Every returns the expression that says when a schedule runs, even if the schedule was cancelled.
+// It returns "" for other runs.
 func (r *Run) Every() string {
 	if r.Options.Start == nil {
 		return ""
@@ -56,8 +59,9 @@ func (r *Run) FailedRuns() ([]tasks.FailedRun, error) {
 	return rec.Failures, err
 }
 
-// RunNow starts a run of a schedule outside its times, and returns that run. It counts as the last run of the schedule,
-// whose next time stays. Besides the errors of Submit, RunNow returns ErrNoSchedule and ErrNotNow.
+// RunNow starts an extra run of a schedule immediately, and returns it. The run counts as the
+// schedule's latest run, but doesn't change the next scheduled time. Besides the errors of Submit,
+// RunNow returns ErrNoSchedule and ErrNotNow.
 func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
 	var st *start
 	err := r.m.stepwise(ctx, func() (*pause, error) {
@@ -82,8 +86,9 @@ func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
 	return run, nil
 }
 
-// awaitTimesLocked pauses until the goroutine of a schedule has begun to keep its times. That takes a moment after a
-// submission or a restart. The error is ErrNotNow if the schedule waits for another job.
+// awaitTimesLocked returns a pause until the schedule's goroutine has set st.times, which takes a
+// moment after a submission or restart. It returns ErrNotNow if the schedule is waiting for another
+// job.
 func (st *start) awaitTimesLocked() (*pause, error) {
 	const pollInterval = 10 * time.Millisecond
 

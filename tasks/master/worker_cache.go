@@ -1,8 +1,9 @@
 package master
 
-// This file has the master's part in the caches of workers.
+// This file tells workers how long to cache the files that a batch's tasks share.
 
-// noteOfferLocked notes that w gets a task of r. A worker keeps what the tasks of a batch share, see wire.Terms.
+// noteOfferLocked records that w is getting a task of r, if r is a batch. The worker caches what
+// the batch's tasks share until it is told that the batch has ended, see wire.Terms.
 func (r *Run) noteOfferLocked(w *worker) {
 	if !r.FromInputs() {
 		return
@@ -15,7 +16,8 @@ func (r *Run) noteOfferLocked(w *worker) {
 	extra.offeredTo[w] = true
 }
 
-// withdrawLocked tells the workers of r, which has ended, that no further task follows.
+// withdrawLocked tells the workers that ran tasks of r that it has ended, so no more tasks will
+// follow.
 func (r *Run) withdrawLocked() {
 	if r.extra == nil {
 		return

@@ -12,7 +12,8 @@ import (
 
 var errExpelled = errors.New("the host was removed from the pool")
 
-// Expel is Remove for a worker that was shut out of the pool. No task waits for it, and it does not count as missing.
+// Expel is like Remove, for a worker that was shut out of the pool. Tasks don't wait for it to
+// return, and it isn't reported as missing.
 func (m *Master) Expel(node string) {
 	m.Remove(node)
 
@@ -41,15 +42,17 @@ func (m *Master) Expel(node string) {
 	}
 }
 
-// Dismiss kills the attempts of a worker that is about to be shut out of the pool, and closes its link. Afterwards
-// nothing could stop them. It returns when the request is written, within a second. Expel must follow.
+// Dismiss kills the attempts on a worker that is about to be shut out of the pool, because nothing
+// could stop them afterwards, and closes its link. It returns once the request is written, which
+// takes at most a second. The caller must then call Expel.
 func (m *Master) Dismiss(node string) {
 	if l := m.killAttemptsOn(node); l != nil {
 		<-l.Written()
 	}
 }
 
-// killAttemptsOn returns the link that it has closed, or nil if the worker runs nothing.
+// killAttemptsOn kills the unfinished attempts on a worker, and closes its link. It returns that
+// link, or nil if there was nothing to kill.
 func (m *Master) killAttemptsOn(node string) (closed *wire.Link) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

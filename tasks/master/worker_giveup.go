@@ -9,16 +9,17 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// This file has the limits of the wait for a worker that is away.
+// This file decides how long tasks wait for an unreachable worker.
 
-// followedGiveUp replaces tasks.DefaultGiveUp for a worker that failed, while a client waits and the task has no other way
-// to an end.
+// followedGiveUp is how long a task waits for a failed worker if a client is waiting, and no other
+// attempt could finish the task. It replaces tasks.DefaultGiveUp in that case.
 const followedGiveUp = time.Minute
 
 // detachedResultTime is how long a worker keeps the result of a detached attempt.
 const detachedResultTime = 7 * 24 * time.Hour
 
-// giveUpAfter returns how long t waits for w while that is away. isLastHope says that no further attempt can end t.
+// giveUpAfter returns how long t waits for w while w is unreachable. isLastHope means that no other
+// attempt can finish t.
 func (t *task) giveUpAfter(w *worker, isLastHope bool) time.Duration {
 	o := t.run.Options
 	isFollowed := len(t.run.followers) > 0 && !t.run.isDetachedLocked()
@@ -45,11 +46,13 @@ func (t *task) waited(w *worker) time.Duration {
 	return min(time.Since(w.awaySince()), time.Since(t.waitingSince()))
 }
 
-// countedWait returns the part of waited that counts against the limit: the time in which the master was connected.
+// countedWait returns how much of t's wait for w counts towards giving up. Normally, that is only
+// the time during which the master itself was connected.
 func (t *task) countedWait(w *worker) time.Duration {
 	o, waited := t.run.Options, t.waited(w)
 
-	// The worker of an attached task stops it by itself. A limit that a user has set also applies if all workers may be gone.
+	// The worker of a task that isn't detached stops the task by itself. A limit that the user set
+	// applies even if all workers may be gone.
 	isStopped := !t.run.isDetachedLocked() && waited >= max(o.GiveUp, tasks.DefaultGiveUp)
 	isAsked := o.GiveUp != 0 && w.m.contact.Reach() != patience.Offline && w.m.contact.InDoubt()
 	if w.link != nil || o.Ephemeral || isStopped || isAsked {
@@ -60,14 +63,15 @@ func (t *task) countedWait(w *worker) time.Duration {
 
 // isOverdue reports whether t, which has no attempt and is bound to w, has waited long enough for it.
 func (t *task) isOverdue(w *worker) bool {
-	waited := t.waited(w) // a client wants to learn of it, whatever the cause
+	waited := t.waited(w) // a waiting client wants to be told, even if the master is the one that is cut off
 	if t.run.isDetachedLocked() {
 		waited = t.countedWait(w)
 	}
 	return waited >= t.giveUpAfter(w, true)
 }
 
-// giveUpIn returns how much longer a stays open while its worker is away.
+// giveUpIn returns how much longer the master waits for the unreachable worker of a before giving
+// up on the attempt.
 func (a *attempt) giveUpIn() time.Duration {
 	t, w := a.t, a.worker()
 	if a.hasLongLease() && !a.restarting() && !w.expelled {
@@ -86,15 +90,17 @@ func (a *attempt) giveUpIn() time.Duration {
 	return t.giveUpAfter(w, isLastHope) - waited
 }
 
-// outlastsMaster reports whether the worker of a runs it to its end and keeps the result, if the master is the one that
-// is away. The master then gives up only while another worker shows that it is connected.
+// outlastsMaster reports whether the worker would finish a and keep its result if the master is the
+// one that is cut off. In that case, the master only gives up while another worker proves that the
+// master is connected.
 func (a *attempt) outlastsMaster() bool {
 	o, w := a.t.run.Options, a.worker()
 	isKept := a.t.run.isDetachedLocked() && !o.AtMostOnce() && time.Since(w.awaySince()) < detachedResultTime
 	return isKept && o.GiveUp == 0 && !w.stopped && !agentEnded(w.dialErr)
 }
 
-// hasOverrun reports whether the worker of a has stopped it by now, and the time for its saved files is over.
+// hasOverrun reports whether a must have hit its timeout by now, and the time to deliver its saved
+// files has also passed.
 func (a *attempt) hasOverrun() bool {
 	limit := a.t.options().Timeout
 	if limit == 0 || !a.started || !a.timeoutRuns() {
@@ -106,7 +112,8 @@ func (a *attempt) hasOverrun() bool {
 	return late > 0 && late > a.t.timeToSave()
 }
 
-// maySave reports whether the master waits for the files that a has saved since its task was cancelled.
+// maySave reports whether a was cancelled, and the master is still waiting for any files that it
+// saved.
 func (a *attempt) maySave() bool {
 	t := a.t
 	return t.stopping() && t.Stop != tasks.StopKill && time.Since(a.worker().awaySince()) < t.timeToSave()

@@ -18,16 +18,17 @@ import (
 const (
 	// dialTimeout bounds one attempt to connect to a worker.
 	dialTimeout = 5 * time.Second
-	// stableLinkAge is the age from which a link that breaks does not count as short.
+	// stableLinkAge is how long a link must last to count as stable. A link that breaks sooner is
+	// called short.
 	stableLinkAge = time.Second
-	// maxShortLinks is how many links in a row may be short before the attempts on them
-	// are lost.
+	// maxShortLinks is how many short links in a row are tolerated. After one more, the worker's
+	// attempts are lost.
 	maxShortLinks = 8
-	// minPause is how long a worker gets no tasks after it has lost some.
+	// minPause is how long a worker gets no new tasks after it has lost attempts.
 	minPause = 250 * time.Millisecond
 )
 
-// dialPauses follow failed dials.
+// dialPauses is the backoff between failed dials.
 var dialPauses = backoff.Pauses{First: 20 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // shortLinkPauses delay the next dial after several short links in a row.
@@ -40,22 +41,30 @@ var (
 )
 
 // connection is the state of the connection to one worker. Master.mu guards it.
+//
+// The master dials a worker when it assigns a task to it and has no link. At the same time, it
+// announces the run to that worker by gossip, once. The offer only waits for a link, whichever node
+// opens it.
+//
+// When a link breaks, the master redials at once. If the same agent answers, both ends compare
+// their attempts, so nothing runs twice. Links that break soon after opening are redialled with
+// growing delays, and after the ninth such break the attempts are lost.
 type connection struct {
 	link        *wire.Link // nil while there is none
-	boot        string     // the start of the agent that the newest link led to
+	boot        string     // boot id of the worker's agent on the newest link
 	reattaching bool       // the agent was restarted, and has not yet reported which attempts it still has
 	dialling    bool       // a goroutine dials it
 	dialErr     error      // error of the last dial; nil while there is a link
 
 	linkedAt   time.Time // when the newest link opened
 	linkCount  int
-	shortLinks int // how many of the newest links were short
+	shortLinks int // number of links in a row that broke before stableLinkAge
 
 	unreachableSince time.Time // zero while the worker can be reached and takes new tasks
-	silentSince      time.Time // since when a worker with tasks is silent; zero while there is a link
-	unconfirmedStop  time.Time // when it was last told to stop an attempt that is closed; zero once it surely knows
+	silentSince      time.Time // when a worker with tasks went silent; zero while there is a link
+	unconfirmedStop  time.Time // when it was last told to stop a closed attempt; zero once it surely knows
 	stopped          bool      // its agent has been stopped in an orderly way since the last link opened
-	warned           bool      // the log has said that the worker is not reached, since the last link opened
+	warned           bool      // warnUnreachable has logged a warning since the last link opened
 	watching         bool      // a timer runs, see watchAway
 	watchingDrain    bool      // a timer runs, see watchDraining
 }
@@ -76,7 +85,7 @@ func (c *connection) open(l *wire.Link) {
 	c.linkedAt = time.Now()
 	c.linkCount++
 
-	if !c.unconfirmedStop.IsZero() { // the link begins with the list of the attempts that go on
+	if !c.unconfirmedStop.IsZero() { // a new link starts with the list of attempts that should continue
 		c.unconfirmedStop = c.linkedAt
 	}
 }
@@ -107,13 +116,14 @@ func (c *connection) awaySince() time.Time {
 	return c.unreachableSince
 }
 
-// away reports whether a worker without a link is away. It is not if its connection has only just broken.
+// away reports whether a disconnected worker counts as unreachable. It doesn't if its connection
+// has only just broken.
 func (c *connection) away() bool {
 	return !c.unreachableSince.IsZero() || !c.silentSince.IsZero() && time.Since(c.silentSince) >= awayNoticeAfter
 }
 
-// agentEnded reports whether cause, for which attempts were lost, shows that the worker's agent has
-// ended. A silent agent may still run them.
+// agentEnded reports whether the error cause proves that the worker's agent has ended. An agent
+// that is merely silent may still be running its attempts.
 func agentEnded(cause error) bool {
 	return errors.Is(cause, errRestarted) || refused(cause)
 }
@@ -152,8 +162,8 @@ func (w *worker) dialFor(r *Run) {
 	m.wg.Go(func() { m.cfg.Announce(r.id, w.ID) }) // a thousand packets would hold the lock for too long
 }
 
-// connect dials w after a delay. It dials again until w answers or the time is over, as long as again returns true
-// for the error.
+// connect dials w in the background, after delay. It keeps retrying until w answers, the time until
+// has passed, or again returns false for the error.
 func (w *worker) connect(delay time.Duration, until time.Time, again func(error) bool) {
 	m := w.m
 	w.dialling = true
@@ -204,8 +214,8 @@ func (m *Master) Uses(node string) bool {
 	return w != nil && w.hasTasks()
 }
 
-// Up handles a new link. Both ends say which attempts they have, and the tasks that waited
-// for the link are sent. Before Resume, the link has to wait.
+// Up handles a new link. Both ends exchange their lists of attempts, and the tasks that were
+// waiting for the link are sent. Links that arrive before Resume are put aside until then.
 func (m *Master) Up(l *wire.Link) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
@@ -252,16 +262,18 @@ func (m *Master) upLocked(l *wire.Link) {
 	}
 }
 
-// resumingCredit is the least credit of output for a task that continues after a restart.
+// resumingCredit is the smallest amount of output that is credited at once for a task that survives
+// restarts.
 const resumingCredit = wire.Window * 3 / 4
 
-// attemptsToReattach returns the open attempts on w, with the state of their output. A new link begins with them, so
-// a credit that is due counts as given.
+// attemptsToReattach returns the open attempts on w, with their output offsets. This list is the
+// first message on a new link, so it also grants any credit that is due.
 func (w *worker) attemptsToReattach() (open []wire.Held) {
 	for a := range w.attempts() {
 		h := wire.Held{Key: a.key()}
 		if o := a.output; o != nil {
-			// The worker of a task that resumes keeps what is not credited, for a restarted master.
+			// If the task survives restarts, its worker keeps uncredited output to resend to a
+			// restarted master.
 			if taken := a.takeOutput(); !a.t.run.resumes || taken-o.Credited >= resumingCredit {
 				o.Credited = taken
 			}

@@ -8,8 +8,9 @@ import (
 // localResultPoll is the time between the checks of AwaitLocalResults.
 const localResultPoll = time.Millisecond
 
-// AwaitLocalResults waits until the worker of this node has no task of m, or until ctx ends. A worker frees a slot before its
-// result has arrived, so a Close right after its drain would cancel a task that has finished.
+// AwaitLocalResults waits until this node's own worker has no tasks from m, or until ctx ends. Call
+// it between draining the worker and Close. A worker frees a slot before the master has received
+// the result, so Close could otherwise cancel a finished task.
 func (m *Master) AwaitLocalResults(ctx context.Context) {
 	for m.hasLocalTasks() && ctx.Err() == nil {
 		time.Sleep(localResultPoll)

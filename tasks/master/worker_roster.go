@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// roster has the workers that the master knows, and resolves the targets of submissions with them (submit_target.go).
+// roster tracks the workers that the master knows, and resolves the targets of submissions against
+// them (submit_target.go).
 type roster struct {
 	m *Master // constant
 
@@ -20,13 +21,13 @@ type roster struct {
 	workers map[string]*worker // by id
 	changed bell               // rings for submissions that wait for workers
 
-	wantedSlots int64 // of these submissions
+	wantedSlots int64 // slots that those submissions need
 }
 
 // digits matches one digit.
 var digits = text.MustCompile(`[0-9]`)
 
-// ensureLocked returns the worker with an id, and makes it if there is none.
+// ensureLocked returns the worker with the given id, creating it if necessary.
 func (ro *roster) ensureLocked(node string) *worker {
 	w := ro.workers[node]
 	if w == nil {
@@ -102,7 +103,8 @@ func (ro *roster) missingByNameLocked(name string) *schedule.Worker {
 	return nil
 }
 
-// unusable returns the names for which no worker accepts tasks. If there is a worker for each name, it returns all.
+// unusable returns the names for which no worker accepts tasks. If every name has such a worker, it
+// returns all names.
 func (ro *roster) unusable(names []string) []string {
 	ro.m.mu.Lock()
 	defer ro.m.mu.Unlock()
@@ -120,7 +122,8 @@ func (ro *roster) unusable(names []string) []string {
 	return unserved
 }
 
-// checkNamesLocked returns an error for a name that no worker has, or had.
+// checkNamesLocked returns an error if one of names doesn't belong to any current or remembered
+// worker. Patterns aren't checked.
 func (ro *roster) checkNamesLocked(names []string) error {
 	known := map[string]bool{}
 	for _, w := range ro.workers {
@@ -150,7 +153,7 @@ func (ro *roster) suggestNameLocked(name string) string {
 		return "hint: did you mean " + names[i] + "?"
 	}
 
-	// Names that only differ in their digits are a series, and no typing error.
+	// Names that differ only in their digits belong to a series, and aren't typos.
 	near := text.Nearest(name, names)
 	sameDigits := slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1))
 	if near != "" && len(name) > 3 && sameDigits && !tasks.IsNamePattern(name) {

@@ -11,18 +11,21 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// This file carries out tasks.Target.Trusted. Only a link proves the rights of a worker. So the scheduler may choose a
-// worker that was never dialled, and the master checks the link before it sends a task or accepts a frame about one.
+// This file enforces tasks.Target.Trusted. A worker's rights are only proven by its link, and the
+// scheduler may choose a worker that was never dialled. So the master checks the link before it
+// sends a task, or accepts a message about one.
 
 var errTokenOnly = errors.New("it has only a worker token, but the task requires a trusted worker")
 
 // hasOnlyToken reports whether the node at the other end of l has only the rights of a worker token.
 func hasOnlyToken(l *wire.Link) bool { return l.PeerRights()&wire.Submit == 0 }
 
-// distrusts reports whether t must not use l, which may be nil.
+// distrusts reports whether t requires a trusted worker, but the peer of l has only a worker token.
+// l may be nil.
 func (t *task) distrusts(l *wire.Link) bool { return t.Class.Trusted() && l != nil && hasOnlyToken(l) }
 
-// leaveUntrusted takes t, which was not sent, from a worker whose link it distrusts.
+// leaveUntrusted removes the unsent task t from a worker that turned out to be untrusted. t is
+// requeued, or fails if it is bound to that worker.
 func (t *task) leaveUntrusted() {
 	if t.Bound != nil {
 		t.failUnscheduled(tasks.Refused, fmt.Sprintf("worker %q: %v", t.Worker.Info.Name, errTokenOnly))
@@ -33,7 +36,8 @@ func (t *task) leaveUntrusted() {
 	t.requeue()
 }
 
-// loseDistrusting gives up the attempts that must not continue on the new link of w.
+// loseDistrusting gives up the attempts on w that require a trusted worker, if the new link of w
+// has only a worker token.
 func (w *worker) loseDistrusting() {
 	for a := range w.attempts() {
 		if a.t.distrusts(w.link) && !a.hasRun() {
@@ -55,8 +59,9 @@ func (t *task) findsNoTrustedWorker() bool {
 	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
 }
 
-// noticeSecrets tells the followers if the first task of a run for a worker with only a token has secret variables. That
-// worker may have joined after the submitter looked for such hosts.
+// noticeSecrets warns the followers if secret variables are sent to a worker that has only a worker
+// token. It only checks the run's first task for such a worker. The submitter also checks this, but
+// the worker may have joined later.
 func (t *task) noticeSecrets(spec []byte) {
 	r := t.run
 	if len(r.followers) == 0 {
@@ -77,8 +82,9 @@ func (t *task) noticeSecrets(spec []byte) {
 
 type trustedSenderKey struct{}
 
-// withTrust returns the context for the fetch of a file, see NeedsTrustedSender. A trusted target needs that for all files.
-// Outcome.TrustedWorker needs it for a tree, which has the names of files, and for a possible pickle.
+// withTrust marks the context for downloading file if the sender must be trusted, see
+// NeedsTrustedSender. With a trusted target, that applies to all files. With Outcome.TrustedWorker,
+// it applies to trees, which contain file names, and to files that may be pickles.
 func (f *outputFetch) withTrust(ctx context.Context, file *tasks.OutputFile) context.Context {
 	isInterpreted := file.Mode == tasks.TreeMode || f.t.Class.Kind() == tasks.Python
 	if isInterpreted && f.outcome.TrustedWorker || f.t.Class.Trusted() {
@@ -87,6 +93,7 @@ func (f *outputFetch) withTrust(ctx context.Context, file *tasks.OutputFile) con
 	return ctx
 }
 
-// NeedsTrustedSender reports whether the sender for a call of Contents.Fetch must prove its rights again.
-// Files travel on a connection of their own, and a worker token can make a certificate for any id.
+// NeedsTrustedSender reports whether the sender must prove its rights again for the Contents.Fetch
+// call with this context. This is needed because files use a separate connection, and a worker
+// token can create a certificate for any id.
 func NeedsTrustedSender(ctx context.Context) bool { return ctx.Value(trustedSenderKey{}) != nil }

@@ -7,12 +7,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A worker that was set unavailable rejects all tasks that are not forced. It reports that state on its link, because gossip
-// may be late. Tasks that only this worker may run wait for it as long as for a worker that is away. A guest that
-// pauses does the same, but its tasks wait for the end of the pause as they wait for a slot.
+// A worker that was marked unavailable rejects all tasks that aren't forced. It reports that state
+// on its link, because gossip may be late. Tasks that are bound to this worker wait as long as they
+// would for an unreachable one. A paused guest also rejects tasks, but they wait for the pause to
+// end as they would for a free slot.
 
-// setUnavailable notes what w has reported on its link. It is called for each report, and ends the tasks that have waited
-// long enough.
+// setUnavailable records whether w has reported itself unavailable. It is called for each report,
+// and fails the bound tasks that have waited long enough.
 func (w *worker) setUnavailable(unavailable bool) {
 	if w.Unavailable != unavailable {
 		w.Unavailable = unavailable
@@ -24,7 +25,7 @@ func (w *worker) setUnavailable(unavailable bool) {
 		return
 	}
 
-	// A worker that was set unavailable announces no reason.
+	// Only a paused guest gives a reason. A worker that was marked unavailable doesn't.
 	if pauses := w.Info.Reason != ""; pauses {
 		w.unavailableSince = time.Now()
 		return

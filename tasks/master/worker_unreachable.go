@@ -82,7 +82,8 @@ func (w *worker) failOverdue(cause error) {
 	}
 }
 
-// judgeAttempts decides about the attempts on w, which is silent: they stay open or end, and their tasks may get further ones.
+// judgeAttempts decides what happens to the attempts on the silent worker w. Each attempt ends or
+// stays open, and its task may get a further attempt.
 func (w *worker) judgeAttempts() {
 	for a := range w.attempts() {
 		t := a.t
@@ -139,7 +140,7 @@ func (w *worker) watchAway(since time.Time) {
 		}
 
 		if w.dialErr != nil {
-			w.pause(watchInterval / 2) // what it loses goes elsewhere; the pause ends before the next, so that it is dialled
+			w.pause(watchInterval / 2) // sends lost tasks elsewhere; it ends before the next check, so w is redialled
 			w.judgeAttempts()
 			for _, t := range w.unsent() {
 				if t.Step == schedule.Assigned && t.bound() != nil && t.isOverdue(w) {
@@ -195,8 +196,9 @@ func (w *worker) forgetDraining() {
 	}
 }
 
-// watchDraining ends the overdue tasks of a draining worker, for as long as tasks wait for it. It does not pause w, because the
-// functions that run there need their own calls to start.
+// watchDraining periodically fails the tasks that have waited too long for a draining worker, while
+// any are waiting. It doesn't pause w, because the functions that are still running there need
+// their own calls to start.
 func (w *worker) watchDraining() {
 	_, queued := w.Len()
 	isAwaited := w.link != nil && w.Draining && queued > 0
