@@ -46,7 +46,7 @@ type attemptExtra struct {
 	fetchesSaved bool               // it was cancelled or timed out, so the files are its saved state
 	stalled      bool               // the download was interrupted, and is waiting for the worker
 	forgotten    bool               // its worker no longer knows the attempt
-	agentEnded   bool               // it was reported by a worker whose agent has since restarted
+	agentEnded   bool               // its worker's agent has restarted, and then reported the attempt
 	ran          time.Duration      // its running time, set when the download starts
 }
 

@@ -133,8 +133,8 @@ func (a *attempt) endTask(o *tasks.Outcome) {
 	a.t.end(life.StateOf(o), o)
 }
 
-// dismiss closes a because the attempt by has produced the task's result. If a is still running,
-// its worker is told to stop it.
+// dismiss closes a because another attempt, by, has produced the task's result. If a is still
+// running, its worker is told to stop it.
 func (a *attempt) dismiss(by *attempt) {
 	o := &tasks.Outcome{Code: tasks.Cancelled, Text: fmt.Sprintf("replaced by the result of attempt %d", by.number)}
 

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 )
 
-// submitCopies submits a new detached batch with copies of the tasks in of, which belong to another
-// batch. s provides only the target and the options.
+// submitCopies submits a new detached batch with copies of another batch's tasks, whose ids are
+// yielded by the argument of. s provides only the target and the options.
 func (m *Master) submitCopies(ctx context.Context, s tasks.Submission, limit int, of iter.Seq[tasks.ID], changes Changes) (*Run, error) {
 	b, err := m.OpenBatch(s.Target, s.Options, limit)
 	if err != nil {

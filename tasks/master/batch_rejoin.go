@@ -75,9 +75,9 @@ func (b *Batch) endAbsenceLocked() {
 	}
 }
 
-// Rejoin reconnects a client to its rejoinable batch. The client passes had to say that it already
-// has the results of the first had tasks. The returned follower delivers all other results, and may
-// repeat some of those.
+// Rejoin reconnects a client to its rejoinable batch. had is the number of leading tasks whose
+// results the client already has. The returned follower delivers the results of all other tasks,
+// and may repeat some that the client has.
 //
 // count is the number of tasks in the batch. They are the first count tasks that the client added.
 func (r *Run) Rejoin(had int) (_ *Batch, _ *Follower, count int, _ error) {

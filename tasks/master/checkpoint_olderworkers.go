@@ -48,8 +48,8 @@ func (t *task) adaptCheckpoint(offered *tasks.Checkpoint, w *worker) {
 	}
 }
 
-// untrackedBy returns the names of result files in the best offered copy that a worker of the
-// release older can't track.
+// untrackedBy returns the names of the result files in the best offered copy that a worker can't
+// track. older is that worker's release.
 func untrackedBy(older release.Number, offered *tasks.Checkpoint) *record.UntrackedFiles {
 	r := offered.From[0].Results
 	switch {

@@ -16,8 +16,8 @@
 //     the previous one.
 //   - A link is the connection to a worker, and a spec is an encoded task.
 //   - A [Follower] streams the output and results of a run to a client.
-//   - A durable run is stored in the journal. Its form selects how it is stored and delivered
-//     (run_form.go).
+//   - A durable run is one that is stored in the journal. Every run has a form, which selects how
+//     it is stored and delivered (run_form.go).
 //
 // # Topics
 //

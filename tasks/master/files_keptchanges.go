@@ -106,8 +106,9 @@ func (t *task) limitKeptChangesLocked(o *tasks.Outcome) {
 }
 
 // dropKeptChanges removes the kept changes from the outcome when the download has failed, and
-// reports whether there were any. Nobody asked for those changes, so they must not take space from
-// other jobs, nor delay or replace their task's own failure.
+// reports whether it did. Inline changes need no download, and stay. Nobody asked for the kept
+// changes, so they must not take space from other jobs, nor delay or replace their task's own
+// failure.
 func (f *outputFetch) dropKeptChanges() bool {
 	i := slices.IndexFunc(f.outcome.Outputs, project.IsKeptChanges)
 	if i < 0 || f.outcome.Outputs[i].Blob == "" {

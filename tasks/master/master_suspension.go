@@ -1,7 +1,7 @@
 package master
 
-// Suspend stops assigning tasks to workers, until it is called with "". Lists show why as the
-// reason for waiting. Attempts that workers already have continue.
+// Suspend stops assigning tasks to workers, until it is called with "". The text why appears in
+// lists as the tasks' reason for waiting. Attempts that workers already have continue.
 func (m *Master) Suspend(why string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()

@@ -128,7 +128,8 @@ func (a *attempt) writeTranscript(x *transcript) {
 }
 
 // compressorLocked chooses the compression for the transcripts of r. Output that a client prints at
-// once is seldom read again, so it gets fast compression. All other output gets strong compression.
+// once is seldom read again, so it gets fast compression, unless it may be reused, the journal is
+// replicated or space is tight. All other output gets strong compression.
 func (r *Run) compressorLocked() func([]byte) []byte {
 	_, isReplicated := r.m.cfg.Journal.(replicatedJournal)
 	isRoomTight := r.m.transcripts.bytes > r.m.retention.Limits().Bytes/8

@@ -92,8 +92,8 @@ func (rm *room) shortage(d demand) journal.Shortage {
 	return s
 }
 
-// removeForLocked removes as much as the retention rules allow to relieve a shortage, and reports
-// whether it removed anything.
+// removeForLocked tries to relieve a shortage by removing data that the retention rules allow it to
+// remove. It reports whether it removed anything.
 func (rm *room) removeForLocked(d demand, s journal.Shortage) bool {
 	m := rm.m
 	if s.Exempt || time.Since(rm.removedAt) < s.Delay { // the space of the last removal may not be free yet

@@ -111,7 +111,7 @@ func (a *attempt) stopEndsFetch() bool { return a.t.Stop == tasks.StopKill || !a
 
 // The results of cancelled tasks record the first user who cancelled them.
 
-// noteCancellerLocked records that the user by is about to cancel r. by is empty if the user is
+// noteCancellerLocked records that a user is about to cancel r. by is that user, or empty if
 // unknown.
 func (r *Run) noteCancellerLocked(by string) {
 	if by == "" || r.hasEndedLocked() {
@@ -124,8 +124,8 @@ func (r *Run) noteCancellerLocked(by string) {
 	}
 }
 
-// noteCanceller records that the user by is about to cancel only the task t. by is empty if the
-// user is unknown.
+// noteCanceller records that a user is about to cancel only the task t. by is that user, or empty
+// if unknown.
 func (t *task) noteCanceller(by string) {
 	if by != "" && !t.state().Final() && t.cancelledBy() == "" {
 		t.allocExtra().cancelledBy = by
@@ -162,7 +162,7 @@ func (r *Run) cancelLocked(reason tasks.StopReason) int {
 	return n + r.m.cancelAllLocked(r.tasksLocked(), reason)
 }
 
-// CancelAs is like Cancel, but records the user by as the canceller in the results.
+// CancelAs is like Cancel, but the results record who cancelled the tasks. by is that user.
 func (m *Master) CancelAs(by string, id tasks.ID, reason tasks.StopReason) (int, error) {
 	r, only, err := m.find(id)
 	if err != nil {

@@ -110,7 +110,8 @@ func (m *Master) find(id tasks.ID) (*Run, *task, error) {
 	return r, r.endedTask(only), nil
 }
 
-// selectLocked returns just the task only, or all tasks of r in memory if only is nil.
+// selectLocked returns all tasks of r that are in memory. If only isn't nil, it returns just that
+// task.
 func (r *Run) selectLocked(only *task) []*task {
 	if only != nil {
 		return []*task{only}

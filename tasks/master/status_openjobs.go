@@ -20,8 +20,8 @@ type OpenJob struct {
 	Wait                    tasks.WaitCode // empty if no task is waiting
 }
 
-// OpenJobs returns all jobs that occupy slots, plus the newest limit other unfinished jobs. The
-// order is unspecified.
+// OpenJobs returns all jobs that occupy slots, plus up to limit of the newest other unfinished
+// jobs. The order is unspecified.
 func (m *Master) OpenJobs(limit int) []OpenJob {
 	runs := m.recentRuns(archive.AnyOwner, limit)
 	slots, calls := m.heldSlots()

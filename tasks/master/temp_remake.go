@@ -43,10 +43,10 @@ type Remaking struct {
 	Round int
 }
 
-// Remake checks whether the temporary files blobs of a job still exist, and starts a round to rerun
-// the tasks whose files are lost. It doesn't wait for that round, and any number of callers share
-// it. id is the id of r or of one of its tasks. awaited is the Round from the previous answer to
-// this caller, or 0.
+// Remake checks whether a job's temporary files with the hashes in blobs still exist, and starts a
+// round to rerun the tasks whose files are lost. It doesn't wait for that round, and any number of
+// callers share it. id is the id of r or of one of its tasks. awaited is the Round from the
+// previous answer to this caller, or 0.
 func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error) {
 	j, err := r.wholeJob()
 	if err != nil {

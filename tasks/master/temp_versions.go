@@ -27,7 +27,7 @@ func VersionOfTemp(task tasks.ID, temp []tasks.Input) *JobFileVersion {
 	return jobfiles.VersionOf(task, temp)
 }
 
-// BasisOfFiles returns the JobFile.Basis for a result whose tasks.Outcome.TempUsed is used.
+// BasisOfFiles returns the JobFile.Basis for a result, given its tasks.Outcome.TempUsed.
 func BasisOfFiles(used []byte) string { return jobfiles.BasisOf(used) }
 
 // takesTempLocked reports whether r uses the files of a job that created temporary files.

@@ -162,8 +162,8 @@ func (w *worker) dialFor(r *Run) {
 	m.wg.Go(func() { m.cfg.Announce(r.id, w.ID) }) // a thousand packets would hold the lock for too long
 }
 
-// connect dials w in the background, after delay. It keeps retrying until w answers, the time until
-// has passed, or again returns false for the error.
+// connect dials w in the background, after delay. It keeps retrying until w answers, the deadline
+// passes, or again returns false for the error.
 func (w *worker) connect(delay time.Duration, until time.Time, again func(error) bool) {
 	m := w.m
 	w.dialling = true
