@@ -2,10 +2,11 @@ package blob
 
 import "os"
 
-// CacheBytes returns the size of the cache.
+// CacheBytes returns the current size limit of the cache.
 func (s *Store) CacheBytes() int64 { return s.budget.Limit() }
 
-// Arrived returns how many bytes of a blob its running Fetch has stored.
+// Arrived returns how many bytes of a blob a running Fetch has stored so far, or 0 if there is no
+// such Fetch.
 func (s *Store) Arrived(hash string) int64 {
 	var path string
 	s.mu.Lock()
@@ -21,8 +22,8 @@ func (s *Store) Arrived(hash string) int64 {
 	return st.Size()
 }
 
-// Evict removes a fetched blob, or what its broken download has left, unless it is held. Settle waits until the space
-// is free.
+// Evict removes a fetched blob from the cache unless it is held, and also any partial download of
+// the blob. Call Settle to wait until the space is free.
 func (s *Store) Evict(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,20 +17,23 @@ import (
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
-// minSavedShare is the inverse of the share of a blob that its bases must supply. Unrelated trees share a few bytes too.
+// A download uses bases only if they supply at least 1/minSavedShare of the blob, because even
+// unrelated trees have a few bytes in common.
 const minSavedShare = 32
 
-// assembly is a plan for a download, with the open bases that it reads.
+// assembly is a plan for building a blob from bases (similar blobs that are already stored) and
+// from downloaded ranges.
 type assembly struct {
 	plan  chunk.Plan
 	close func() // closes the bases
 
-	// These come with a listing.
-	hash string // as the sender has computed it
-	done func() // is called if the blob is right; may be nil
+	// These fields are set only if the plan was made from a listing.
+	hash string // the blob's hash, as computed by the sender
+	done func() // called if the assembled blob matches its hash; may be nil
 }
 
-// planFetch returns the assembly for a Fetch from a host, or nil if the blob should travel whole.
+// planFetch plans how Fetch can build the blob from stored blobs, so that only the differences are
+// downloaded from host. It returns nil if the whole blob should be downloaded.
 func (d *download) planFetch(ctx context.Context, host string) *assembly {
 	if k := kinOf(ctx); k != nil {
 		if a, err := d.planByListing(ctx, k); err == nil && len(d.s.relatives(k)) > 0 {
@@ -51,13 +54,14 @@ func (d *download) planFetch(ctx context.Context, host string) *assembly {
 	o, err := d.askOutline(ctx, host, func(io.Reader, int64) error { return ErrCorrupt })
 	if err != nil || o.Size != d.total {
 		d.decline(fallback.BlobNotDescribed, err)
-		return nil // the sender may be older; the whole download reports other errors
+		return nil // an older sender has no outlines; the full download reports other errors
 	}
 	return d.plan(ctx, o, candidates)
 }
 
-// askOutline gets the outline of the blob. For a blob below chunk.MinBytes, it calls small with the data and returns
-// no outline.
+// askOutline requests the blob's outline (see chunk.Outline) from the sender. If the blob is
+// smaller than chunk.MinBytes, the sender returns its data instead. askOutline then passes the data
+// to small and returns a nil outline.
 func (d *download) askOutline(ctx context.Context, host string, small func(data io.Reader, size int64) error) (o *chunk.Outline, err error) {
 	began := time.Now()
 	err = d.exchange(ctx, d.from, outlinePath, nil, 2*chunk.MinBytes, func(body io.Reader) error {
@@ -78,8 +82,8 @@ func (d *download) askOutline(ctx context.Context, host string, small func(data 
 	return o, err
 }
 
-// plan compares the chunks of the blob with those of the candidates that resemble it. It returns nil if they have
-// too little in common, and after an error.
+// plan compares the blob's chunks with the chunks of the candidates that resemble it, and returns a
+// plan that reuses the common ones. It returns nil if there are too few, or if an error occurs.
 func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sentBlob) *assembly {
 	if len(candidates) == 0 {
 		d.decline(fallback.BlobNoBase, nil)
@@ -92,7 +96,7 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 		return nil
 	}
 
-	// This node cuts the bases while the sender cuts the blob.
+	// Split the bases into chunks while the sender does the same with the blob.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cut := make([]chunk.Base, len(bases))
@@ -124,9 +128,12 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 	return &assembly{plan: plan, close: func() { closeBases(bases) }}
 }
 
-// assemble completes the blob by a plan, compares it with its hash, and closes the bases. It continues after the data
-// that the file has. If it returns false without an error, the caller must download the blob: d.sums is then empty.
-// The missing parts come from the peers, and then from the sender.
+// assemble completes the blob according to a's plan, verifies its hash, and closes the bases. It
+// resumes after the data that is already in the file. Parts that the bases lack are requested from
+// the peers first, and then from the sender.
+//
+// If it returns false without an error, d.sums has been reset and the caller must download the
+// whole blob.
 func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers []string) (complete bool, err error) {
 	defer a.close()
 
@@ -146,7 +153,8 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 		return false, err
 	}
 
-	// A base may be damaged, or two chunks may have one sum. A full disk may have room once the bases are closed.
+	// Fall back to a full download. A base may be damaged, two different chunks may have the same
+	// sum, or a full disk may have free space once the bases are closed.
 	if err != nil || d.sums.hash() != hash {
 		d.obstacle = &obstacle{fallback.BlobAssemblyFailed, cmp.Or(err, ErrCorrupt)}
 		d.sums = d.sums.empty()
@@ -160,7 +168,8 @@ func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers
 	return true, nil
 }
 
-// resume adds the data that the file has to d.sums. If there are marks, it keeps only the data that matches them.
+// resume adds the data that is already in the file to d.sums. If the sender's marks are known, it
+// keeps only the data that matches them.
 func (d *download) resume(ctx context.Context) error {
 	d.sums = d.sums.empty()
 	d.sums.good = d.sums.clone()
@@ -174,7 +183,8 @@ func (d *download) resume(ctx context.Context) error {
 	return d.rewind()
 }
 
-// empty returns sums without data that make the same comparisons as s, and compute the hash.
+// empty returns new sums that have seen no data, compare with the same marks as s, and compute the
+// hash.
 func (s *sums) empty() *sums {
 	e := newSums(true)
 	e.want = s.want
@@ -183,7 +193,8 @@ func (s *sums) empty() *sums {
 	return e
 }
 
-// receiveMissing appends the pieces of a plan. It makes at most one request to the source.
+// receiveMissing appends the plan's pieces to the file. It downloads the pieces that the bases lack
+// from source, in at most one request.
 func (d *download) receiveMissing(ctx context.Context, source string, plan chunk.Plan) error {
 	write := func(missing io.Reader) error {
 		body := &failureNote{r: missing}
@@ -205,8 +216,9 @@ func (d *download) receiveMissing(ctx context.Context, source string, plan chunk
 	return d.exchange(ctx, source, rangesPath, chunk.EncodeRanges(ranges), size, write)
 }
 
-// copyAndPassOn appends the rest of the blob. The pieces that other nodes wait for have the smallest size, because the
-// speed of the bases says nothing about the link.
+// copyAndPassOn appends the rest of the blob from r to the file. If other nodes may be reading the
+// file, it uses the smallest piece size, because the speed of reading bases says nothing about the
+// speed of the link.
 func (d *download) copyAndPassOn(ctx context.Context, r io.Reader) error {
 	if d.passed == nil {
 		return d.copy(ctx, r, d.total)
@@ -219,7 +231,7 @@ func (d *download) copyAndPassOn(ctx context.Context, r io.Reader) error {
 	})
 }
 
-// failureNote remembers the error of a reader.
+// failureNote wraps a reader and remembers the error of its last Read.
 type failureNote struct {
 	r   io.Reader
 	err error
@@ -230,8 +242,9 @@ func (f *failureNote) Read(p []byte) (n int, err error) {
 	return n, f.err
 }
 
-// exchange makes a request of a transfer by chunks, and passes a good answer to read. The source is the URL of the blob
-// at the sender or at a peer. If packed is above 0, the answer may be compressed, and has at most that many plain bytes.
+// exchange makes one request of a chunked transfer, and passes the body of a successful response to
+// read. source is the blob's URL at the sender or at a peer, and ending is appended to it. If
+// packed is above 0, the response may be compressed, and may expand to at most that many bytes.
 func (d *download) exchange(ctx context.Context, source, ending string, body []byte, packed int64, read func(io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -278,7 +291,7 @@ func idleTimer(cancel context.CancelCauseFunc) *time.Timer {
 	return time.AfterFunc(fetchIdle, func() { cancel(fmt.Errorf("no data for %v", fetchIdle)) })
 }
 
-// watchedBody runs an idleTimer during each Read.
+// watchedBody runs an idleTimer during each Read, so that a stalled request is cancelled.
 type watchedBody struct {
 	body io.Reader
 	idle *time.Timer

@@ -13,24 +13,41 @@ import (
 const (
 	// maxBases is how many blobs can supply chunks to one download.
 	maxBases = 4
-	// maxBaseFactor is how many times larger than the new blob its bases may be together. Cutting them takes time.
+	// maxBaseFactor limits the total size of a download's bases to this multiple of the new blob's
+	// size, because splitting them into chunks takes time.
 	maxBaseFactor = 4
-	// The search for bases must cost little beside the download. So it looks at the ends of one candidate for each
-	// bytesPerGlance of the new blob, and for all samples in one for each bytesPerSearch.
+	// The search for bases must be cheap compared with the download. So for each bytesPerGlance of
+	// the new blob, it checks both ends of one candidate, and for each bytesPerSearch, it searches
+	// one candidate for all of the outline's samples.
 	bytesPerGlance = 16 << 10
 	bytesPerSearch = 2 << 20
 	minSearches    = 2
 	maxSearches    = 8
 )
 
-// UseChunks lets downloads over slow links take chunks from blobs that came from the same host, and makes the store remember
-// families. It must be called before the store is used.
+// UseChunks lets downloads over slow links reuse chunks of blobs that came from the same host, and
+// makes the store remember families (see Kin). It must be called before the store is used.
+//
+// The store then measures its downloads, and remembers the slow hosts and their blobs (senders.go).
+// If chunks can save time, Fetch requests the blob's outline and picks bases among that host's
+// blobs. It copies the chunks that the bases contain, and gets the rest in one request
+// (assemble.go). Peers supply the rest if it is at least 128 KiB, and the sender otherwise. The
+// whole blob is downloaded if the bases contain less than 1/32 of it, or if that is faster, as it
+// is above about 150 MB/s. The guarantees are:
+//
+//   - An assembled blob is compared with its hash. If it differs, or if the sender is too old to
+//     support chunks, the whole blob is downloaded.
+//   - A blob serves as a base only for hosts that have supplied its hash, so a sender learns
+//     nothing about other hosts' blobs.
+//   - A first transfer, and any transfer over a fast link, makes no extra requests and computes no
+//     chunks.
 func (s *Store) UseChunks() {
 	s.senders = loadSenders(s.dir + sendersFile)
 	s.families = loadFamilies(s.dir + familiesFile)
 }
 
-// base is an open blob that may have chunks of a new one. It is not held, and may be damaged.
+// base is an open blob that may share chunks with a blob that is being downloaded. It is not held,
+// and may be damaged.
 type base struct {
 	*io.SectionReader
 	file *os.File
@@ -42,7 +59,8 @@ func closeBases(bases []base) {
 	}
 }
 
-// candidates returns the blobs that may serve as bases for a blob of a host, the nearest in size first.
+// candidates returns the stored blobs that may serve as bases for a download of size bytes from
+// host, the closest in size first.
 func (s *Store) candidates(host string, size int64) []sentBlob {
 	blobs := s.kept.list()
 	if s.kept == nil {
@@ -62,8 +80,8 @@ func (s *Store) candidates(host string, size int64) []sentBlob {
 	return blobs[:min(int64(len(blobs)), size/bytesPerGlance)]
 }
 
-// copyingLocked returns a channel that is closed when the cache has its copy of a blob that was moved to a task. It
-// returns nil if no such copy is being made.
+// copyingLocked checks whether the cache is still copying a blob whose file was moved to a task. If
+// so, it returns a channel that is closed when the copy ends. Otherwise it returns nil.
 func (s *Store) copyingLocked(hash string) <-chan struct{} {
 	if t := s.fetching[hash]; t != nil && t.isCopy {
 		return t.done
@@ -71,7 +89,8 @@ func (s *Store) copyingLocked(hash string) <-chan struct{} {
 	return nil
 }
 
-// pathOfBase returns the path of a candidate, or "". If wait is true, it first waits for a copy that is being made for the cache.
+// pathOfBase returns the path of a candidate base's file, or "" if there is none. If wait is true
+// and the blob is still being copied into the cache, it waits for that first.
 func (s *Store) pathOfBase(ctx context.Context, hash string, wait bool) string {
 	s.mu.Lock()
 	copied := s.copyingLocked(hash)
@@ -93,7 +112,7 @@ func (s *Store) pathOfBase(ctx context.Context, hash string, wait bool) string {
 	return ""
 }
 
-// openBase opens the file of pathOfBase.
+// openBase opens a candidate base, and reports whether it could. wait is passed to pathOfBase.
 func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool) {
 	f, err := os.Open(s.pathOfBase(ctx, b.Hash, wait))
 	if err != nil {
@@ -102,7 +121,8 @@ func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool
 	return base{io.NewSectionReader(f, 0, b.Size), f}, true
 }
 
-// shortlist opens the candidates that are worth a search: first those that begin or end like the new blob.
+// shortlist opens the candidates that are worth searching for chunks. It prefers candidates that
+// begin or end like the new blob.
 func (s *Store) shortlist(ctx context.Context, o *chunk.Outline, candidates []sentBlob) []base {
 	limit := int(min(max(o.Size/bytesPerSearch, minSearches), maxSearches))
 
@@ -146,7 +166,8 @@ func (s *Store) chooseBases(ctx context.Context, o *chunk.Outline, candidates []
 	var covered chunk.Found
 	var total int64
 	for _, m := range matches {
-		// A rename can move all files of a tree away from the places of the samples.
+		// A rename can shift all files of a tree away from the sampled positions, so a tree without
+		// matches may still be useful.
 		isLastResort := len(chosen) == 0 && o.IsTree && chunk.IsTree(m.SectionReader)
 		isUseful := m.found&^covered != 0 || isLastResort
 		fits := len(chosen) < maxBases && (total+m.Size())/maxBaseFactor <= o.Size

@@ -17,15 +17,20 @@ import (
 // own. If the system supports it, the data does not pass through this process.
 const BulkBytes = 1 << 20
 
-// maxHeaderBytes bounds the part of an answer before the body.
+// maxHeaderBytes limits the size of a response's status line and headers.
 const maxHeaderBytes = 64 << 10
 
-// Bulk is an http.RoundTripper for large blobs. Each request has a connection of its own, from which
-// the kernel can move the body to a file.
+// Bulk is an http.RoundTripper for large blobs. It opens a new connection for each request, so that
+// the kernel can move the data.
+//
+// Without TLS, and where the system supports it, the kernel moves the bytes from file to socket
+// (sendfile). If the receiver hashes them, the kernel also moves them from socket to file (splice),
+// and the hash follows on another core.
 type Bulk struct {
 	// Dial connects to the host of a URL.
 	Dial func(ctx context.Context, host string) (net.Conn, error)
-	// Trusts reports whether a connection proves that its host may vouch for blobs. If it is nil, no host may.
+	// Trusts reports whether the host at the other end of conn has proved that it may vouch for
+	// blobs, which lets a download skip hashing. If Trusts is nil, no host may.
 	Trusts func(conn net.Conn) bool
 }
 
@@ -61,7 +66,8 @@ func (t *Bulk) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// Split is an http.RoundTripper that uses Bulk only for the whole data of a blob. Its other requests save a handshake.
+// Split is an http.RoundTripper that sends the requests of a chunked transfer through Other, which
+// saves a handshake, and all other requests through Bulk.
 type Split struct{ Bulk, Other http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
@@ -72,15 +78,15 @@ func (t Split) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.Bulk.RoundTrip(req)
 }
 
-// bulkBody is the body of an answer, and its connection.
+// bulkBody is a response body that owns its connection.
 type bulkBody struct {
 	conn  net.Conn
-	r     *bufio.Reader // of conn
-	body  io.ReadCloser // of r
-	plain bool          // the body is not in the chunks of HTTP
+	r     *bufio.Reader // reads from conn
+	body  io.ReadCloser // reads from r
+	plain bool          // the body doesn't use HTTP's chunked encoding
 	stop  func() bool
 
-	isTrusted bool // see Bulk.Trusts
+	isTrusted bool // the result of Bulk.Trusts for conn
 }
 
 func (b *bulkBody) Read(p []byte) (int, error) { return b.body.Read(p) }
@@ -93,7 +99,8 @@ func (b *bulkBody) Close() error {
 // A mover moves n bytes of a body to the end of f.
 type mover func(f *os.File, n int64) (int64, error)
 
-// moverOf returns nil unless the kernel can move a body to a file. Of a compressed body, it moves the plain blocks.
+// moverOf returns a function with which the kernel moves body to a file, or nil if that isn't
+// possible. For a compressed body, the kernel moves only the uncompressed blocks.
 func moverOf(body io.Reader) mover {
 	switch b := body.(type) {
 	case *bulkBody:

@@ -19,14 +19,15 @@ import (
 // minListedBytes is the size of the smallest blob whose listing is worth a round trip.
 const minListedBytes = 16 << 10
 
-// maxListingBytes bounds the plain bytes of a listing.
+// maxListingBytes limits the uncompressed size of a listing.
 const maxListingBytes = 256 << 20
 
 // errNoListing means that the sender is of release 7 or older, or that the request has failed.
 var errNoListing = errors.New("the sender has sent no listing")
 
-// planByListing returns the assembly of the blob from the files of its relatives, or nil if they have too few. It sets d.total
-// if that is still 0.
+// planByListing requests the blob's listing, and plans how to build the blob from the files of
+// related stored blobs. It returns nil if they contain too little of it. It sets d.total if that is
+// still 0.
 func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error) {
 	if d.total > 0 && d.total < minListedBytes {
 		return nil, nil
@@ -41,7 +42,7 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	l, err := d.askListing(ctx)
 	if err != nil {
 		d.decline(fallback.BlobNotDescribed, err)
-		return nil, errNoListing // the whole download reports a lasting error
+		return nil, errNoListing // if the error persists, the full download reports it
 	}
 	d.total = l.Size
 
@@ -55,7 +56,8 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 		return nil, nil
 	}
 
-	// The next version needs neither a reading of this one, nor the earlier ones.
+	// Cache this blob's index and forget the blobs that it supersedes, so that the next version has
+	// to read neither.
 	a.done = func() {
 		d.s.indexes.of(Member{a.hash, k.Name}, func() *listing.Index { return l.Index(k.Name) })
 
@@ -69,7 +71,9 @@ func (d *download) planByListing(ctx context.Context, k *Kin) (*assembly, error)
 	return a, nil
 }
 
-// guessedBytes returns the size of the files that may be cut on a guess. A fast link carries them sooner than they are cut.
+// guessedBytes returns how many bytes of files may be split into chunks on the guess that they have
+// an earlier version. The limit is low on a fast link, where downloading files is quicker than
+// splitting them.
 func (d *download) guessedBytes() int64 {
 	const onFastLink = 16 << 20
 
@@ -79,7 +83,8 @@ func (d *download) guessedBytes() int64 {
 	return onFastLink
 }
 
-// mayHave reports whether a listing could find something. name is empty for a tree, and size is 0 if it is unknown.
+// mayHave reports whether the bases might contain part of a new blob, so that its listing is worth
+// requesting. name is empty for a tree, and size is 0 if it is unknown.
 func (r *relativeFiles) mayHave(name string, size int64) bool {
 	if name == "" || size == 0 {
 		return len(r.bases) > 0
@@ -87,7 +92,8 @@ func (r *relativeFiles) mayHave(name string, size int64) bool {
 	return slices.ContainsFunc(r.bases, func(b *listing.Base) bool { return b.Index.MayResemble(name, size) })
 }
 
-// isWorthAssembling counts the heads too, which have arrived with the listing.
+// isWorthAssembling reports whether assembling the blob saves enough, given how many bytes would
+// still be missing. A tree's entry headers count as saved, because they came with the listing.
 func isWorthAssembling(l *listing.Listing, missing int64) bool {
 	return l.Size-missing >= l.Size/minSavedShare
 }
@@ -103,14 +109,15 @@ func (d *download) askListing(ctx context.Context) (l *listing.Listing, err erro
 	return l, err
 }
 
-// askChunksOfChanged returns the argument of Matching.Plan. After an error, the remaining files travel whole.
+// askChunksOfChanged requests the chunk lists of the changed files, and returns them by offset for
+// Matching.Plan. After an error, the remaining files get no list and are downloaded whole.
 func (d *download) askChunksOfChanged(ctx context.Context, m *listing.Matching) map[int64][]chunk.Chunk {
 	changed := m.Changed()
 	if len(changed) == 0 {
 		return nil
 	}
 
-	// This node cuts the earlier versions while the sender cuts the new ones.
+	// Split the earlier versions into chunks while the sender does the same with the new ones.
 	var cutting sync.WaitGroup
 	defer cutting.Wait()
 	cutting.Go(func() { m.CutEarlier(ctx) })
@@ -130,8 +137,9 @@ func (d *download) askChunksOfChanged(ctx context.Context, m *listing.Matching) 
 	return lists
 }
 
-// Complete brings a blob of another node into the cache, if its relatives here have at least half of it. A caller that only
-// passes the blob on can then read it here. Errors mean that the blob must travel whole.
+// Complete adds another node's blob to the cache, provided that related blobs in this store already
+// contain at least half of it. A caller that only forwards the blob can then read it locally. After
+// an error, the caller must transfer the whole blob.
 func (s *Store) Complete(ctx context.Context, client *http.Client, from, hash string, k Kin) error {
 	if !tasks.IsHash(hash) {
 		return notFound(hash)

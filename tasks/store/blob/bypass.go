@@ -11,40 +11,51 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// All nodes behind a slow host get their data at its speed, but only the first of them must bypass it. So a download
-// looks one source further up the chain in each round, and tries only a source that is well ahead of it.
+// Peers pass a blob along a chain, so a slow host slows down every node behind it. Only the first
+// of those nodes needs to bypass it. So a download looks one source further up the chain in each
+// round, and tests only sources that are well ahead of it.
 const (
 	// startTimeout limits the wait for the first data. The rounds begin after it, because connecting says nothing about speed.
 	startTimeout = 2 * time.Second
 
-	// A trial reads the data of trialTime at the present speed, and at least minTrialBytes.
+	// A trial reads as much data as the download currently gets in trialTime, and at least
+	// minTrialBytes.
 	trialTime     = 250 * time.Millisecond
 	minTrialBytes = 512 << 10
-	// trialTimeout limits the wait for the head of the answer, and again the wait for each half of its data.
+	// trialTimeout limits a trial's wait for the response headers, and then its wait for each half
+	// of the data.
 	trialTimeout = time.Second
-	// minGain is how many times as fast as the present source another one must be.
+	// minGain is how many times faster than the current source another source must be for the
+	// download to switch.
 	minGain = 2
 
-	// A sender that has lost a trial gets no other for lostTrialTime, unless the downloads become maxSlowdown times as slow.
+	// Once the sender has proved no faster than a peer, it isn't tested again for lostTrialTime,
+	// unless downloads become maxSlowdown times slower.
 	lostTrialTime = time.Minute
 	maxSlowdown   = 4
 )
 
-// roundPauses precede the rounds.
+// roundPauses are the pauses before each of findFaster's rounds of trials.
 var roundPauses = backoff.Pauses{First: 300 * time.Millisecond, Max: 8 * time.Second}
 
 // trial is the result of a test of a source.
 type trial int
 
 const (
-	notAhead trial = iota // it has too little data for a test, or does not answer
+	notAhead trial = iota // the source has too little data for a test, or does not answer
 	notFaster
 	isFaster
 )
 
-// findFaster returns the index of a source that is faster than the first peer, or 0 when ctx ends. The index of the
-// sender is len(peers). start is the size of the file before the request to that peer.
-// findFaster runs beside the download, so it uses only the constant fields of d.
+// findFaster looks for a source that is faster than peers[0], from which the download is reading.
+// It returns that source's index, where len(peers) stands for the sender, or 0 when ctx ends. start
+// is the size of the file before the request to peers[0].
+//
+// It tests up to five sources further up the chain, or the sender: after 0.3 s, and then up to 8 s
+// apart. A source wins if it is ahead and twice as fast. So a slow host delays only itself, unless
+// six in a row are slow.
+//
+// findFaster runs concurrently with the download, so it uses only the constant fields of d.
 func (d *download) findFaster(ctx context.Context, peers []string, start int64) int {
 	var sources []string
 	for _, peer := range peers {
@@ -56,7 +67,7 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 
 	d.awaitData(ctx, start)
 
-	first := 1 // the sources before it have failed their trials
+	first := 1 // the sources before this index have failed their trials
 	for round := 1; ; round++ {
 		wait := roundPauses.Nth(round)
 		before := d.arrived()
@@ -88,8 +99,9 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 	}
 }
 
-// isOwnBottleneck reports whether this host has spent so much of a round on the data that no source could gain enough.
-// A trial would suggest otherwise, because it drops its data.
+// isOwnBottleneck reports whether this host spent so much of a round writing and hashing that no
+// source could be minGain times faster. A trial would be misleading then, because it discards its
+// data.
 func (d *download) isOwnBottleneck(round time.Duration) bool {
 	return time.Duration(d.ownWork.Load())*minGain > round
 }
@@ -117,13 +129,14 @@ func (d *download) arrived() int64 {
 	return arrived
 }
 
-// lostTrial is the last trial that a sender has lost.
+// lostTrial records the last trial in which a sender was no faster than a peer.
 type lostTrial struct {
 	at    time.Time
-	speed float64 // of the download that won
+	speed float64 // the download's speed at that time
 }
 
-// tryUnlessKnown is try that spares a sender the trials for each of many blobs. Its link is often the narrow one.
+// tryUnlessKnown tests a source with try, but skips the test for a sender that has recently lost
+// one. Otherwise each of many blobs would test the sender, whose link is often the bottleneck.
 func (d *download) tryUnlessKnown(ctx context.Context, url string, speed float64) trial {
 	if url != d.from {
 		return d.try(ctx, url, speed)
@@ -142,7 +155,8 @@ func (d *download) tryUnlessKnown(ctx context.Context, url string, speed float64
 	return result
 }
 
-// try reads the next bytes of the blob from a source, and drops them. speed is that of the download, in bytes a second.
+// try tests a source by reading the next bytes of the blob from it and discarding them. speed is
+// the download's current speed in bytes per second.
 func (d *download) try(ctx context.Context, url string, speed float64) trial {
 	at := d.arrived()
 	left := d.total - at
@@ -162,20 +176,22 @@ func (d *download) try(ctx context.Context, url string, speed float64) trial {
 	}
 	defer resp.Body.Close()
 
-	has, _ := strconv.ParseInt(resp.Header.Get(hasHeader), 10, 64) // an older peer counts as empty
+	has, _ := strconv.ParseInt(resp.Header.Get(hasHeader), 10, 64) // an older peer sends no such header, which gives 0
 	isAhead := url == d.from || has >= at+size
 	if !isAhead || resp.StatusCode >= http.StatusMultipleChoices {
 		return notAhead
 	}
 
-	// The first half has more time, because a connection begins slowly. It proves little, because it may come in one burst.
+	// The first half gets more time, because a new connection starts slowly. It proves little,
+	// because it may arrive in one burst.
 	half := size / 2
 	limit.Reset(timeFor(half, speed))
 	if _, err := io.CopyN(io.Discard, resp.Body, half); err != nil {
 		return notFaster
 	}
 
-	// The source must beat the earlier speed, and also the download that shares the links with it now.
+	// The source must beat both the earlier speed and the running download, which now shares the
+	// links with it.
 	limit.Reset(timeFor(half, speed*minGain))
 	before := d.arrived()
 	if _, err := io.CopyN(io.Discard, resp.Body, size-half); err != nil {
@@ -187,7 +203,7 @@ func (d *download) try(ctx context.Context, url string, speed float64) trial {
 	return isFaster
 }
 
-// timeFor returns the time of size bytes at a speed, and at most trialTimeout.
+// timeFor returns how long size bytes take at the given speed, capped at trialTimeout.
 func timeFor(size int64, speed float64) time.Duration {
 	return time.Duration(min(float64(size)/speed, trialTimeout.Seconds()) * float64(time.Second))
 }

@@ -9,12 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// SingleUseStdin is a key of the metadata of a task. With any value, it says that no other task reads the same standard input, so
-// the worker does not cache it. It is a hint: an older worker caches the input within its budget.
+// SingleUseStdin is a key in a task's metadata. With any value, it says that no other task reads
+// the same standard input, so the worker does not cache it. It is only a hint: an older worker
+// caches the input within its budget.
 const SingleUseStdin = "scagent-single-use-stdin"
 
-// DefaultCacheBytes returns the default size of the results that a master retains in a directory: 10 GiB, or a tenth of the
-// free disk space if that is less. On a full disk it is up to 16 MiB, for the time when there is room.
+// DefaultCacheBytes returns the default limit for the results that a master retains in dir: 10 GiB,
+// or a tenth of the free disk space if that is less. Even on a full disk it allows up to 16 MiB,
+// because space may be freed later.
 func DefaultCacheBytes(dir string) int64 {
 	const most = 10 << 30
 	if u, err := disk.Usage(dir); err == nil {
@@ -42,7 +44,8 @@ func (s *Store) unlistLocked(e *entry) {
 	}
 }
 
-// SetLabel names a staged blob, or one of KeepTemp, in the list of the caches.
+// SetLabel sets the label under which a staged blob, or a blob from KeepTemp, appears in the list
+// of cache entries.
 func (s *Store) SetLabel(hash, label string) {
 	s.mu.Lock()
 	e := s.blobs[hash]
@@ -62,14 +65,16 @@ type Held struct {
 	*os.File
 	s       *Store
 	hash    string
-	e       *entry          // nil once it is released
-	attempt context.Context // see KeepForRun
+	e       *entry          // nil after the blob is released
+	attempt context.Context // set by KeepForRun
 }
 
-// KeepForRun keeps the blob after Close, for the next tasks of a run. ctx is that of the attempt that has opened it.
+// KeepForRun keeps the blob held after Close, for the next tasks of the same run (job). ctx is the
+// context of the attempt that opened the blob.
 func (h *Held) KeepForRun(ctx context.Context) { h.attempt = ctx }
 
-// SetLabel names the blob in the list of the caches, until the store closes.
+// SetLabel sets the label under which the blob appears in the list of cache entries. The label
+// lasts until the store closes.
 func (h *Held) SetLabel(label string) {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
@@ -78,7 +83,8 @@ func (h *Held) SetLabel(label string) {
 	}
 }
 
-// SharedPath returns the path of the file, for a program that maps it. No task gets that file for itself afterwards.
+// SharedPath returns the path of the blob's file, for a program that maps it into memory. After
+// this call, the file is never moved to a task.
 func (h *Held) SharedPath() string {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
@@ -97,13 +103,14 @@ func (h *Held) Close() error {
 	return err
 }
 
-// releaseAfterRun gives up one hold of e, which is the blob or its copy.
+// releaseAfterRun gives up one hold of e, which is the blob's entry or the entry of its cache copy.
+// For a cached blob, it leaves the timing to budget.ReleaseAfterRun.
 func (h *Held) releaseAfterRun(e *entry) {
 	s := h.s
 	release := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if !e.holdsLost { // the holds of a new download belong to others
+		if !e.holdsLost { // otherwise any holds are on a new download, and belong to others
 			s.releaseLocked(h.hash)
 		}
 	}

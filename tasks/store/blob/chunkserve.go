@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// Endings of the URL path of a blob, for a transfer by chunks. Package chunk has the formats.
+// Suffixes of a blob's URL path for the requests of a chunked transfer. Package chunk defines the
+// formats.
 const (
 	outlinePath = "/outline" // GET: its outline; for a blob below chunk.MinBytes, its size and its data
 	chunksPath  = "/chunks"  // GET: the list of its chunks
@@ -22,11 +23,12 @@ const (
 )
 
 const (
-	// paddingInterval is the time between two signs of life while a blob is being cut.
+	// paddingInterval is how often the server sends padding while it computes a response, so that
+	// the client doesn't time out.
 	paddingInterval = fetchIdle / 6
 )
 
-// chunkMethods has the method for each ending.
+// chunkMethods maps each URL suffix of a chunked transfer to its HTTP method.
 var chunkMethods = map[string]string{
 	outlinePath: http.MethodGet,
 	chunksPath:  http.MethodGet,
@@ -36,8 +38,9 @@ var chunkMethods = map[string]string{
 	fileChunksPath: http.MethodPost,
 }
 
-// ServeChunks answers a request of a transfer by chunks. The ending is the part of the URL path after the hash. The
-// caller chooses whether to compress the answer. A damaged blob counts as missing, and is not repaired.
+// ServeChunks answers a request of a chunked transfer. ending is the part of the URL path after the
+// hash. The caller decides whether to compress the response. A damaged blob is treated as missing,
+// and is not repaired.
 func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending string) {
 	if chunkMethods[ending] != r.Method {
 		http.Error(w, "want GET of outline, chunks or listing, or POST of ranges or filechunks", http.StatusNotFound)
@@ -76,7 +79,8 @@ func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending
 	}
 }
 
-// The functions below ignore errors of writing, which mean that the client is gone. The client notices a short body.
+// The functions below ignore write errors, which mean that the client is gone. The client notices a
+// short body.
 
 func serveOutline(w http.ResponseWriter, data *io.SectionReader) {
 	if data.Size() < chunk.MinBytes {
@@ -130,7 +134,8 @@ func serveChunksOfFiles(w http.ResponseWriter, r *http.Request, data *io.Section
 	<-lists.done
 }
 
-// readRanges reads the ranges of a request. It answers a bad request itself.
+// readRanges reads the ranges from a request's body. If they are invalid, it sends the error
+// response and returns false.
 func readRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
 	// On a slow link, many ranges can take longer than the server allows for other requests.
 	control := http.NewResponseController(w)
@@ -144,7 +149,8 @@ func readRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges 
 	return ranges, true
 }
 
-// acceptRanges is readRanges for an answer with their bytes, whose length it sets.
+// acceptRanges reads the ranges from a request with readRanges, and sets the response's
+// Content-Length to their total size.
 func acceptRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
 	if ranges, ok = readRanges(w, r, blobSize); !ok {
 		return nil, false

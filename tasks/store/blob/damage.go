@@ -14,14 +14,16 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// trustTime is how long Get relies on the last check of a blob, unless the file has changed. So a
-// result that is fetched at once, or a file that many tasks name, is not read for each use.
+// trustTime is how long Get relies on the last check of a blob whose file hasn't changed. This
+// avoids rereading a result that is fetched right away, or a file that many tasks use.
 const trustTime = time.Minute
 
-// trustOfSender is trustTime for ServeHTTP, whose receiver compares the data with the marks.
+// trustOfSender replaces trustTime when a blob is opened for sending. It is unlimited, because the
+// receiver compares the data with the marks itself.
 const trustOfSender time.Duration = math.MaxInt64
 
-// ErrDamaged: a blob no longer matched its hash, and was removed. Errors that wrap it also wrap ErrNotFound.
+// ErrDamaged means that a blob no longer matched its hash and was removed. Errors that wrap it also
+// wrap ErrNotFound.
 var ErrDamaged = taskerr.ErrBlobDamaged
 
 // comparison describes the last time that a blob was compared with its hash or its checksum.
@@ -30,7 +32,7 @@ type comparison struct {
 	file fs.FileInfo // nil if it is unknown
 }
 
-// covers reports whether a file has the size and the times that it had in the comparison.
+// covers reports whether file still has the size and times that it had when it was compared.
 func (c comparison) covers(file fs.FileInfo) bool {
 	if c.file == nil || c.file.Size() != file.Size() {
 		return false
@@ -44,11 +46,13 @@ type damageError struct{}
 func (damageError) Error() string   { return ErrDamaged.Error() + "; hint: run its job again" }
 func (damageError) Unwrap() []error { return []error{ErrDamaged, ErrNotFound} }
 
-// SetRepair names a function that replaces a damaged blob by Put. The store then keeps a damaged blob with its holds
-// until that happens, or until DropDamaged. SetRepair must be called before the store is used.
+// SetRepair sets a function that replaces a damaged blob by calling Put. The store then keeps a
+// damaged blob and its holds until the blob is replaced or DropDamaged is called. SetRepair must be
+// called before the store is used.
 func (s *Store) SetRepair(repair func(hash string) error) { s.repair = repair }
 
-// GetUnrepaired is Get that returns ErrCorrupt instead of calling the function of SetRepair.
+// GetUnrepaired opens a blob like Get, but returns ErrCorrupt for a damaged blob instead of calling
+// the function set by SetRepair.
 func (s *Store) GetUnrepaired(hash string) (*os.File, int64, error) {
 	f, e, err := s.open(hash, trustTime)
 	if err != nil {
@@ -57,7 +61,8 @@ func (s *Store) GetUnrepaired(hash string) (*os.File, int64, error) {
 	return f, e.size, nil
 }
 
-// get is open that has a damaged blob repaired.
+// get opens and verifies a blob. If the blob is damaged and a repair function is set, get calls it
+// and tries again.
 func (s *Store) get(hash string, trust time.Duration) (*os.File, *entry, error) {
 	f, e, err := s.open(hash, trust)
 	if !errors.Is(err, ErrCorrupt) {
@@ -70,8 +75,13 @@ func (s *Store) get(hash string, trust time.Duration) (*os.File, *entry, error) 
 	return s.open(hash, trust)
 }
 
-// verify checks that a blob matches its hash. If the file has not changed since that was established, only the disk can have
-// damaged it. The checksum is then enough, and a comparison within trust is not repeated.
+// verify checks that a blob matches its hash. If the file hasn't changed since it was last hashed,
+// only the disk can have damaged it. The checksum is then enough, so one Store never hashes an
+// unchanged blob twice. Even the checksum is skipped if the last comparison is more recent than
+// trust.
+//
+// With trustOfSender, the receiver checks the data itself. A verified blob is then compared only if
+// its file has changed and there is a repair function to replace it.
 func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) error {
 	if e.staged {
 		return s.verifyStaged(hash, e, f, trust)
@@ -142,7 +152,7 @@ func (s *Store) noteDamage(hash string, e *entry) error {
 	defer s.mu.Unlock()
 
 	if s.repair != nil {
-		e.verified = false // so commit replaces it
+		e.verified = false // so that commit replaces it
 		e.damaged = true
 		s.damaged[hash] = true
 		return ErrCorrupt
@@ -157,9 +167,10 @@ func (s *Store) noteDamage(hash string, e *entry) error {
 	return damageError{}
 }
 
-// dropDamagedLocked removes e from the index, and records the reason. The caller removes the file.
+// dropDamagedLocked removes a damaged blob from the index. Unless the blob was only cached, it
+// records the damage so that later lookups can report it. The caller removes the file.
 func (s *Store) dropDamagedLocked(hash string, e *entry) {
-	if !e.cached { // its sender still has it
+	if !e.cached { // a cached blob can be fetched again from its sender
 		s.damaged[hash] = true
 	}
 	e.holdsLost = true
@@ -188,7 +199,8 @@ func (s *Store) Damaged() (hashes []string) {
 	return hashes
 }
 
-// DropDamaged removes a blob that waits for repair, with its holds. It reports whether there was one.
+// DropDamaged removes a blob that is waiting for repair, along with its holds. It reports whether
+// there was such a blob.
 func (s *Store) DropDamaged(hash string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -203,7 +215,8 @@ func (s *Store) DropDamaged(hash string) bool {
 	return true
 }
 
-// checkSum is verify for a blob with marks. It compares only the checksum, which is much faster than the hash.
+// checkSum checks a blob for damage using only the checksum in its marks, which is much faster than
+// hashing. If the blob is damaged, it returns the error from noteDamage.
 func (s *Store) checkSum(hash string, e *entry, f *os.File) error {
 	intact, err := s.matchesSum(e, f)
 	if err != nil {
@@ -215,8 +228,8 @@ func (s *Store) checkSum(hash string, e *entry, f *os.File) error {
 	return nil
 }
 
-// matchesSum reports whether the file of a blob has the checksum of its marks. It relies on a comparison within
-// trustTime, unless the file has changed.
+// matchesSum reports whether a blob's file matches the checksum in its marks. It doesn't read a
+// file that is unchanged and was compared within the last trustTime.
 func (s *Store) matchesSum(e *entry, f *os.File) (bool, error) {
 	e.verifying.Lock()
 	defer e.verifying.Unlock()
@@ -238,7 +251,8 @@ func (s *Store) matchesSum(e *entry, f *os.File) (bool, error) {
 	return s.compareSum(e, f, file)
 }
 
-// compareSum reads the file of a blob, and reports whether it has the checksum of its marks. The caller holds e.verifying.
+// compareSum reads a blob's file, and reports whether it matches the checksum in its marks. The
+// caller holds e.verifying.
 func (s *Store) compareSum(e *entry, f *os.File, file fs.FileInfo) (bool, error) {
 	s.mu.Lock()
 	known := e.marks
@@ -262,7 +276,8 @@ func (s *Store) compareSum(e *entry, f *os.File, file fs.FileInfo) (bool, error)
 	return true, nil
 }
 
-// distrustIfDamaged checks a stored blob that has arrived again. If it is damaged, commit then keeps the new file.
+// distrustIfDamaged checks the stored copy of a blob that has just been received again. If that
+// copy is damaged, it marks it as unverified, so that commit keeps the new file.
 func (s *Store) distrustIfDamaged(hash string) {
 	s.mu.Lock()
 	e := s.blobs[hash]
@@ -272,7 +287,7 @@ func (s *Store) distrustIfDamaged(hash string) {
 		return
 	}
 
-	intact := false // also after an error, because the new file is known to be good
+	intact := false // an error counts as damage too, because the new file is known to be good
 	if f, err := os.Open(e.path); err == nil {
 		intact, _ = s.matchesSum(e, f)
 		f.Close()

@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// saveDelay is how long a change of a delayedFile waits for further ones before it is written.
+// saveDelay is how long a delayedFile waits after a change before writing, so that further changes
+// are saved together.
 const saveDelay = time.Second
 
-// delayedFile stores a state that only saves time. So it neither syncs nor reports errors.
+// delayedFile saves state to a file shortly after it changes. The state is only an optimization, so
+// the file isn't synced and errors are ignored.
 type delayedFile struct {
 	path   string                 // constant
 	encode func() ([]byte, error) // constant
@@ -20,7 +22,7 @@ type delayedFile struct {
 	closed bool
 }
 
-// changed may be called under a lock that encode takes.
+// changed schedules a write of the file. It may be called while holding a lock that encode takes.
 func (f *delayedFile) changed() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -20,7 +20,8 @@ type description struct {
 
 type descriptionKey struct{ hash, ending string }
 
-// describeFunc returns description.encoded. The sum of a staged blob is zero.
+// describeFunc computes a description of a blob, and returns it in encoded form. sum is the blob's
+// hash, or zero for a staged blob.
 type describeFunc func(ctx context.Context, data *io.SectionReader, sum listing.Sum) []byte
 
 // describe returns a description of a blob, and starts to compute it if needed.

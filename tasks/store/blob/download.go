@@ -19,8 +19,12 @@ import (
 )
 
 // After a broken connection, a download continues where it stopped. It fails after fetchTries
-// connections in a row that brought no data. If it has a chunk to lose, it also tries for fetchIdle,
-// which is enough for a restart of the sender.
+// connections in a row that brought no data. Once it has received a whole chunk, it also keeps
+// trying for fetchIdle, which is long enough for the sender to restart.
+//
+// For a result that another worker could compute again, the master waits at most as long as the
+// attempt and its transfer have taken. So a short task soon starts elsewhere, while a long one
+// keeps its result through a restart of the worker.
 const (
 	fetchTries = 5
 	fetchIdle  = 30 * time.Second // maximum time without data
@@ -35,7 +39,8 @@ const maxMarksBytes = 16 << 20
 // errPermanent marks an answer that a retry would not change.
 var errPermanent = errors.New("refused")
 
-// errRoomMade ends a request during which the disk was full. The next request continues.
+// errRoomMade ends a request during which the disk was full, after space has been freed. The next
+// request continues the download.
 var errRoomMade = errors.New("the disk was full, and has space again")
 
 // final reports whether another try would fail like the one that returned err.
@@ -43,30 +48,32 @@ func final(err error) bool {
 	return errors.Is(err, errPermanent) || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrFull) || errors.Is(err, ErrNotFound)
 }
 
-// download is a blob on its way from another node. It belongs to one goroutine.
+// download is the state of a blob that is being received from another node. It belongs to one
+// goroutine.
 type download struct {
 	*inbound
 	client    http.Client
-	from      string // URL
-	name      string // at the sender
+	from      string // the blob's URL at the sender
+	name      string // the blob's name at the sender
 	total     int64
 	senderSum string // the checksum that the sender reported, if any
 	piece     int64  // the size of the next piece
 	pace      pace
 
-	obstacle *obstacle // see decline; may be nil
+	obstacle *obstacle // why no bases are used, as recorded by decline; may be nil
 
 	fromHolder bool // the last answer came from a peer that had the whole blob
 
 	isAnswerVouched bool      // a trusted node has vouched for the last answer
-	vouched         *transfer // nil unless the download relies on checksums, see relyOnChecksums
+	vouched         *transfer // set by relyOnChecksums while the download skips hashing
 
 	passed     *transfer       // nil unless other nodes may read the file; constant during run
-	nearSender bool            // the peers are all nodes between this one and the sender; constant while they are in use
-	askPeers   func() []string // if not nil, the next request has PeersHeader
+	nearSender bool            // peers lists every node between this one and the sender; constant while they are in use
+	askPeers   func() []string // if not nil, the next request includes PeersHeader
 }
 
-// beginDownload opens the part that an earlier download has left, or creates an empty file.
+// beginDownload prepares a download. It reopens the partial file that an earlier download left, or
+// creates an empty file.
 func (s *Store) beginDownload(client *http.Client, from, name string, size int64) (d *download, err error) {
 	d = &download{
 		inbound: s.takePart(name),
@@ -88,7 +95,8 @@ func (s *Store) beginDownload(client *http.Client, from, name string, size int64
 	return d, nil
 }
 
-// takePart opens the part of a blob that the store has, and removes it from the index. It returns nil if there is no part.
+// takePart opens the partial file that a broken download of the named blob left, and removes it
+// from the index. It returns nil if there is none.
 func (s *Store) takePart(name string) *inbound {
 	e := s.lookup(incoming + name)
 	if e == nil {
@@ -105,7 +113,13 @@ func (s *Store) takePart(name string) *inbound {
 	return &inbound{s: s, f: f, path: e.path, size: e.size, sums: newSums(true)}
 }
 
-// end closes the file. After an error that may pass, the store keeps the data for Grace.
+// end closes the file. If err may be temporary and at least a chunk was received, the store keeps
+// the data for Grace, unless the space is needed. That includes a download that is cancelled or
+// ends with the agent.
+//
+// The next Fetch or Receive of the blob compares this data with the marks, and continues after the
+// last good chunk. Pull continues after the last byte, and starts over if the result has the wrong
+// hash.
 func (d *download) end(err error) {
 	s := d.s
 	key := incoming + d.name
@@ -123,7 +137,8 @@ func (d *download) end(err error) {
 	d.discard()
 }
 
-// askMarks gets the marks of the blob. Senders of earlier versions have none.
+// askMarks requests the blob's marks from the sender, and stores them in d.sums.want. Older senders
+// have no marks, which is not an error.
 func (d *download) askMarks(ctx context.Context) error {
 	err := d.retry(ctx, func() error {
 		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {
@@ -145,8 +160,8 @@ func (d *download) askMarks(ctx context.Context) error {
 	return err
 }
 
-// run completes the blob. It uses the chunks of the file that match their marks, then the
-// peers, and then the sender.
+// run downloads the rest of the blob without using bases. It keeps the chunks in the file that
+// match their marks, and gets the remaining data from the peers, and then from the sender.
 func (d *download) run(ctx context.Context, peers []string) error {
 	d.noteWhole(d.total)
 
@@ -182,7 +197,7 @@ func (d *download) rewind() error {
 	return d.cut()
 }
 
-// cut removes the data that d.sums lacks.
+// cut truncates the file to the data that has been added to d.sums.
 func (d *download) cut() error {
 	d.size = d.sums.size
 	if d.passed != nil {
@@ -198,7 +213,8 @@ func (d *download) cut() error {
 	return nil
 }
 
-// checkSum compares the data with the checksum of the sender, which may have computed it meanwhile.
+// checkSum compares the data with the sender's checksum. If the response didn't include one,
+// because the sender was still computing it, checkSum gets it with a HEAD request.
 func (d *download) checkSum(ctx context.Context) error {
 	if d.senderSum == "" {
 		head := func() error {
@@ -249,8 +265,8 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 	}
 }
 
-// request requests a URL from an offset on, and passes a good answer to read. The request ends when
-// the timer idle fires.
+// request requests url from offset at, and passes a successful response to read. The request is
+// cancelled when the timer idle fires.
 func (d *download) request(ctx context.Context, method, url string, at int64, read func(ctx context.Context, resp *http.Response, idle *time.Timer) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -334,13 +350,14 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	}
 
 	if !d.isAnswerVouched {
-		idle.Stop() // hashing a large part takes long
+		idle.Stop() // doubt may take long to hash the data so far
 		if err := d.doubt(); err != nil {
 			return err
 		}
 	}
 
-	// A copied piece is hashed while the next one arrives. A queue would gain a twentieth, and double the memory.
+	// A copied piece is hashed while the next one is received. A queue would be 5% faster, but use
+	// twice the memory.
 	queued := 0
 	next := func() (func(), error) { return d.copyPiece(resp.Body, d.piece, d.total) }
 	if move := moverOf(resp.Body); move != nil && d.sums.sha != nil {
@@ -361,15 +378,17 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 }
 
 const (
-	// downloadPieceBytes is the usual size of the pieces of a download. A quarter of it costs up to a third more time.
+	// downloadPieceBytes is the usual size of the pieces of a download. With pieces a quarter of
+	// this size, a download takes up to a third longer.
 	downloadPieceBytes = 1 << 20
-	// maxQueuedMoves is how many moved pieces may wait for their hash. They take no memory of this process.
+	// maxQueuedMoves is how many pieces from movePiece may wait to be hashed. They use none of this
+	// process's memory.
 	maxQueuedMoves = 64
 )
 
-// movePiece is copyPiece for a body that the kernel moves to the file. The function add reads the piece
-// back from the cache of the kernel. So the download can run far ahead of the hash, which then never
-// waits for data. Without a hash, copyPiece is faster.
+// movePiece has the kernel move the next piece of the body to the file. The returned function add
+// reads the piece back from the page cache and adds it to d.sums. So the download can run far ahead
+// of the hashing, which then never waits for data. If no hash is needed, copyPiece is faster.
 func (d *download) movePiece(move mover) (add func(), err error) {
 	at := d.size
 	n, err := move(d.f, min(d.piece-at%d.piece, d.total-at))

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// evictable is the cache of a Store, as its budget sees it.
+// evictable adapts a Store's cache to the budget.Cache interface.
 type evictable struct{ s *Store }
 
 func (c evictable) Entries() (entries []budget.Entry) {
@@ -18,7 +18,7 @@ func (c evictable) Entries() (entries []budget.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// The list has the order of blobs whose times are equal.
+	// Follow the list, because it also orders blobs whose times are equal.
 	for el := s.unused.Front(); el != nil; el = el.Next() {
 		hash := el.Value.(string)
 		entries = append(entries, s.blobs[hash].describeLocked(hash))
@@ -31,8 +31,9 @@ func (c evictable) Entries() (entries []budget.Entry) {
 	return entries
 }
 
-// diskBytes returns the space that a blob occupies, with its marker. It must not change while the blob is unused.
-// Only a file of -out-temp has a marker, which takes one more block of 4 KiB.
+// diskBytes returns the disk space that a blob occupies. A file from -out-temp also has a marker
+// file, which takes one more 4 KiB block. The result must not change while the blob is in the
+// unused list.
 func (e *entry) diskBytes() int64 {
 	if e.kind == budget.Temp {
 		return budget.OnDisk(e.size) + budget.OnDisk(1)
@@ -107,7 +108,8 @@ func (s *Store) forgetDeleted() {
 	}
 }
 
-// trimLaterLocked has the budget checked in the background, because the caller may hold locks. Settle waits for that.
+// trimLaterLocked starts trimming the cache to its budget. That happens in the background, because
+// the caller may hold locks. Settle waits for it.
 func (s *Store) trimLaterLocked() {
 	s.trimDue = true
 	if !s.trimming && !s.closed() {

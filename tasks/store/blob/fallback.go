@@ -2,23 +2,26 @@ package blob
 
 import "github.com/scagent/scagent/tasks/observe/fallback"
 
-// SetFallbacks makes the store say why a blob travels whole. It must be called before the store is used.
+// SetFallbacks sets the log in which the store records why it downloaded a whole blob instead of
+// only the differences. It must be called before the store is used.
 func (s *Store) SetFallbacks(l *fallback.Log) { s.fallbacks = l }
 
-// obstacle is why a download cannot use the blobs that are here.
+// obstacle records why a download could not reuse data from stored blobs.
 type obstacle struct {
 	reason fallback.Reason
 	err    error // may be nil
 }
 
-// decline records why one way to use bases has failed. A download may try several, and the first that had a base says most.
+// decline records why one way of using bases has failed. A download may try several ways. The
+// reason from the first one that had a base is kept, because it is the most informative.
 func (d *download) decline(reason fallback.Reason, err error) {
 	if d.obstacle == nil || d.obstacle.reason == fallback.BlobNoBase && reason != fallback.BlobFastLink {
 		d.obstacle = &obstacle{reason, err}
 	}
 }
 
-// noteWhole reports the obstacle of a blob that travels whole. Small blobs always do. size is 0 if it is unknown.
+// noteWhole logs why the whole blob is being downloaded, if decline recorded a reason. It skips
+// small blobs, which are always downloaded whole. size is 0 if it is unknown.
 func (d *download) noteWhole(size int64) {
 	isSmall := size > 0 && size < minListedBytes
 	if o := d.obstacle; o != nil && !isSmall {

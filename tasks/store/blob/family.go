@@ -14,49 +14,62 @@ import (
 
 const (
 	maxFamilies = 64
-	maxMembers  = 1024 // of a family
+	maxMembers  = 1024 // per family
 
-	// OwnFamily has the blobs of PutRetained.
+	// OwnFamily is the family of the blobs stored with PutRetained.
 	OwnFamily = "own"
 
-	// familiesFile follows the name of the directory of the store.
+	// familiesFile is appended to the store's directory path to name the file that lists the
+	// families.
 	familiesFile = "-families.json"
 )
 
-// Member is a blob that may have files of another.
+// Member is a stored blob whose files a download may reuse.
 type Member struct {
 	Hash string `json:"hash"`
-	Name string `json:"name,omitempty"` // the path of its file, unless the blob is a tree
+	Name string `json:"name,omitempty"` // the file's path if the blob is a single file; empty for a tree
 }
 
-// Kin says which stored blobs may have files of a blob that is about to travel. Its sender must be allowed to read them.
+// Kin tells a download which stored blobs may contain some of the new blob's files. The sender of
+// the new blob must be allowed to read those blobs.
 type Kin struct {
-	// Family is a name for related blobs, such as those of one user's projects. The blob joins it. It may be empty.
+	// Family names a group of related blobs, such as the blobs of one user's projects. The new blob
+	// is added to it. It may be empty.
 	Family string
-	// Bases replace the members of the family, unless they are nil.
+	// Bases, if not nil, are used instead of the family's members.
 	Bases []Member
 
-	// Siblings are the blobs that travel with this one. They alone are no reason to ask for a listing.
+	// Siblings are the hashes of blobs that are transferred together with this one. If the family
+	// contains only siblings, no listing is requested.
 	Siblings []string
 
-	// Name is that of Member.
+	// Name is the path of the new blob's file, or empty if the blob is a tree.
 	Name string
-	// OnlyOnSlowLink lets the blob travel whole, unless earlier downloads from its sender were slow.
+	// OnlyOnSlowLink limits the reuse of files to senders from which earlier downloads were slow.
 	OnlyOnSlowLink bool
 }
 
 type kinKey struct{}
 
-// WithKin lets Fetch, Receive and Pull ask for a listing, and then only for the missing files.
+// WithKin returns a context with which Fetch, Receive and Pull request the blob's listing (see
+// package listing) on any link, and download only the files that the store lacks.
+//
+// The download copies files from the blobs of k.Family, or from k.Bases. For a large file with an
+// earlier version, it copies the unchanged chunks. The rest is fetched in one request.
+//
+// A family contains the versions and results of one project. Its members are not held, and a member
+// that a new blob supersedes is dropped from it. A store with KeepBases, as keepers have, uses all
+// its bases instead, and keeps each blob of a family as a base.
 func WithKin(ctx context.Context, k Kin) context.Context { return context.WithValue(ctx, kinKey{}, &k) }
 
-// kinOf returns the value of WithKin, or nil.
+// kinOf returns the Kin that WithKin stored in ctx, or nil.
 func kinOf(ctx context.Context) *Kin {
 	k, _ := ctx.Value(kinKey{}).(*Kin)
 	return k
 }
 
-// Relate adds a blob to a family. A staged blob joins it with CacheResult.
+// Relate adds a stored blob to a family. A staged blob is added later, when CacheResult supplies
+// its hash.
 func (s *Store) Relate(family string, m Member) {
 	s.mu.Lock()
 	e := s.blobs[m.Hash]
@@ -71,7 +84,8 @@ func (s *Store) Relate(family string, m Member) {
 	}
 }
 
-// noteKin makes a blob that has arrived a base for later ones. k may be nil.
+// noteKin adds a received blob to k's family, so that later downloads can use it as a base. k may
+// be nil.
 func (s *Store) noteKin(k *Kin, hash string) {
 	if k == nil || k.Family == "" {
 		return
@@ -83,7 +97,8 @@ func (s *Store) noteKin(k *Kin, hash string) {
 	s.families.add(k.Family, Member{hash, k.Name})
 }
 
-// relatives returns the blobs that may have files of a new one, the most recently used first.
+// relatives returns the stored blobs that may contain files of the blob that k describes, the most
+// recently used first.
 func (s *Store) relatives(k *Kin) []Member {
 	switch {
 	case k.Bases != nil:
@@ -114,7 +129,8 @@ type family struct {
 	Members []Member  `json:"members"` // the most recently used one last
 }
 
-// loadFamilies reads the file of an earlier store. Without a valid file, the next blobs travel whole.
+// loadFamilies reads the families that an earlier store saved. If the file is missing or invalid,
+// it starts empty, and the next blobs are downloaded whole.
 func loadFamilies(path string) *families {
 	fs := &families{}
 	fs.file = delayedFile{path: path, encode: fs.encode}
@@ -147,7 +163,7 @@ func (fs *families) add(name string, m Member) {
 	}
 	f.Used = time.Now()
 
-	if i := slices.Index(f.Members, m); i >= 0 { // a new order is not worth a write
+	if i := slices.Index(f.Members, m); i >= 0 { // a change of order isn't worth writing the file
 		f.Members = append(slices.Delete(f.Members, i, i+1), m)
 		return
 	}

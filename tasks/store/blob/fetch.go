@@ -15,16 +15,16 @@ import (
 	"github.com/scagent/scagent/tasks/observe/fallback"
 )
 
-// Fetch opens the blob with the given hash and size. If the store does not have it, Fetch downloads
-// it from a URL that ServeHTTP serves. It also does so if the stored file is damaged.
-// Concurrent calls for one hash share a download. If report is
-// not nil, other nodes that download the blob can supply it, and can get it from this one.
+// Fetch opens the blob with the given hash and size. If the store lacks the blob or its file is
+// damaged, Fetch downloads it from the URL from, which another Store's ServeHTTP serves. Concurrent
+// calls for the same hash share a download. If report is not nil, other nodes that are downloading
+// the blob can supply it, and can get it from this node.
 //
-// A large blob that came straight from the URL has only been compared with checksums, not with its hash. If
-// another caller fetches it from a different host, Fetch hashes it first, unless a trusted node has vouched
-// for it. So a forged blob only reaches callers that fetch from the forger.
+// A large blob that came straight from the URL has only been compared with checksums, not with its
+// hash. If another caller fetches it from a different host, Fetch hashes it first, unless a trusted
+// node has vouched for it. So a forged blob only reaches callers that fetch from the forger.
 //
-// Errors are ErrNotFound, ErrCorrupt (the data has another hash or size), ErrFull, ErrClosed, the
+// Errors are ErrNotFound, ErrCorrupt (the data has the wrong hash or size), ErrFull, ErrClosed, the
 // cause of ctx, and the error of the last connection. Fetch does not follow redirects.
 func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash string, size int64, report Report) (*Held, error) {
 	u, err := url.Parse(from)
@@ -33,7 +33,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 		return nil, fmt.Errorf("blob %.64q of %d bytes from %.200q: invalid hash, size or URL", hash, size, from)
 	}
 
-	var damage error // of the copy that the store had
+	var damage error // set if the stored copy was damaged
 	for {
 		s.mu.Lock()
 		if s.closed() {
@@ -87,7 +87,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 			if errors.Is(err, errDeleted) {
 				continue
 			}
-			if damage != nil && errors.Is(err, ErrNotFound) { // as when a master gives a task to its own worker
+			if damage != nil && errors.Is(err, ErrNotFound) { // the damaged copy was the only one, as when a master uses its own worker
 				return nil, damage
 			}
 			if err != nil {
@@ -103,7 +103,8 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 }
 
-// heldIntact is held for a blob that was stored before, and so may be damaged. It then returns the error of noteDamage.
+// heldIntact opens e like held, and also checks it for damage, because it was stored some time ago.
+// If it is damaged, heldIntact returns the error from noteDamage.
 func (s *Store) heldIntact(hash string, e *entry) (*Held, error) {
 	if err := s.reclaim(e); err != nil {
 		s.Release(hash)
@@ -122,8 +123,8 @@ func (s *Store) heldIntact(hash string, e *entry) (*Held, error) {
 	return h, nil
 }
 
-// held opens e, which the caller has held. It returns ErrNotFound if the file is gone; then another
-// blob may have taken its place.
+// held opens e, on which the caller has taken a hold, and wraps it in a Held. It returns
+// ErrNotFound if the file is gone. Another copy of the blob may then have taken its place.
 func (s *Store) held(hash string, e *entry) (*Held, error) {
 	f, err := os.Open(e.path)
 	if err == nil {
@@ -163,7 +164,8 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		}
 	}
 
-	// This precedes the offer, so that the first peer that asks can rely on checksums too.
+	// Do this before offering the file, so that even the first peer that asks can rely on
+	// checksums.
 	if d.isAnswerVouched && d.size == 0 && endWithHash(d.sums.want, hash) {
 		d.relyOnChecksums(t)
 	}
@@ -188,7 +190,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		}
 	}
 
-	// The checksum is also enough for data that comes from the host that names the hash.
+	// The checksum is also enough if all data comes straight from the host that supplied the hash.
 	isDirect := d.sums.want != nil && len(peers) == 0 && d.size == 0 && a == nil
 	if isDirect {
 		d.sums.sha = nil
@@ -216,7 +218,8 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	return d.commit(hash, t.entry)
 }
 
-// complete gets the rest of the blob by an assembly. If a is nil or fails, it downloads the rest, and measures the link.
+// complete gets the rest of the blob by following the assembly a. If a is nil or fails, it
+// downloads the rest instead, and measures the speed of the link.
 func (d *download) complete(ctx context.Context, a *assembly, host string, peers []string) error {
 	if a != nil {
 		complete, err := d.assemble(ctx, a, d.name, peers)
@@ -231,14 +234,14 @@ func (d *download) complete(ctx context.Context, a *assembly, host string, peers
 		return err
 	}
 
-	if !d.fromHolder || !d.s.senders.isSlow(host) { // a fast holder must not hide the slow link to the sender
+	if !d.fromHolder || !d.s.senders.isSlow(host) { // a fast peer must not hide a slow link to the sender
 		d.s.senders.measure(host, missing, time.Since(began))
 	}
 	return nil
 }
 
-// Receive downloads a blob that another node has staged, holds it once, and returns its hash. Its
-// errors are those of Fetch.
+// Receive downloads a blob that another node has staged, holds it once, and returns its hash. It
+// returns the same errors as Fetch.
 func (s *Store) Receive(ctx context.Context, client *http.Client, from string, size int64) (hash string, err error) {
 	d, err := s.beginDownload(client, from, path.Base(from), size)
 	if err != nil {
@@ -250,7 +253,7 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 		d.sums.sha = nil
 	}
 
-	if d.size > 0 { // else the download does not wait until the sender has read the file
+	if d.size > 0 { // only resuming needs marks, for which the sender must read the whole file
 		if err := d.askMarks(ctx); err != nil {
 			return "", err
 		}
@@ -272,7 +275,8 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	return hash, nil
 }
 
-// receiveByListing is assemble for a staged blob, if that has relatives here.
+// receiveByListing tries to build a staged blob from the files of related stored blobs. If it
+// returns false without an error, the caller must download the whole blob.
 func (d *download) receiveByListing(ctx context.Context) (complete bool, err error) {
 	k := kinOf(ctx)
 	if k == nil || d.total == 0 {
@@ -290,7 +294,8 @@ func (d *download) receiveByListing(ctx context.Context) (complete bool, err err
 	return d.assemble(ctx, a, a.hash, nil)
 }
 
-// receiveStaged downloads the rest of a staged blob, and measures the link if later ones may depend on that.
+// receiveStaged downloads the rest of a staged blob, and verifies its checksum. If ctx has a Kin,
+// it also measures the link's speed for later downloads.
 func (d *download) receiveStaged(ctx context.Context) error {
 	missing := d.total - d.size
 	began := time.Now()
@@ -298,13 +303,13 @@ func (d *download) receiveStaged(ctx context.Context) error {
 		return err
 	}
 
-	if kinOf(ctx) != nil && missing >= BulkBytes { // smaller ones share the link
+	if kinOf(ctx) != nil && missing >= BulkBytes { // smaller blobs share the link, which distorts the speed
 		d.s.senders.measure(d.host(), missing, time.Since(began))
 	}
 	return d.checkSum(ctx)
 }
 
-// host returns that of the sender.
+// host returns the host in the sender's URL.
 func (d *download) host() string {
 	u, err := url.Parse(d.from)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// maxRechecks is how often the copy for the cache reads its whole source again because the time of the file has changed.
+// maxRechecks limits how many times a movedFile rereads its whole file because the modification
+// time has changed.
 const maxRechecks = 3
 
 var errInputChanged = errors.New("the task has changed the file")
@@ -54,8 +55,9 @@ func (m *movedFile) Read(p []byte) (int, error) {
 	return m.f.Read(p)
 }
 
-// check returns errInputChanged if the file has another size, or a new time and another checksum. A new time alone proves
-// nothing, because tasks and work directories set the times of files.
+// check returns errInputChanged if the file's size has changed, or if both its time and its
+// checksum have. A new time alone proves nothing, because tasks and work directories set the times
+// of files.
 func (m *movedFile) check() error {
 	file, err := m.f.Stat()
 	if err != nil {

@@ -11,10 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// Grace is how long a blob that nobody holds stays after its arrival.
+// Grace is how long a newly stored blob is kept even if nobody holds it.
 const Grace = 10 * time.Minute
 
-// holdLocked adds n holds.
+// holdLocked adds n holds to e, where n may be zero or negative. It then updates the list of unused
+// blobs, or removes an evicted blob that has lost its last hold.
 func (s *Store) holdLocked(hash string, e *entry, n int) {
 	e.holds += n
 	e.lastUse = time.Now()
@@ -34,7 +35,8 @@ func (s *Store) holdLocked(hash string, e *entry, n int) {
 	}
 }
 
-// Hold keeps a blob until it is released as often as it was held.
+// Hold keeps a blob from being removed until a matching Release. Holds are counted. It returns
+// ErrNotFound if the store lacks the blob.
 func (s *Store) Hold(hash string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,10 +94,11 @@ func (s *Store) Hashes() []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(s.blobs)), isPart)
 }
 
-// isPart reports whether a key of Store.blobs names the part of a broken download.
+// isPart reports whether a key of Store.blobs refers to the partial file of a broken download.
 func isPart(key string) bool { return strings.HasPrefix(key, incoming) }
 
-// SetHolds replaces the holds of a blob, for callers that have ended without releasing it.
+// SetHolds sets a blob's hold count to n. It is for cleaning up after holders that ended without
+// calling Release.
 func (s *Store) SetHolds(hash string, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +115,8 @@ func (s *Store) Expire(hash string) {
 	s.expireLocked(hash, s.blobs[hash])
 }
 
-// expireLocked is Expire; e may be nil.
+// expireLocked implements Expire. A retained or temporary blob moves to the cache instead of being
+// removed. e may be nil.
 func (s *Store) expireLocked(hash string, e *entry) {
 	if e == nil || s.closed() {
 		return
@@ -132,8 +136,9 @@ func (s *Store) expireLocked(hash string, e *entry) {
 	}
 }
 
-// Withdraw cancels one Put, whose caller submits no further tasks with the blob. When each Put of the
-// blob is cancelled, it is removed as soon as nobody holds it, without waiting for Grace.
+// Withdraw cancels one Put, when its caller will submit no more tasks that use the blob. Once every
+// Put of the blob has been cancelled, it is removed as soon as nobody holds it, without waiting for
+// Grace.
 func (s *Store) Withdraw(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,8 +153,8 @@ func (s *Store) Withdraw(hash string) {
 	}
 }
 
-// Discard is Release for a blob that no task will use again: it is removed at once, unless others
-// hold it or have put it within Grace.
+// Discard releases a blob that no task will use again. Unlike Release, it removes the blob at once,
+// unless others hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
 	s.Release(hash)
 
@@ -163,9 +168,9 @@ func (s *Store) Discard(hash string) {
 	}
 }
 
-// removeLaterLocked removes files in the background, because the kernel needs 50 ms for 1 GiB and the caller may hold
-// locks. One goroutine removes them all. A goroutine for each file would block a thread, and a run may have a million
-// files. The store must not be closed.
+// removeLaterLocked removes files in the background, because the kernel needs 50 ms per GiB and the
+// caller may hold locks. A single goroutine removes them all, since one per file would block a
+// thread each, and a job may have a million files. The store must not be closed.
 func (s *Store) removeLaterLocked(paths ...string) {
 	if len(s.removing) == 0 && len(paths) > 0 {
 		go s.removeQueued()
@@ -207,7 +212,8 @@ func (s *Store) remove(paths ...string) {
 	}
 }
 
-// startGraceLocked notes that a blob has arrived, and lets it expire after Grace unless it is in the cache.
+// startGraceLocked records that a blob has just been stored, and schedules its expiry after Grace
+// unless it is in the cache.
 func (s *Store) startGraceLocked(hash string, e *entry) {
 	e.since = time.Now()
 	switch {
@@ -217,7 +223,7 @@ func (s *Store) startGraceLocked(hash string, e *entry) {
 		e.expiry = time.AfterFunc(s.grace, func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if s.blobs[hash] == e && time.Since(e.since) >= s.grace { // it may have arrived again meanwhile
+			if s.blobs[hash] == e && time.Since(e.since) >= s.grace { // it may have been stored again meanwhile
 				s.expireLocked(hash, e)
 			}
 		})

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/hints"
 )
 
-// Inventory returns the keys of up to most cached blobs: those in use, and then the most recently used.
+// Inventory returns the keys of cached blobs: first the ones in use, and then the most recently
+// used. The argument most limits their number.
 func (s *Store) Inventory(most int) (keys []hints.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +71,7 @@ func (s *Store) CacheResult(name, hash string) {
 	}
 }
 
-// lacksLocked reports whether the store is open, and neither has nor fetches a blob.
+// lacksLocked reports whether the store is open and the blob is neither stored nor being fetched.
 func (s *Store) lacksLocked(hash string) bool {
 	return !s.closed() && s.blobs[hash] == nil && s.fetching[hash] == nil
 }

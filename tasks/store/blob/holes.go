@@ -5,7 +5,8 @@ import (
 	"context"
 )
 
-// Zeros become holes in aligned blocks of holeBytes. The first probeBytes rule out most other blocks.
+// Only aligned blocks of holeBytes zeros become holes. Reading the first probeBytes of a block is
+// enough to rule out most other blocks.
 const (
 	holeBytes  = 64 << 10
 	probeBytes = 64

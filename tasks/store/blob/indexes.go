@@ -14,22 +14,25 @@ import (
 const (
 	// indexTime is how long the index of a blob stays in memory after its last use.
 	indexTime = 15 * time.Minute
-	// maxIndexedFiles bounds the files among which one download searches. Each takes 64 bytes.
+	// maxIndexedFiles limits how many files of stored blobs one download searches for matches. Each
+	// takes 64 bytes of memory.
 	maxIndexedFiles = 500_000
 )
 
-// indexes has the indexes of the blobs that have lately served as bases. Its zero value is empty.
+// indexes caches the file indexes of blobs that were recently used as bases. The zero value is an
+// empty cache.
 type indexes struct {
 	mu       sync.Mutex
 	byMember map[Member]*cachedIndex
 }
 
 type cachedIndex struct {
-	get    func() *listing.Index // nil after an error
+	get    func() *listing.Index // returns nil after an error
 	expiry *time.Timer
 }
 
-// of returns the index of a blob. Concurrent callers share one call of read.
+// of returns the index of a blob, and calls read if it isn't cached. Concurrent callers share one
+// call of read.
 func (x *indexes) of(m Member, read func() *listing.Index) *listing.Index {
 	x.mu.Lock()
 	c := x.byMember[m]
@@ -60,11 +63,12 @@ func (x *indexes) forget(m Member) {
 	}
 }
 
-// relativeFiles reads the bases of one download. They may be hundreds, so only the last one stays open. A base is not held, and
-// may be damaged. One goroutine at a time may use it.
+// relativeFiles reads the bases of one download. There may be hundreds, so only the one that was
+// read last is kept open. A base is not held, and may be damaged. It is not safe for concurrent
+// use.
 type relativeFiles struct {
 	bases   []*listing.Base
-	members []Member // of the bases
+	members []Member // parallel to bases
 
 	openPath string
 	open     *os.File
@@ -110,7 +114,7 @@ func readIndex(path string, m Member) *listing.Index {
 	return listing.NewIndex(io.NewSectionReader(f, 0, info.Size()), m.Name, sumOfHash(m.Hash))
 }
 
-// sumOfHash returns zero for a text that is not a hash.
+// sumOfHash decodes a hex hash. It returns zero if the string is not a hash.
 func sumOfHash(hash string) (sum listing.Sum) {
 	if decoded, _ := hex.DecodeString(hash); len(decoded) == len(sum) {
 		return listing.Sum(decoded)
@@ -125,7 +129,7 @@ func (r *relativeFiles) close() {
 	}
 }
 
-// relativeFile is one of the relativeFiles.
+// relativeFile is an io.ReaderAt for one base of a relativeFiles, which opens the file on demand.
 type relativeFile struct {
 	all  *relativeFiles
 	path string

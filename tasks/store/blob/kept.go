@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// basesDir follows the name of the directory of the store.
+	// basesDir is appended to the store's directory path to name the directory of the kept bases.
 	basesDir = "-bases"
-	// BaseTime is how long a base of KeepBases may outlast its blob.
+	// BaseTime is how long a base kept by KeepBases may remain after its blob was removed.
 	BaseTime = time.Hour
 )
 
-// keptBases has hard links to blobs that came over slow links. They serve as bases after the blobs were removed. The
-// methods of a nil *keptBases do nothing.
+// keptBases keeps hard links to received blobs, so that they can still serve as bases after the
+// blobs are removed. The methods of a nil *keptBases do nothing.
 type keptBases struct {
 	dir string // constant
 
@@ -31,12 +31,17 @@ type keptBases struct {
 
 type keptBase struct {
 	sentBlob
-	name string    // see Member; it is not stored
-	seen time.Time // the last time that the store was known to have the blob, or the opening of the store
+	name string    // Member.Name; lost on restart
+	seen time.Time // when the store was last known to have the blob, or when it was opened
 }
 
-// KeepBases is UseChunks for a store without a cache, all of whose senders may read each other's blobs. A blob that
-// has come with a Kin.Family or over a slow link then stays as a base for all of them, until TrimBases or Shrink removes it.
+// KeepBases takes the place of UseChunks in a store that has no cache, such as a keeper's. The
+// store keeps a hard link to each blob that came with a Kin.Family or over a slow link (under 30
+// MB/s), until TrimBases or Shrink removes it. These bases are used for downloads from any sender,
+// so all senders must be allowed to read each other's blobs.
+//
+// A keeper keeps a base for an hour after its blob is released. Its bases take at most 10 GiB and a
+// tenth of the free space, and are removed first when the disk is full.
 func (s *Store) KeepBases() {
 	s.senders = loadSenders(s.dir + sendersFile)
 	k := &keptBases{dir: s.dir + basesDir}
@@ -57,8 +62,9 @@ func (s *Store) KeepBases() {
 // HasBases reports whether KeepBases has kept a blob.
 func (s *Store) HasBases() bool { return len(s.kept.list()) > 0 }
 
-// TrimBases removes the oldest bases of KeepBases until they have at most limit bytes, and those whose blobs have been
-// gone for BaseTime. It returns the bytes that this frees. A base takes no space of its own while the store has its blob.
+// TrimBases removes the oldest bases kept by KeepBases until the rest take at most limit bytes. It
+// also removes bases whose blobs have been gone for BaseTime. It returns the bytes freed. A base
+// takes no space of its own while the store has its blob.
 func (s *Store) TrimBases(limit int64) (freed int64) {
 	k := s.kept
 	if k == nil {
@@ -95,7 +101,8 @@ func (s *Store) TrimBases(limit int64) (freed int64) {
 
 func (k *keptBases) path(hash string) string { return filepath.Join(k.dir, hash) }
 
-// add keeps the file of a blob. If that fails, as on a file system without hard links, the next version travels whole.
+// add keeps a hard link to a blob's file. If that fails, as on a file system without hard links,
+// the blob's next version is downloaded whole.
 func (k *keptBases) add(m Member, e *entry) {
 	if k == nil {
 		return
@@ -131,7 +138,7 @@ func (k *keptBases) list() (blobs []sentBlob) {
 	return blobs
 }
 
-// members is list for a transfer by listing.
+// members returns the bases as Members for a transfer by listing, the latest one first.
 func (k *keptBases) members() (members []Member) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -142,7 +149,8 @@ func (k *keptBases) members() (members []Member) {
 	return members
 }
 
-// restoreKept is Put for a blob that has stayed as a base. It reports whether that was there, and intact.
+// restoreKept puts a removed blob back into the store from the hard link that was kept as a base.
+// It reports whether that link existed and was intact.
 func (s *Store) restoreKept(ctx context.Context, hash string) bool {
 	if s.kept == nil || s.Has(hash) { // a damaged blob shares its file with its base
 		return false

@@ -9,13 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// A blob of KeepTemp may be the only copy, so it never moves to a task. If the disk has no room for a copy, one task
-// borrows its file by a hard link. A blob that the task has changed counts as damaged.
+// A blob from KeepTemp may be the only copy, so its file is never moved to a task. If the disk has
+// no space for a copy, one task borrows the file through a hard link. If the task changes it, the
+// blob is treated as damaged.
 
 var errLent = fmt.Errorf("%w: another task is using the file, and there is no space for a copy", ErrFull)
 
-// UseTemp is Fetch without a download, for the attempt of ctx. A blob of KeepTemp outlasts that attempt, even if the
-// disk is full.
+// UseTemp opens and holds a stored blob for the attempt in ctx, like Fetch, but never downloads it.
+// A blob from KeepTemp is kept until after that attempt has ended, even if the disk is full.
 func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
 	f, e, err := s.get(hash, trustOfSender) // hashes a blob of a previous agent
 	if err != nil {
@@ -44,7 +45,8 @@ func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
 	return h, nil
 }
 
-// refresh begins the FreshTime of a blob of KeepTemp again, if that has ended. A full disk ends it early.
+// refresh holds a blob from KeepTemp for another FreshTime if its previous FreshTime has ended. A
+// full disk ends that period early.
 func (s *Store) refresh(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +55,8 @@ func (s *Store) refresh(hash string) {
 	}
 }
 
-// lend links a blob of KeepTemp to path unless it has another reader, and reports whether it did.
+// lend hard-links a blob from KeepTemp to path, unless the blob has another reader. It reports
+// whether it did.
 func (h *Held) lend(path string) bool {
 	h.s.mu.Lock()
 	defer h.s.mu.Unlock()
@@ -69,7 +72,7 @@ func (h *Held) lend(path string) bool {
 	if err := os.Link(e.path, path); err != nil {
 		return false
 	}
-	if !isLinked(e.path) { // this system would not show the end of the loan
+	if !isLinked(e.path) { // without link counts, reclaim couldn't tell when the loan ends
 		os.Remove(path)
 		return false
 	}
@@ -79,7 +82,8 @@ func (h *Held) lend(path string) bool {
 	return true
 }
 
-// reclaim returns errLent while a task may change the file of e. After that, it has the file compared again.
+// reclaim ends the loan of e's file to a task, and makes the next use check the file again. It
+// returns errLent while the task's hard link still exists.
 func (s *Store) reclaim(e *entry) error {
 	if !s.isLent(e) {
 		return nil

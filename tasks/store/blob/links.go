@@ -7,15 +7,18 @@ import (
 	"path/filepath"
 )
 
-// The large values of calls are written once on each host. Their users only read them, so hard links can replace the copies. A
-// file that is changed all the same counts as damaged.
+// The large values of function calls are written only once on each host. Their users only read
+// them, so hard links can replace copies. If such a file is changed anyway, it is treated as
+// damaged.
 
-// PutLinked is Put for a file that a client has linked into the directory of the Store.
+// PutLinked stores a file that a client has hard-linked into the Store's directory under name. It
+// works like Put, but moves the file instead of copying it.
 func (s *Store) PutLinked(ctx context.Context, name string) (hash string, size int64, err error) {
 	return s.putLinked(ctx, filepath.Join(s.dir, name), &entry{verified: true, puts: 1})
 }
 
-// TakeStaged is Take for a staged blob of this Store.
+// TakeStaged stores the staged blob f of this Store under its hash and holds it once, like Take. If
+// ctx comes from AsValue, it hard-links the file instead of copying it, where possible.
 func (s *Store) TakeStaged(ctx context.Context, f *os.File, limit int64) (hash string, _ int64, err error) {
 	link := filepath.Join(s.dir, incoming+rand.Text())
 	if !isValue(ctx) || os.Link(f.Name(), link) != nil {
@@ -34,7 +37,7 @@ func (s *Store) putLinked(ctx context.Context, path string, e *entry) (hash stri
 	return s.moveIn(ctx, path, st, e)
 }
 
-// LinkTo gives the file of the blob a further name, and reports whether it did.
+// LinkTo creates a hard link to the blob's file at path, and reports whether it succeeded.
 func (h *Held) LinkTo(path string) bool {
 	h.s.mu.Lock()
 	if h.e != nil {
@@ -47,7 +50,8 @@ func (h *Held) LinkTo(path string) bool {
 
 type valueKey struct{}
 
-// AsValue marks the arrival of a value that its caller reads at once and then removes. No Sync follows.
+// AsValue returns a context which says that the blob being received is a call's value. The caller
+// reads such a value at once and then removes it, so no Sync follows.
 func AsValue(ctx context.Context) context.Context { return context.WithValue(ctx, valueKey{}, true) }
 
 func isValue(ctx context.Context) bool { return ctx.Value(valueKey{}) != nil }

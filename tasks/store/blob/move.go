@@ -12,10 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// MoveTo moves the blob to the file path, which must not exist, if that is better than a copy. It
-// reports whether it did. It moves a blob that was just downloaded and has no other user, and makes
-// the copy for the cache in the background. The caller may change the file at once: a copy that
-// does not match the hash is dropped. If the disk has no room for a copy, MoveTo is Surrender.
+// MoveTo moves the blob's file to path, which must not exist, if that is better than copying it. It
+// reports whether it did.
+//
+// It moves a blob that was just downloaded and has no other user, and makes the cache's copy in the
+// background. The caller may change the file at once: a copy that does not match the hash is
+// stopped and dropped. MoveTo doesn't move a file that was passed on to other nodes, or one that
+// came over a slow link and fits in the cache. If the disk has no space for a copy, MoveTo calls
+// Surrender.
 func (h *Held) MoveTo(path string) (bool, error) {
 	s, e := h.s, h.e
 	if e != nil && s.freeBytes(filepath.Dir(path)) < tree.CopyBytes(h, e.size) {
@@ -24,9 +28,10 @@ func (h *Held) MoveTo(path string) (bool, error) {
 	return h.move(path, true)
 }
 
-// Surrender moves a downloaded blob that has no other user to the file path, which must not exist. It reports whether
-// it did. The cache keeps no copy. A blob of KeepTemp is only lent.
-// So on a disk that cannot hold both the cached input and the task's copy, each task downloads the input again.
+// Surrender moves a downloaded blob that has no other user to path, which must not exist, and
+// reports whether it did. The cache keeps no copy. So if the disk is too small for both the cached
+// input and the task's copy, each task downloads the input again. A blob from KeepTemp is
+// hard-linked instead of moved.
 func (h *Held) Surrender(path string) (bool, error) {
 	if lent := h.lend(path); lent {
 		return true, nil
@@ -34,7 +39,8 @@ func (h *Held) Surrender(path string) (bool, error) {
 	return h.move(path, false)
 }
 
-// move is MoveTo if the disk has room for a copy, and else Surrender.
+// move implements MoveTo and Surrender. hasRoom says whether the disk has space for the cache's
+// copy.
 func (h *Held) move(path string, hasRoom bool) (bool, error) {
 	if _, err := os.Lstat(path); err == nil {
 		return false, &fs.PathError{Op: "move blob", Path: path, Err: fs.ErrExist}
@@ -45,7 +51,8 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 		return false, nil
 	}
 
-	// Beside a slow download a copy is cheap, and the cache then keeps the blob even if the caller changes its file.
+	// Compared with a slow download, a copy is cheap, and the cache then keeps the blob even if the
+	// caller changes its file.
 	staysCached := hasRoom && (budget.RunKeeps(h.attempt) || e.diskBytes() <= s.budget.Limit())
 	if staysCached && s.senders.isSlow(e.source) {
 		return false, nil
@@ -103,7 +110,7 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 	return true, nil
 }
 
-// freeBytes returns the free space on the disk of a directory, or the largest number if that is unknown.
+// freeBytes returns the free space on dir's disk, or math.MaxInt64 if that is unknown.
 func freeBytes(dir string) int64 {
 	u, err := disk.Usage(dir)
 	if err != nil || u.Total == 0 { // some file systems report no sizes

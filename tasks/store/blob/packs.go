@@ -13,10 +13,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// The packs of a snapshot take minutes to hash, and a job reads a hundredth of them. Their readers compare each file with its own
-// hash, so the functions of this file do not hash a pack. All other uses of a blob still do.
+// The packs of a snapshot (-image mine) take minutes to hash, and a job reads only a hundredth of
+// them. Their readers verify each file against its own hash, so the functions in this file don't
+// hash a pack. All other uses of a blob still do.
 
-// KeepUnchecked is Renew without a comparison.
+// KeepUnchecked keeps a blob for another Grace, like Renew, but doesn't verify its contents.
 func (s *Store) KeepUnchecked(hash string) (size int64, err error) {
 	f, size, err := s.OpenUnchecked(hash)
 	if err != nil {
@@ -31,7 +32,7 @@ func (s *Store) KeepUnchecked(hash string) (size int64, err error) {
 	return size, nil
 }
 
-// OpenUnchecked is Get without a comparison.
+// OpenUnchecked opens a blob like Get, but doesn't verify its contents.
 func (s *Store) OpenUnchecked(hash string) (f *os.File, size int64, err error) {
 	s.mu.Lock()
 	e := s.blobs[hash]
@@ -52,8 +53,12 @@ func (s *Store) OpenUnchecked(hash string) (f *os.File, size int64, err error) {
 	return f, e.size, err
 }
 
-// Adopt makes a file a blob without a copy, and believes its hash until the first comparison. The file must never change. If
-// it is on another file system, the error is ErrNotFound. A Store that no later agent opens can then keep the file open instead.
+// Adopt adds file to the store by hard-linking it, and accepts the given hash until the blob is
+// first verified. The file must never change.
+//
+// If the file is on another file system, Adopt returns ErrNotFound, unless isTemporary is set. That
+// flag says that no later agent will open this Store, so Adopt can keep the file open instead of
+// linking it.
 func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err error) {
 	if !tasks.IsHash(hash) {
 		return 0, notFound(hash)
@@ -65,7 +70,7 @@ func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err erro
 	wasDamaged := s.damaged[hash]
 	s.mu.Unlock()
 
-	if wasDamaged { // the file may be the damaged one, which an upload shows
+	if wasDamaged { // this may be the damaged file, and an upload will reveal that
 		return 0, notFound(hash)
 	}
 
@@ -99,7 +104,8 @@ func (s *Store) Adopt(hash, file string, isTemporary bool) (size int64, err erro
 	return e.size, nil
 }
 
-// linkToOpenFile makes a symbolic link that leads to a file until the Store closes, even if the file loses its name.
+// linkToOpenFile opens file, and creates a symbolic link to the open descriptor. The link works
+// until the Store closes, even if the file is removed.
 func (s *Store) linkToOpenFile(file, link string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -110,8 +116,8 @@ func (s *Store) linkToOpenFile(file, link string) error {
 	return os.Symlink(fmt.Sprintf("/proc/self/fd/%d", f.Fd()), link)
 }
 
-// AdoptLinked is Adopt for the target of a symbolic link that a client has made in the directory of the Store. Such a client
-// has the rights of the agent.
+// AdoptLinked calls Adopt for the target of the symbolic link name, which a client has created in
+// the Store's directory. A client that can do that has the agent's permissions.
 func (s *Store) AdoptLinked(hash, name string, isTemporary bool) (size int64, err error) {
 	file, err := os.Readlink(filepath.Join(s.dir, name))
 	if err != nil {
@@ -120,7 +126,8 @@ func (s *Store) AdoptLinked(hash, name string, isTemporary bool) (size int64, er
 	return s.Adopt(hash, file, isTemporary)
 }
 
-// TakeProgram is TakeCached for a file of a snapshot.
+// TakeProgram stores a file of a snapshot (-image mine) like TakeCached, and marks its cache entry
+// as budget.Program.
 func (s *Store) TakeProgram(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	return s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1, kind: budget.Program})
 }

@@ -18,16 +18,19 @@ import (
 const ReportInterval = time.Second
 
 const (
-	// uncheckedHeader asks a peer for all data that it has, also after its last mark.
+	// uncheckedHeader asks a peer to send all the data that it has, including data that it has not
+	// yet compared with a mark.
 	uncheckedHeader = "Scagent-Unchecked"
 	// hasHeader says how many bytes of the blob a peer can send at once.
 	hasHeader = "Scagent-Has"
 )
 
-// A Report tells the sender of a blob how many bytes this node still lacks. It returns the
-// URLs of the blob on other nodes that have it or began to download it earlier, the best first. Fetch calls it
-// before the download, each ReportInterval during it, and at its end. For a blob of up to a chunk, it does so
-// only if the sender asks for that; see PeersHeader.
+// A Report tells the sender of a blob how many bytes this node still lacks. It returns the blob's
+// URLs on peers, the best first. Peers are nodes that have the blob or began to download it
+// earlier. A worker's peers are in its /24 network, or else in its /16 (for IPv6, /64 and /48).
+//
+// Fetch calls the Report before the download, every ReportInterval during it, and at its end. For a
+// blob of up to 4 MiB, it does so only if the sender asks for that (see PeersHeader).
 type Report func(ctx context.Context, left int64) (peers []string)
 
 // transfer is a download in progress, or a copy for the cache. Store.mu guards its fields.
@@ -36,13 +39,13 @@ type transfer struct {
 	entry   *entry        // constant; becomes the entry of the blob
 	done    chan struct{} // constant; closed at the end
 	isCopy  bool          // it is the copy for the cache
-	path    string        // of the incomplete file of a download
-	name    string        // of the incomplete file; empty if it is not passed on
+	path    string        // the path of the download's incomplete file
+	name    string        // that file's name; empty unless other nodes may read it
 	checked int64         // bytes that have matched their marks
 	arrived int64         // bytes in the file
 	grown   chan struct{} // closed and replaced when checked or arrived changes
 
-	isVouched bool // the file has only had data for which this or a trusted node vouches
+	isVouched bool // this node or a trusted one vouches for all data that the file has ever contained
 }
 
 func (s *Store) addTransferLocked(hash string, size int64, e *entry) *transfer {
@@ -62,7 +65,8 @@ func (s *Store) endTransfer(hash string) {
 	delete(s.fetching, hash)
 }
 
-// advance notes that the first bytes of t have matched their marks.
+// advance records that the first checked bytes of t have matched their marks, and wakes the waiting
+// readers.
 func (s *Store) advance(t *transfer, checked int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +75,7 @@ func (s *Store) advance(t *transfer, checked int64) {
 	t.grown = make(chan struct{})
 }
 
-// arrive notes the size of the file of t.
+// arrive records the current size of t's file, and wakes the waiting readers.
 func (s *Store) arrive(t *transfer, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +84,8 @@ func (s *Store) arrive(t *transfer, size int64) {
 	t.grown = make(chan struct{})
 }
 
-// progress returns how many bytes of t have matched their marks, or with unchecked, how many have arrived.
+// progress returns how many bytes of t have matched their marks or, if unchecked is true, how many
+// have been received. The channel grown is closed at the next change.
 func (s *Store) progress(t *transfer, unchecked bool) (size int64, grown <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +95,7 @@ func (s *Store) progress(t *transfer, unchecked bool) (size int64, grown <-chan 
 	return t.checked, t.grown
 }
 
-// offer lets other nodes read the file of d, which is the download of t.
+// offer lets other nodes read d's file while it is being downloaded. t is the transfer for d.
 func (d *download) offer(t *transfer) {
 	d.passed = t
 	d.piece = minPassedPieceBytes
@@ -100,7 +105,8 @@ func (d *download) offer(t *transfer) {
 	t.name = filepath.Base(d.path)
 }
 
-// join starts the reports, and returns the peers.
+// join starts reporting t's progress to the sender, and returns the peers that the first report
+// yields.
 func (s *Store) join(ctx context.Context, t *transfer, report Report) (peers []string) {
 	s.mu.Lock()
 	if !s.closed() {
@@ -126,9 +132,10 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 	}
 }
 
-// passOn serves a fetched blob, also while it arrives: each piece at once with uncheckedHeader, and else each
-// chunk when it has matched its mark. The blob may not have been compared with its hash. If the download fails, the
-// body breaks off.
+// passOn serves a fetched blob to a peer, even while it is still being downloaded. It sends each
+// chunk once it has matched its mark or, if the request has uncheckedHeader, each piece as soon as
+// it is received. The blob may not have been compared with its hash. If the download fails, the
+// response is cut short.
 func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 	f, t, err := s.openChecked(r.Context(), hash)
 	if err != nil {
@@ -164,7 +171,8 @@ func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 	s.passRange(r.Context(), out, data, t, chunk.Range{At: at, Size: t.size - at})
 }
 
-// passRanges is passOn for the ranges that a request with uncheckedHeader lists.
+// passRanges serves the ranges that a peer's request lists, even while the blob is still being
+// downloaded. The request has uncheckedHeader, so data is sent as soon as it is received.
 func (s *Store) passRanges(w http.ResponseWriter, r *http.Request, hash string) {
 	f, t, err := s.openChecked(r.Context(), hash)
 	if err != nil {
@@ -203,7 +211,7 @@ func (s *Store) passRanges(w http.ResponseWriter, r *http.Request, hash string) 
 type outlet struct {
 	w         io.Writer
 	flush     func() error
-	unchecked bool // the peer also takes the data after the last mark
+	unchecked bool // the peer also accepts data that hasn't been compared with a mark yet
 }
 
 // passRange sends a range of the file of t as it arrives, and reports whether all was sent. The offset of f must be
@@ -233,7 +241,8 @@ func (s *Store) passRange(ctx context.Context, out outlet, f io.Reader, t *trans
 	}
 }
 
-// openChecked opens the file of a download. A complete blob is like a download that has all chunks.
+// openChecked opens a blob's file for passing on to a peer, and returns the transfer that tracks
+// its progress. For a complete blob, it returns a transfer in which all bytes are already checked.
 func (s *Store) openChecked(ctx context.Context, hash string) (*os.File, *transfer, error) {
 	for {
 		s.mu.Lock()
@@ -254,7 +263,7 @@ func (s *Store) openChecked(ctx context.Context, hash string) (*os.File, *transf
 		if err == nil || t.done == nil {
 			return f, t, err
 		}
-		select { // the file gets its final name, or is the copy for the cache
+		select { // the file is being renamed, or is a cache copy, so wait until it is complete
 		case <-t.done:
 		case <-ctx.Done():
 			return nil, nil, context.Cause(ctx)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// MaxPeers is the most peers that a Report should return. With fewer, the sender is the next source after them.
+// MaxPeers is the largest number of peers that a Report should return. If it returns fewer, the
+// sender is taken to be the next source in the chain after them.
 const MaxPeers = 6
 
 // maxFailedPeers is how many peers may fail before a download continues with the sender.
@@ -16,21 +17,23 @@ const maxFailedPeers = 2
 // minSharedBytes is the size of the smallest blob that peers supply. For less, they are not worth the round trips.
 const minSharedBytes = 128 << 10
 
-// PeersHeader is in the first request for the data of a blob of up to a chunk, if peers may supply it. A sender that knows
-// of some answers with the status 300, and the receiver then calls its Report. So a blob that only one node needs
-// costs no report.
+// PeersHeader tells the sender that peers may supply a blob of up to 4 MiB. It is set in the first
+// request for the blob's data. A sender that knows of peers answers with status 300, and only then
+// does the receiver call its Report. So a blob that only one node needs costs no report.
 const PeersHeader = "Scagent-Peers"
 
-// errAskPeers is the error for the status 300, see PeersHeader.
+// errAskPeers means that the sender answered a request with PeersHeader with status 300, because
+// peers have the blob.
 var errAskPeers = errors.New("other nodes have the blob")
 
-// The next node of a chain waits for a whole piece. So the pieces of a download that is passed on take about pieceTime.
+// When a download is passed on to peers, the next node in the chain waits for each whole piece. So
+// pieces are sized to take about pieceTime, but are at least minPassedPieceBytes.
 const (
 	pieceTime           = 5 * time.Millisecond
 	minPassedPieceBytes = 32 << 10
 )
 
-// speedBytes is about how many of the latest bytes the speed of a download covers.
+// speedBytes is roughly how many of the latest bytes pace uses to estimate a download's speed.
 const speedBytes = 32 << 20
 
 // pace chooses the size of the pieces of a download that is passed on.
@@ -48,7 +51,7 @@ func (p *pace) next(bytes int64, took time.Duration) int64 {
 		p.took /= 2
 	}
 
-	// A piece is a small part of the measured data, because that may have come in one burst.
+	// Keep a piece to a small fraction of the measured data, which may have come in one burst.
 	most := p.bytes / max(int64(p.took/pieceTime), speedBytes/downloadPieceBytes/2)
 	size := int64(minPassedPieceBytes)
 	for size < downloadPieceBytes && 2*size <= most {
@@ -57,7 +60,7 @@ func (p *pace) next(bytes int64, took time.Duration) int64 {
 	return size
 }
 
-// notePiece passes on a piece that has arrived.
+// notePiece makes a received piece available to peers, and chooses the size of the next piece.
 func (d *download) notePiece(bytes int64, took time.Duration) {
 	if d.passed != nil {
 		d.s.arrive(d.passed, d.size)
@@ -65,12 +68,20 @@ func (d *download) notePiece(bytes int64, took time.Duration) {
 	}
 }
 
-// A receiveFunc makes one request for the rest of a blob, and returns nil when that is complete. The source is the URL
-// of the blob at the sender or at a peer.
+// A receiveFunc makes one request for the rest of a blob, and returns nil if the blob is then
+// complete. source is the blob's URL at the sender or at a peer.
 type receiveFunc func(ctx context.Context, source string) error
 
-// receiveFromAny completes the blob from the peers, and then from the sender. For a small blob it asks the sender first,
-// which may refer it to peers.
+// receiveFromAny downloads the rest of the blob from the first peer. If a peer fails or is silent
+// for 30 s, it continues with the next peer, and finally with the sender. After a wrong chunk, it
+// continues from the last good one.
+//
+// The marks always come from the sender. Unless a peer vouches for its data, each chunk is compared
+// with the hash in its mark. Meanwhile the data is passed on to other nodes, which check it
+// themselves.
+//
+// A blob of up to a chunk has no marks, and is compared with its hash. For such a blob, the sender
+// is asked first, and may refer the download to peers.
 func (d *download) receiveFromAny(ctx context.Context, peers []string, receive receiveFunc) error {
 	fromSender := func() error { return receive(ctx, d.from) }
 
@@ -84,14 +95,15 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string, receive r
 
 	d.nearSender = len(peers) < MaxPeers
 
-	hasSwitched := false // the file may have unchecked data of a peer that is no longer in use
+	hasSwitched := false // the file may contain unchecked data from a peer that is no longer in use
 	for failed := 0; len(peers) > 0 && failed < maxFailedPeers; {
 		faster, err := d.receiveFromPeer(ctx, peers, receive)
 		if err == nil || errors.Is(err, ErrFull) {
 			return err
 		}
 
-		// Unchecked data stays unless it is wrong. Otherwise the nodes behind this one would wait while it arrives again.
+		// Keep unchecked data unless it is known to be wrong. Otherwise the nodes behind this one
+		// would have to wait while it is downloaded again.
 		hasSwitched = !errors.Is(err, ErrCorrupt)
 		if !hasSwitched {
 			d.sums.rewind()
@@ -103,7 +115,7 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string, receive r
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if faster == 0 && !errors.Is(err, ErrNotFound) { // that answer costs only a round trip
+		if faster == 0 && !errors.Is(err, ErrNotFound) { // a peer without the blob costs only a round trip
 			failed++
 		}
 		peers = peers[max(faster, 1):]
@@ -138,7 +150,8 @@ func (d *download) receiveFromPeer(ctx context.Context, peers []string, receive 
 	return <-found, err
 }
 
-// checkSmall compares a blob without marks with its hash, if its download has ended without an error.
+// checkSmall verifies the hash of a blob that has no marks. err is the download's result, and is
+// returned as it is if it isn't nil.
 func (d *download) checkSmall(err error) error {
 	if err == nil && d.sums.want == nil && d.sums.hash() != d.name {
 		return fmt.Errorf("%w: a peer sent data with the wrong hash", ErrCorrupt)

@@ -20,10 +20,13 @@ type promises struct {
 	ended chan struct{} // closed when a promise ends; nil if nobody waits for that
 }
 
-// Promise returns when the disk has room for files that the caller is about to receive, beside those of other promises.
-// The caller calls done after the transfer. The error is ErrFull if the files alone do not fit, even with the help of SetRoom.
+// Promise waits until the disk has space for files that the caller is about to receive, in addition
+// to the space promised to other callers. The caller must call done after the transfer. Promise
+// returns ErrFull if the files alone don't fit, even after the function set by SetRoom has freed
+// space.
 //
-// The free space does not show a quota. So with probe, Promise also allocates the space for a moment.
+// The reported free space doesn't reflect quotas. If probe is true, Promise therefore also
+// allocates the space for a moment.
 func (s *Store) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
 	for {
 		n := s.missingBytes(files)
@@ -53,7 +56,8 @@ func (s *Store) Promise(ctx context.Context, files []*tasks.Content, probe bool)
 	}
 }
 
-// missingBytes returns the size of files without the parts that broken transfers have left.
+// missingBytes returns the total size of files, minus the partial data that broken transfers have
+// left.
 func (s *Store) missingBytes(files []*tasks.Content) (n int64) {
 	for _, c := range files {
 		size := c.Size
@@ -65,7 +69,7 @@ func (s *Store) missingBytes(files []*tasks.Content) (n int64) {
 	return n
 }
 
-// FreeDiskBytes returns the free space of the disk, or the largest number if that is unknown.
+// FreeDiskBytes returns the free space on the store's disk, or math.MaxInt64 if that is unknown.
 func (s *Store) FreeDiskBytes() int64 {
 	if err := fulldisk.Check(s.dir); err != nil {
 		return 0
@@ -78,7 +82,8 @@ func (s *Store) FreeDiskBytes() int64 {
 	return int64(min(u.Free, math.MaxInt64))
 }
 
-// canAllocate reports false if the file system refuses n bytes. Other errors are left to the transfer.
+// canAllocate tries to allocate n bytes, and returns false if the disk is too full. It ignores
+// other errors, which the transfer will report.
 func (s *Store) canAllocate(n int64) bool {
 	in, err := s.begin("")
 	if err != nil {
@@ -88,7 +93,8 @@ func (s *Store) canAllocate(n int64) bool {
 	return !errno.DiskFull(reserve(in.f, 0, n))
 }
 
-// add promises n of the free bytes, and returns nil. If others were promised too many, it returns a channel to wait for.
+// add promises n bytes to the caller and returns nil, if they fit into free along with the other
+// promises. Otherwise it returns a channel that is closed when another promise ends.
 func (p *promises) add(n, free int64) (otherEnded <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -20,8 +20,8 @@ type Origin struct {
 	Transport http.RoundTripper
 	Header    http.Header // is sent with each request
 	Host      string
-	Path      string // the hash follows; ServeChunks should answer the paths below that
-	// Refusal returns the error for an answer that is no success.
+	Path      string // the URL path before the hash; ServeChunks should answer the paths below a blob
+	// Refusal converts an unsuccessful response into an error.
 	Refusal func(*http.Response) error
 }
 
@@ -32,10 +32,12 @@ func (o *Origin) RoundTrip(req *http.Request) (*http.Response, error) {
 	return o.Transport.RoundTrip(req)
 }
 
-// Pull is Put for a blob of another node, whose size the caller need not know. It writes at most limit bytes. Over a
-// slow link it takes chunks from the bases of KeepBases. It continues a broken transfer, also one of an earlier call.
+// Pull downloads a blob from another node and stores it as Put does. The caller need not know its
+// size, but Pull writes at most limit bytes. Over a slow link, it reuses chunks from the bases kept
+// by KeepBases. It resumes a broken transfer, even one from an earlier call.
 //
-// Errors are those of Put and of from.Refusal, ErrCorrupt, and the error of the last connection.
+// It returns Put's errors, errors from from.Refusal, ErrCorrupt, or the error of the last
+// connection.
 func (s *Store) Pull(ctx context.Context, from *Origin, hash string, limit int64) (err error) {
 	if !tasks.IsHash(hash) {
 		return notFound(hash)
@@ -78,11 +80,12 @@ func (s *Store) Pull(ctx context.Context, from *Origin, hash string, limit int64
 	return nil
 }
 
-// pull is the download of Pull. Its total is known only after an outline.
+// pull is the state of a call to Pull. The blob's total size is known only once the sender has
+// described the blob.
 type pull struct {
 	*download
 	origin *Origin
-	limit  int64 // of the size of the blob
+	limit  int64 // the maximum size of the blob
 }
 
 // run completes the blob.
@@ -115,7 +118,8 @@ func (p *pull) run(ctx context.Context) error {
 		return err
 	}
 
-	// An older sender cannot continue. Then the first error counts.
+	// Try to resume the broken transfer. An older sender doesn't support that, and then the first
+	// error is returned.
 	complete, again := p.runByChunks(ctx, p.retry)
 	if complete {
 		return nil
@@ -123,24 +127,26 @@ func (p *pull) run(ctx context.Context) error {
 	return cmp.Or(again, err)
 }
 
-// runByListing is runByChunks for a blob with relatives.
+// runByListing tries to build the blob from the files of related stored blobs. If it returns false
+// without an error, the caller must get the blob in another way.
 func (p *pull) runByListing(ctx context.Context, k *Kin) (complete bool, err error) {
 	a, _ := p.planByListing(ctx, k)
 	if a == nil {
 		return false, nil
 	}
-	if p.total > p.limit { // the sender has the better message
+	if p.total > p.limit { // the full download will fail with the sender's clearer message
 		a.close()
 		return false, nil
 	}
 	return p.assemble(ctx, a, p.name, nil)
 }
 
-// once is download.retry with one try.
+// once calls request a single time. It has the same signature as download.retry.
 func (p *pull) once(_ context.Context, request func() error) error { return request() }
 
-// runByChunks completes the blob from the data that the file has, from bases and from ranges. If it returns false
-// without an error, the blob must travel whole. try makes the first request.
+// runByChunks completes the blob from the data already in the file, from bases and from downloaded
+// ranges. If it returns false without an error, the caller must download the whole blob. The first
+// request is made through try, which decides whether to retry it.
 func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func() error) error) (complete bool, err error) {
 	host := p.origin.Host
 	small := func(data io.Reader, size int64) error { return p.replace(ctx, data, size) }
@@ -156,9 +162,9 @@ func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func()
 		return false, nil
 	case err != nil:
 		return false, err
-	case o == nil: // the answer had the data
+	case o == nil: // the blob is small, and the response contained its data
 		return true, nil
-	case o.Size > p.limit: // the sender has the better message
+	case o.Size > p.limit: // the full download will fail with the sender's clearer message
 		return false, nil
 	}
 	p.total = o.Size
@@ -176,7 +182,8 @@ func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func()
 	return p.assemble(ctx, a, p.name, nil)
 }
 
-// planByOutline returns the assembly for a blob, or nil. A tree may have files of any base.
+// planByOutline plans how to build the blob with outline o from bases, or returns nil if they don't
+// help. For a tree it first tries a listing, because any base may contain some of its files.
 func (p *pull) planByOutline(ctx context.Context, o *chunk.Outline) *assembly {
 	if o.IsTree && kinOf(ctx) == nil {
 		if a, err := p.planByListing(ctx, &Kin{}); err == nil {
@@ -197,7 +204,7 @@ func (p *pull) receiveWhole(ctx context.Context) (broken bool, err error) {
 	}
 	p.s.links.Accept(req)
 
-	// There is no time limit for the head, because the sender may hash the blob first.
+	// There is no time limit for the response headers, because the sender may hash the blob first.
 	resp, err := p.origin.RoundTrip(req)
 	if err != nil {
 		return false, err
@@ -221,7 +228,8 @@ func (p *pull) receiveWhole(ctx context.Context) (broken bool, err error) {
 	return false, nil
 }
 
-// tooLargeBytes is above the size of any blob. The limit of Pull applies to the plain bytes, as they are written.
+// tooLargeBytes is larger than any blob, and stands for no limit. Pull applies its own limit to the
+// uncompressed bytes as they are written.
 const tooLargeBytes = 1 << 62
 
 // replace writes the whole blob over the data that the file has. size is -1 if it is unknown.

@@ -26,23 +26,26 @@ const (
 // reserveBytes is the disk space that is allocated at once. That saves ext4 a tenth of the time of writing.
 const reserveBytes = 16 << 20
 
-// pieces has the buffers of readPiece.
+// pieces is the pool of buffers for readPiece.
 var pieces = sync.Pool{New: func() any { return new([]byte) }}
 
-// Put stores the data of r, at most limit bytes, and returns its hash and size. Nobody holds the
-// blob yet; see also Withdraw. Errors are ErrTooLarge, ErrFull, ErrClosed, those of r, and the cause of
-// ctx, which Put checks between two reads.
+// Put stores up to limit bytes from r as a blob, and returns its hash and size. The blob isn't
+// held, so it is removed after Grace unless somebody holds it. Withdraw cancels a Put.
+//
+// Put returns ErrTooLarge, ErrFull, ErrClosed, an error from r, or the cause of ctx, which it
+// checks between reads.
 func (s *Store) Put(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	return s.put(ctx, r, limit, &entry{verified: true, puts: 1})
 }
 
-// Take is Put for a caller that is the only user of the blob. It also holds the blob once, and
-// a Discard then removes it without waiting for Grace.
+// Take stores a blob like Put, for a caller that is its only user. It also holds the blob once, and
+// Discard then removes it without waiting for Grace.
 func (s *Store) Take(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	return s.put(ctx, r, limit, &entry{verified: true, holds: 1})
 }
 
-// TakeCached is Take for a copy of another node's blob. After its release, it is a part of the cache.
+// TakeCached stores a copy of another node's blob and holds it once, like Take. Once released, the
+// blob stays in the cache.
 func (s *Store) TakeCached(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	return s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1})
 }
@@ -77,7 +80,7 @@ type inbound struct {
 	size int64 // bytes written and added to sums
 
 	source   *putReader // nil unless the data comes from Put or Take
-	original bool       // it is not for the cache
+	original bool       // the blob is not just a cached copy
 
 	ownWork atomic.Int64 // nanoseconds of writing and hashing; any goroutine may use it
 }
@@ -105,7 +108,8 @@ func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
 	return in.pump(ctx, limit, maxQueuedPieces, func() (func(), error) { return in.copyPiece(r, pieceBytes, limit) })
 }
 
-// copyPiece appends data of r, up to the next multiple of size. The function add adds it to in.sums.
+// copyPiece appends data from r until the file's size reaches the next multiple of size. The caller
+// must call the returned function add, which adds that data to in.sums.
 func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err error) {
 	// One byte more than the limit shows whether r has more.
 	b, err := readPiece(r, min(size-in.size%size, limit-in.size+1))
@@ -126,8 +130,9 @@ func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err er
 
 func (in *inbound) noteWorkSince(began time.Time) { in.ownWork.Add(int64(time.Since(began))) }
 
-// pump appends pieces with next until that returns io.EOF or fails, and adds them to in.sums meanwhile.
-// The blob has at most limit bytes. At most queued pieces wait for their hash.
+// pump calls next to append pieces until it returns io.EOF or fails, and adds the pieces to in.sums
+// in the background. limit is the maximum size of the blob, and queued is how many pieces may wait
+// to be hashed.
 func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func() (add func(), err error)) error {
 	var summing sync.WaitGroup
 	queue := make(chan func(), queued) // pump blocks while it is full
@@ -248,7 +253,8 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	return e, nil
 }
 
-// mergeLocked updates old, the entry of a blob that has arrived again, with the holds and flags of e.
+// mergeLocked handles a blob that was stored a second time: it adds the holds and flags of the new
+// entry e to the existing entry old.
 func (s *Store) mergeLocked(hash string, old, e *entry) {
 	if !e.cached {
 		s.uncacheLocked(old)

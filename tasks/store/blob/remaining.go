@@ -8,13 +8,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// maxReadAhead is how much of a blob of unknown size waits in memory on a full disk, in search of its end.
+// maxReadAhead is how much of a blob of unknown size is read into memory on a full disk, to find
+// out how much space it needs.
 const maxReadAhead = 16 << 20
 
 type sizeKey struct{}
 
-// WithSize returns a context that tells Put and Take the size of their data. On a full disk they then ask for exactly
-// the space that they need, see SetRoom. A size below 1 means that it is unknown.
+// WithSize returns a context that tells Put and Take the size of their data. On a full disk, they
+// then ask the function set by SetRoom for exactly the space that they need. A size below 1 means
+// that it is unknown.
 func WithSize(ctx context.Context, size int64) context.Context {
 	return context.WithValue(ctx, sizeKey{}, size)
 }
@@ -22,10 +24,10 @@ func WithSize(ctx context.Context, size int64) context.Context {
 // putReader reads the data of Put, and finds out how much of it remains.
 type putReader struct {
 	r     io.Reader
-	size  int64 // as announced; below 1: unknown
+	size  int64 // the announced size; below 1 if it is unknown
 	read  int64 // bytes that Read has returned
 	ahead bytes.Buffer
-	err   error // of r; it follows the bytes in ahead
+	err   error // the error from r, returned after the bytes in ahead
 }
 
 func newPutReader(ctx context.Context, r io.Reader) *putReader {

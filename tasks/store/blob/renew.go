@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// PutCached is Put for a blob that later submissions may name again. The blob stays for Grace, and after
-// that as a fetched blob does: while the cache has space.
+// PutCached stores a blob that later submissions may use again. The blob is kept for Grace, and
+// after that for as long as the cache has space, like a fetched blob.
 func (s *Store) PutCached(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	hash, size, err = s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1})
 	if err != nil {
@@ -18,7 +18,8 @@ func (s *Store) PutCached(ctx context.Context, r io.Reader, limit int64) (hash s
 	return hash, size, nil
 }
 
-// Renew keeps a blob for another Grace, for a caller that is about to name it in a task. It returns the errors of Get.
+// Renew keeps a blob for another Grace, for a caller that is about to use it in a task. It returns
+// the same errors as Get.
 func (s *Store) Renew(hash string) (size int64, err error) {
 	f, size, err := s.Get(hash)
 	if err != nil {
@@ -33,8 +34,9 @@ func (s *Store) Renew(hash string) (size int64, err error) {
 	return size, nil
 }
 
-// PutRetained is Put for a file that later jobs may send again. When the blob would be removed, it enters the cache instead.
-// Unlike a fetched blob, it stays there only until the agent restarts.
+// PutRetained stores a file that later jobs may send again. It works like Put, but when the blob
+// would be removed, it enters the cache instead. Unlike a fetched blob, it stays there only until
+// the agent restarts.
 func (s *Store) PutRetained(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
 	hash, size, err = s.put(ctx, r, limit, &entry{verified: true, isRetained: true, puts: 1})
 	if err == nil {
@@ -43,7 +45,8 @@ func (s *Store) PutRetained(ctx context.Context, r io.Reader, limit int64) (hash
 	return hash, size, err
 }
 
-// PutAgain is PutRetained for a blob that the store still has. It returns the errors of Get.
+// PutAgain has the effect of PutRetained on a blob that the store still has, so the caller needn't
+// supply the data again. It returns the same errors as Get.
 func (s *Store) PutAgain(hash string) (size int64, err error) {
 	f, size, err := s.Get(hash)
 	if err != nil {

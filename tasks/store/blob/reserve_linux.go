@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reserve allocates disk space for a range of a file, whose size stays. If that fails, the write allocates it.
+// reserve allocates disk space for a range of a file without changing the file's size. If that
+// fails, the later write allocates the space.
 func reserve(f *os.File, at, n int64) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, at, n)
 }

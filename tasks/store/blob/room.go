@@ -8,9 +8,10 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 )
 
-// SetRoom sets a function that frees disk space. The Store calls it when the disk is full, with the
-// bytes that the rest of the blob needs, and retries the write if it returns true. If the end of a
-// blob is unknown, the rest reaches up to its limit. SetRoom must be called before the Store is used.
+// SetRoom sets a function that frees disk space. When the disk is full, the Store calls it with the
+// number of bytes that the rest of the blob needs, and retries the write if it returns true. For a
+// blob of unknown size, that number is all that its size limit still allows. SetRoom must be called
+// before the Store is used.
 func (s *Store) SetRoom(makeRoom func(bytes int64) bool) { s.makeRoom = makeRoom }
 
 // roomFor asks the function of SetRoom to free n bytes, and reports whether it freed some space.
@@ -39,9 +40,10 @@ func (s *Store) makeFile(size int64, create func() error) error {
 	return err
 }
 
-// Shrink removes all bases of KeepBases. Then it removes unused entries of all caches of the budget, the least recently
-// used first, and then what broken transfers have left, until it has freed n bytes. It returns how many it has freed.
-// Settle waits until their space is free.
+// Shrink tries to free n bytes, and returns how many it freed. It first removes all bases kept by
+// KeepBases. Until it has freed enough, it then removes unused entries from all of the budget's
+// caches, the least recently used first, and then the leftovers of broken transfers. Call Settle to
+// wait until the space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	freed = s.TrimBases(0)
 	freed += s.budget.Shrink(n)
@@ -82,7 +84,8 @@ func (in *inbound) write(b []byte, rest int64) error {
 	}
 }
 
-// needs returns the size of the rest of the blob, which begins with b and has at most limit bytes.
+// needs returns how many bytes of the blob remain to be written, including b. It returns limit if
+// that is unknown.
 func (in *inbound) needs(b []byte, limit int64) int64 {
 	if in.source == nil {
 		return limit

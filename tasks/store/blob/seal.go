@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A staged blob has no hash, and usually leaves within moments. Sync is for one that must wait for its receiver, perhaps
-// for days and through a restart. So Sync records its marks, which then reveal later damage.
+// A staged blob has no hash, and is usually downloaded within moments. Sync is called for one that
+// must wait for its receiver, perhaps for days and through a restart. So Sync also saves the blob's
+// marks, whose checksums reveal later damage.
 
 func (s *Store) marksFile(name string) string { return filepath.Join(s.dir, marksOfStaged+name) }
 
@@ -45,7 +46,7 @@ func (s *Store) seal(name string, e *entry) {
 	}
 }
 
-// loadMarksLocked gives a staged blob of a previous Store the marks of its seal, if it has one.
+// loadMarksLocked loads the marks that a previous Store saved for a staged blob, if there are any.
 func (s *Store) loadMarksLocked(name string, e *entry) {
 	marks, err := os.ReadFile(s.marksFile(name))
 	isWhole := len(marks) > 0 && len(marks)%markBytes == 0
@@ -65,7 +66,7 @@ func (s *Store) removeOrphanedMarks(name string) error {
 	return nil
 }
 
-// verifyStaged is verify for a staged blob.
+// verifyStaged compares a staged blob with its checksum, if Sync has recorded one.
 func (s *Store) verifyStaged(name string, e *entry, f *os.File, trust time.Duration) error {
 	s.mu.Lock()
 	sealed := e.sealed

@@ -14,24 +14,27 @@ import (
 
 // Speeds in bytes a second.
 const (
-	// ChunkSpeed is about how fast two nodes cut a blob, and the receiver copies and hashes it. A faster link carries
-	// whole blobs.
+	// ChunkSpeed is roughly how fast two nodes can split a blob into chunks, and the receiver can
+	// copy and hash it. Over a faster link, blobs are downloaded whole.
 	ChunkSpeed = 150e6
-	// slowSpeed is the speed of a link beside which a local copy of a blob costs nothing that matters.
+	// slowSpeed is the link speed below which making a local copy of a blob is negligible compared
+	// with downloading it.
 	slowSpeed = 30e6
 )
 
 const (
-	// chunkRoundTrips is what a transfer by chunks costs in further round trips, with a margin.
+	// chunkRoundTrips is how many extra round trips a chunked transfer costs, with a margin.
 	chunkRoundTrips = 4
 	// minSaving is the least time that chunks must be able to save. Shorter times are mostly noise.
 	minSaving = 10 * time.Millisecond
-	// measuredBytes is about how much of the latest downloads the speed of a link covers.
+	// measuredBytes is roughly how many bytes of the latest downloads go into a link's speed
+	// estimate.
 	measuredBytes = 256 << 20
 
 	maxSenders      = 16
 	maxBlobsOfAHost = 1024
-	// sendersFile follows the name of the directory of the store.
+	// sendersFile is appended to the store's directory path to name the file that lists the slow
+	// hosts.
 	sendersFile = "-senders.json"
 )
 
@@ -47,8 +50,8 @@ type senders struct {
 
 // sender is a host on a slow link.
 type sender struct {
-	Bytes   float64    `json:"bytes"`   // of the latest whole downloads
-	Seconds float64    `json:"seconds"` // that they took
+	Bytes   float64    `json:"bytes"`   // the size of the latest full downloads
+	Seconds float64    `json:"seconds"` // the time that those downloads took
 	Used    time.Time  `json:"used"`
 	Blobs   []sentBlob `json:"blobs"` // the most recently used one last
 
@@ -60,7 +63,8 @@ type sentBlob struct {
 	Size int64  `json:"size"`
 }
 
-// loadSenders reads the file of an earlier store. Without a valid file, the next blobs travel whole.
+// loadSenders reads the slow hosts that an earlier store saved. If the file is missing or invalid,
+// it starts empty, and the next blobs are downloaded whole.
 func loadSenders(path string) *senders {
 	ss := &senders{}
 	ss.file = delayedFile{path: path, encode: ss.encode}
@@ -106,7 +110,7 @@ func (ss *senders) measure(host string, size int64, took time.Duration) {
 	weight := min(1, max(measuredBytes-float64(size), 0)/max(h.Bytes, 1))
 	h.Bytes = weight*h.Bytes + float64(size)
 	h.Seconds = weight*h.Seconds + took.Seconds()
-	h.roundTrip -= h.roundTrip / 4 // so a time that was too long does not prevent its own correction
+	h.roundTrip -= h.roundTrip / 4 // decay, or an estimate that is too high would prevent new measurements
 
 	isFast := h.Seconds < h.Bytes/ChunkSpeed+minSaving.Seconds()
 	if isFast && ss.byHost[host] == nil {
@@ -134,13 +138,14 @@ func (ss *senders) noteRoundTrip(host string, took time.Duration) {
 	if h == nil {
 		return
 	}
-	if h.roundTrip > 0 { // one late answer must not count fully
+	if h.roundTrip > 0 { // limit the effect of a single late response
 		took = min(took, 2*h.roundTrip)
 	}
 	h.roundTrip = took
 }
 
-// note records that a host has a blob.
+// note records that a host has a blob, which can then serve as a base for downloads from that host.
+// It ignores small blobs, and hosts that aren't known to be slow.
 func (ss *senders) note(host, hash string, size int64) {
 	if ss == nil || size < chunk.MinBytes {
 		return
@@ -156,7 +161,7 @@ func (ss *senders) note(host, hash string, size int64) {
 
 	h.Used = time.Now()
 	b := sentBlob{hash, size}
-	if i := slices.Index(h.Blobs, b); i >= 0 { // a new order is not worth a write
+	if i := slices.Index(h.Blobs, b); i >= 0 { // a change of order isn't worth writing the file
 		h.Blobs = append(slices.Delete(h.Blobs, i, i+1), b)
 		return
 	}
@@ -166,7 +171,8 @@ func (ss *senders) note(host, hash string, size int64) {
 	ss.file.changed()
 }
 
-// ask returns the answer of a question about a host, or false if its link is not known as slow.
+// ask calls question with the host's record under the lock, and returns the result. It returns
+// false if the host's link isn't known to be slow.
 func (ss *senders) ask(host string, question func(*sender) bool) bool {
 	if ss == nil {
 		return false

@@ -20,17 +20,19 @@ const Path = "/scagent/v1/blob/"
 // Endings of the URL path of a blob.
 const (
 	marksPath   = "/marks"   // its marks
-	checkedPath = "/checked" // its data, for a node that compares it with marks; see passOn
+	checkedPath = "/checked" // its data, for a peer that compares it with marks (passOn)
 )
 
-// sumHeader has the checksum of the whole blob, in hexadecimal digits.
+// sumHeader is the response header with the checksum of the whole blob, in hexadecimal.
 const sumHeader = "Scagent-Crc32c"
 
-// ServeHTTP answers GET and HEAD requests for a blob, whole or in ranges. The URL has the hash, or the
-// name of a staged blob. The answer has the checksum, except the answer to a GET of a large staged blob:
-// that checksum is computed while the blob is sent, and a later HEAD returns it. The endings marksPath
-// and checkedPath, and those of ServeChunks, select other answers.
-// The answer may be compressed, see package squeeze.
+// ServeHTTP answers GET and HEAD requests for a blob or for ranges of it. The URL path is Path
+// followed by the blob's hash, or by the name of a staged blob. A suffix after that selects another
+// response: marksPath, checkedPath, or one that ServeChunks handles. The response may be compressed
+// (package squeeze).
+//
+// A header of the response contains the blob's checksum. The exception is a GET of a large staged
+// blob: its checksum is computed while the blob is sent, and a later HEAD returns it.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	squeeze.Serve(w, r, func(w http.ResponseWriter) { s.serve(w, r) })
 }

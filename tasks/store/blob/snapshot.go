@@ -18,7 +18,7 @@ type Snapshot struct {
 	paths    map[string]bool
 	removed  []string // paths whose removal waits for Close
 	isSealed bool
-	isBroken bool // see Err
+	isBroken bool // a full disk forced the removal of its files, which Err reports
 }
 
 // Snapshot begins a snapshot. The caller must close it.
@@ -50,7 +50,8 @@ func (snap *Snapshot) addLocked(hash string, e *entry) {
 	}
 }
 
-// Seal returns the paths of the files. Some may not exist: marks are optional, and a download may move to its task.
+// Seal stops adding blobs to the snapshot, and returns the paths of its files. Some may not exist,
+// because marks are optional and a downloaded file may have been moved to a task.
 func (snap *Snapshot) Seal() []string {
 	snap.s.mu.Lock()
 	defer snap.s.mu.Unlock()
@@ -59,7 +60,8 @@ func (snap *Snapshot) Seal() []string {
 	return slices.Collect(maps.Keys(snap.paths))
 }
 
-// Err returns an error if a full disk has needed the space of files that only the snapshot kept.
+// Err returns an error if the snapshot is incomplete, because the disk filled up and files that
+// only the snapshot was keeping had to be removed.
 func (snap *Snapshot) Err() error {
 	snap.s.mu.Lock()
 	defer snap.s.mu.Unlock()
@@ -70,8 +72,9 @@ func (snap *Snapshot) Err() error {
 	return nil
 }
 
-// breakSnapshotsLocked removes the files that only snapshots keep, and returns their bytes. Otherwise a full disk would remove
-// one result after the other, and gain nothing.
+// breakSnapshotsLocked removes the files that only snapshots are keeping, and returns their total
+// size. Without this, a full disk would cause one result after another to be removed without
+// freeing any space.
 func (s *Store) breakSnapshotsLocked() (freed int64) {
 	for _, snap := range s.snapshots {
 		for _, path := range snap.removed {
@@ -102,7 +105,8 @@ func (snap *Snapshot) Close() {
 	}
 }
 
-// deferRemoval reports whether a snapshot needs a file. That snapshot then removes it.
+// deferRemoval reports whether an open snapshot needs the file at path. If so, the snapshot removes
+// the file when it is closed.
 func (s *Store) deferRemoval(path string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

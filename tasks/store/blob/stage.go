@@ -40,7 +40,7 @@ func (s *Store) Stage(path string) (name string, size int64, err error) {
 	})
 }
 
-// StageBytes is Stage for data that is not in a file.
+// StageBytes stores b as a staged blob, as Stage does with a file.
 func (s *Store) StageBytes(b []byte) (name string, size int64, err error) {
 	return s.stage(int64(len(b)), func(to string) error { return os.WriteFile(to, b, 0o600) })
 }
@@ -86,8 +86,9 @@ func (s *Store) addStagedLocked(name string, size int64) *entry {
 	return e
 }
 
-// loadStagedLocked adds a staged blob of a previous Store. No hash can show whether a crash of the machine has
-// damaged it. So it is served only while it is held, and a caller holds it again only if it has called Sync.
+// loadStagedLocked adds a staged blob that a previous Store left. It has no hash that could reveal
+// damage from a machine crash. So it is served only while it is held, and a caller may hold it
+// again only if it had called Sync.
 func (s *Store) loadStagedLocked(name string, f fs.DirEntry) error {
 	st, err := f.Info()
 	if err != nil {
@@ -97,7 +98,7 @@ func (s *Store) loadStagedLocked(name string, f fs.DirEntry) error {
 	e := s.addStagedLocked(name, st.Size())
 	s.loadMarksLocked(name, e)
 	s.startGraceLocked(name, e)
-	e.since = time.Time{} // Release removes it
+	e.since = time.Time{} // so that Release removes it at once
 	return nil
 }
 

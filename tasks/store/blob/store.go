@@ -28,23 +28,23 @@ import (
 
 // Prefixes and suffixes of file names in the directory.
 const (
-	incoming      = "incoming-" // incomplete
-	staged        = "staged-"   // see Stage
-	marksOfStaged = "marks-"    // see seal
-	cached        = "-cached"   // fetched
-	program       = "-program"  // before cached: a file of a snapshot
+	incoming      = "incoming-" // an incomplete blob
+	staged        = "staged-"   // a blob from Stage
+	marksOfStaged = "marks-"    // the marks of a staged blob, written by seal
+	cached        = "-cached"   // a fetched blob
+	program       = "-program"  // a file of a snapshot; precedes the suffix cached
 )
 
 var (
-	// ErrNotFound: the store has no blob with that hash.
+	// ErrNotFound means that the store has no blob with that hash.
 	ErrNotFound = taskerr.ErrBlobNotFound
-	// ErrTooLarge: the blob exceeds the limit.
+	// ErrTooLarge means that the blob exceeds the size limit.
 	ErrTooLarge = taskerr.ErrBlobTooLarge
-	// ErrFull: the disk is full. The incomplete blob was removed.
+	// ErrFull means that the disk is full. The incomplete blob was removed.
 	ErrFull = taskerr.ErrStoreFull
-	// ErrCorrupt: the data does not have the expected hash, checksum or size.
+	// ErrCorrupt means that the data does not have the expected hash, checksum or size.
 	ErrCorrupt = taskerr.ErrBlobCorrupt
-	// ErrClosed: the store is closed.
+	// ErrClosed means that the store is closed.
 	ErrClosed = taskerr.ErrStoreClosed
 )
 
@@ -56,39 +56,39 @@ type Store struct {
 	dir    string
 	grace  time.Duration
 	budget *budget.Budget // removes the fetched blobs that nobody holds
-	// create creates a temporary file, unlink removes a file; tests replace them.
+	// create creates a temporary file, and unlink removes a file. Tests replace them.
 	create   func(dir, pattern string) (*os.File, error)
 	unlink   func(path string) error
-	makeRoom func(bytes int64) bool  // see SetRoom; nil if no space can be freed
-	repair   func(hash string) error // see SetRepair; nil if damaged blobs are removed
+	makeRoom func(bytes int64) bool  // set by SetRoom; nil if no space can be freed
+	repair   func(hash string) error // set by SetRepair; nil if damaged blobs are removed
 
 	freeBytes func(dir string) int64  // tests replace it
 	syncFile  func(path string) error // tests replace it
-	syncDir   func(path string) error // likewise
+	syncDir   func(path string) error // tests replace it
 
-	links squeeze.Links // to the senders of downloads
+	links squeeze.Links // compression state of the links to senders
 
 	fallbacks *fallback.Log // nil without SetFallbacks
 
 	lostTrials sync.Map // lostTrial by host
 
 	senders  *senders   // nil without UseChunks
-	families *families  // likewise
+	families *families  // nil without UseChunks
 	kept     *keptBases // nil without KeepBases
 	indexes  indexes
-	lists    sync.Map // *description by descriptionKey: those that are being computed, or were computed within listTime
+	lists    sync.Map // *description by descriptionKey, while being computed and for listTime afterwards
 
-	expectsSync  atomic.Bool                   // see ExpectSync
+	expectsSync  atomic.Bool                   // set by ExpectSync
 	startWriting func(f *os.File, at, n int64) // tests replace it
 
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
-	blobs    map[string]*entry    // by hash; the part of a broken download has incoming before its name
-	lastN    uint64               // the highest N in the name of a file, see the package comment
-	fetched  int                  // downloads
+	blobs    map[string]*entry    // by hash; a partial download's key is its name with the prefix incoming
+	lastN    uint64               // the highest N used in a file name of the form HASH-N
+	fetched  int                  // the number of downloads that Fetch has started
 	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
 	fetching map[string]*transfer // by hash
-	damaged  map[string]bool      // hashes of blobs that were found damaged, and have not arrived again
+	damaged  map[string]bool      // hashes of blobs that were found damaged, and haven't been stored again
 	removing []string             // paths from removeLaterLocked that may still exist
 	removed  *sync.Cond           // on mu; signals that removing is empty, or that trimming has ended
 
@@ -97,55 +97,55 @@ type Store struct {
 
 	unusedBytes int64 // total size of the blobs in unused
 	trimDue     bool  // a blob has become unused since the last check of the budget
-	trimming    bool  // the goroutine of trim exists
+	trimming    bool  // the trim goroutine is running
 
-	ctx     context.Context // ends with Close, under mu
+	ctx     context.Context // cancelled by Close, while holding mu
 	stop    context.CancelFunc
 	wg      sync.WaitGroup // background hashing
 	filling sync.Mutex     // held while a cache copy is made, so that there is one at a time
 }
 
-// entry is a blob. Store.mu guards its fields.
+// entry is the store's record of one blob. Store.mu guards its fields.
 type entry struct {
 	path     string // constant
 	size     int64  // constant
 	holds    int
 	puts     int                    // calls of Put without a Withdraw; they expire after Grace
-	since    time.Time              // last arrival
-	expiry   *time.Timer            // fires Grace after that; nil if the blob is cached or staged
-	cached   bool                   // fetched: it stays while the cache has space
+	since    time.Time              // when the blob was last stored
+	expiry   *time.Timer            // fires at since plus Grace; nil if the blob is cached or staged
+	cached   bool                   // it is in the cache, and stays while there is space
 	unused   *list.Element          // its element of Store.unused, or nil
 	verified bool                   // the contents match the hash
-	staged   bool                   // constant: it has a random name, see Stage
-	source   string                 // constant: host that an unverified blob came from; empty: a previous agent
+	staged   bool                   // constant; Stage added it under a random name
+	source   string                 // constant; the host that an unverified blob came from, or empty if a previous agent left it
 	marks    func() ([]byte, error) // returns the marks; set once the blob is verified
 	passed   bool                   // a reader without a hold has opened the file, so no task may change it
-	damaged  bool                   // it waits for repair, see SetRepair
+	damaged  bool                   // it is waiting for the function set by SetRepair to replace it
 
-	kind    budget.Kind // of a cached blob; empty: an input
-	label   string      // see Held.SetLabel
-	kin     *Kin        // of a staged blob, see Relate; may be nil
-	lastUse time.Time   // the last change of its holds
+	kind    budget.Kind // the kind of a cached blob; empty means budget.Input
+	label   string      // set by SetLabel, for the list of cache entries
+	kin     *Kin        // set by Relate for a staged blob; may be nil
+	lastUse time.Time   // when its hold count last changed
 
-	isRetained bool // it was put, and enters the cache when it expires; see PutRetained
+	isRetained bool // it came from PutRetained, and enters the cache when it expires
 
-	pins       int  // the holds of HoldTemp
-	freshHolds int  // the holds for FreshTime
-	lent       bool // a task got a hard link to the file, see lend
-	wasLinked  bool // a task has had such a link, and may have changed the file; see vouch.go
-	isMovable  bool // it is verified, but only because its sender has vouched for it; see MoveTo
+	pins       int  // how many of the holds are from HoldTemp
+	freshHolds int  // how many of the holds end after FreshTime
+	lent       bool // lend gave a task a hard link to the file
+	wasLinked  bool // a task has had a hard link and may have changed the file, so the store won't vouch for it
+	isMovable  bool // it is verified only because its sender vouched for it, so MoveTo may move it
 
-	isEvicted bool // it goes with its last hold
-	evictions int  // each has ended the fresh holds before it
+	isEvicted bool // it is removed when its last hold is released
+	evictions int  // counts EvictWhenUnused calls, each of which cancels the earlier fresh holds
 
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
-	sealed    bool // it is staged, and its marks are in a file, see seal
+	sealed    bool // it is staged, and seal has written its marks to a file
 
 	isSynced atomic.Bool // the file and its name are on the disk
 
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 	compared  comparison // guarded by verifying
-	hashed    comparison // likewise; the last one that established the hash
+	hashed    comparison // guarded by verifying; the last comparison that confirmed the hash
 }
 
 // Open returns the Store of a directory, which it creates if needed with mode 0700. The fetched blobs that nobody holds
@@ -154,7 +154,7 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 	return OpenWithBudget(dir, budget.New(budget.Config{Dir: dir, Bytes: cacheBytes}))
 }
 
-// OpenWithBudget is Open for a cache that shares a budget with others.
+// OpenWithBudget opens a Store like Open, but its cache shares the budget b with other caches.
 func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s := &Store{
 		dir:      dir,
@@ -300,7 +300,7 @@ func (s *Store) Get(hash string) (*os.File, int64, error) {
 func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error) {
 	s.mu.Lock()
 	e := s.blobs[hash]
-	missing := e == nil || e.staged && e.holds == 0 // see loadStagedLocked
+	missing := e == nil || e.staged && e.holds == 0 // a previous Store's staged blob is served only while held
 	if !missing {
 		e.passed = true
 	}

@@ -14,8 +14,9 @@ import (
 	"sync/atomic"
 )
 
-// A mark is the checksum and the hash of the beginning of a blob. A blob has one for the end of each
-// whole chunk, and a last one for its own end. So one pass computes the marks and the hash.
+// A mark is the checksum and the hash of a blob's data up to some offset. A blob has one mark at
+// the end of each whole chunk, and a last one at its own end. So a single pass computes both the
+// marks and the blob's hash.
 const (
 	chunkBytes = 4 << 20
 	markBytes  = crc32.Size + sha256.Size
@@ -25,16 +26,16 @@ const (
 // hash (SHA-256), which also detects forgery but takes 15 times as long.
 type sums struct {
 	prefix        // all data so far
-	marks  []byte // of its whole chunks
+	marks  []byte // the marks of the whole chunks so far
 
-	want     []byte           // the marks of the sender; nil: the data is not checked
+	want     []byte           // the sender's marks, or nil if the data is not checked
 	compared int              // how many bytes of each mark must match
 	good     prefix           // the data up to the last mark that matched
 	matched  func(size int64) // is called when a mark has matched
 	bad      atomic.Bool      // a mark did not match
 }
 
-// prefix has the sums of the beginning of a blob.
+// prefix contains the checksum and the hash of the first size bytes of a blob.
 type prefix struct {
 	size int64
 	crc  uint32
@@ -58,7 +59,8 @@ func (p prefix) clone() prefix {
 	return p
 }
 
-// mark returns the mark of the data. A hash that is not computed is zero.
+// mark returns the mark for the data so far. If no hash is being computed, the hash in the mark is
+// zero.
 func (p prefix) mark() []byte {
 	m := binary.BigEndian.AppendUint32(make([]byte, 0, markBytes), p.crc)
 	if p.sha != nil {
@@ -72,7 +74,8 @@ func wholeSum(marks []byte) []byte { return marks[len(marks)-markBytes:][:crc32.
 
 func (p prefix) hash() string { return hex.EncodeToString(p.sha.Sum(nil)) }
 
-// add adds data. After a mark that did not match, it does nothing until rewind.
+// add feeds b into the sums, and checks the mark of each completed chunk. Once a mark has failed to
+// match, it ignores data until rewind is called.
 func (s *sums) add(b []byte) {
 	for len(b) > 0 && !s.bad.Load() {
 		n := min(len(b), int(chunkBytes-s.size%chunkBytes))

@@ -47,13 +47,15 @@ func (s *Store) syncAlone(hash string, e *entry) error {
 	if e.staged {
 		s.seal(hash, e)
 	}
-	return s.syncDir(s.dir) // the directory has the name of the file
+	return s.syncDir(s.dir) // makes the file's name durable
 }
 
-// maxGroupedBytes keeps a large file from delaying the syncs of small ones.
+// maxGroupedBytes is the size of the largest blob that is synced in a group, so that a large file
+// doesn't delay small ones.
 const maxGroupedBytes = 16 << 20
 
-// syncGroup has the files that have come while the group before it was synced.
+// syncGroup is a batch of files that are synced together. It collects the files that come in while
+// the previous group is being synced.
 type syncGroup struct {
 	paths    []string // Store.mu guards this and hasBegun
 	hasBegun bool

@@ -14,12 +14,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// FreshTime is how long a blob of KeepTemp is held after its arrival and after Open, unless the disk is full. Its users
-// have that time for HoldTemp.
+// FreshTime is how long a blob from KeepTemp is held after it is stored and after Open, unless the
+// disk is full. This gives its users time to call HoldTemp.
 const FreshTime = 2 * time.Minute
 
-// tempMarker begins the name of a file with the label of a blob of KeepTemp. The hash follows. The blob has the usual
-// name, so that earlier versions manage it as a part of their cache.
+// tempMarker, followed by a hash, names the file that marks a blob from KeepTemp and contains its
+// label. The blob itself has the usual file name, so that earlier versions manage it as part of
+// their cache.
 const tempMarker = "temp-"
 
 // KeepTemp adds a regular file to the cache as the only copy of a blob, which only the budget removes. It moves the file
@@ -45,7 +46,8 @@ func (s *Store) markTemp(hash string) {
 	}
 }
 
-// adopt is put for a file. It copies a file of another file system, and one that could be changed by another name.
+// adopt stores the file at path by moving it into the store. It copies the file instead if it is on
+// another file system, or has other hard links through which it could be changed.
 func (s *Store) adopt(ctx context.Context, path string, e *entry) (hash string, size int64, err error) {
 	st, err := os.Lstat(path)
 	if err != nil {
@@ -57,7 +59,8 @@ func (s *Store) adopt(ctx context.Context, path string, e *entry) (hash string, 
 	return s.moveIn(ctx, path, st, e)
 }
 
-// moveIn is put for a regular file, which it renames if it can.
+// moveIn stores the regular file at path by renaming it into the store. If the rename fails, it
+// copies the file.
 func (s *Store) moveIn(ctx context.Context, path string, st fs.FileInfo, e *entry) (hash string, size int64, err error) {
 	in, err := s.begin("")
 	if err != nil {
@@ -97,7 +100,7 @@ func (s *Store) putFile(ctx context.Context, path string, size int64, e *entry) 
 
 func (s *Store) tempMarkerOf(hash string) string { return filepath.Join(s.dir, tempMarker+hash) }
 
-// markTempLocked makes e a blob of KeepTemp, and holds it for FreshTime.
+// markTempLocked marks e as a temporary file (see KeepTemp), and holds it for FreshTime.
 func (s *Store) markTempLocked(hash string, e *entry) {
 	s.holdLocked(hash, e, 1) // first, because the kind changes diskBytes
 	e.kind = budget.Temp
@@ -120,7 +123,8 @@ func (s *Store) markTempLocked(hash string, e *entry) {
 	})
 }
 
-// loadTempMarkersLocked marks the blobs that a previous Store has marked.
+// loadTempMarkersLocked restores the temporary files of a previous Store from their marker files,
+// and removes markers whose blobs are gone.
 func (s *Store) loadTempMarkersLocked(files []fs.DirEntry) {
 	for _, f := range files {
 		hash, isMarker := strings.CutPrefix(f.Name(), tempMarker)
@@ -129,7 +133,7 @@ func (s *Store) loadTempMarkersLocked(files []fs.DirEntry) {
 		}
 
 		if e := s.blobs[hash]; e != nil {
-			label, _ := os.ReadFile(s.tempMarkerOf(hash)) // a blob needs none
+			label, _ := os.ReadFile(s.tempMarkerOf(hash)) // the label is optional
 			e.label = string(label)
 			s.markTempLocked(hash, e)
 		} else {
@@ -138,7 +142,7 @@ func (s *Store) loadTempMarkersLocked(files []fs.DirEntry) {
 	}
 }
 
-// HoldTemp holds the blobs of KeepTemp that have one of the hashes, until release is called.
+// HoldTemp holds every blob from KeepTemp whose hash is in hashes, until release is called.
 func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +158,8 @@ func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
 	return func() { s.unpin(held) }
 }
 
-// HoldsTemp reports whether a blob of KeepTemp is fresh, or held by HoldTemp.
+// HoldsTemp reports whether any blob from KeepTemp is still within its FreshTime, or is held by
+// HoldTemp.
 func (s *Store) HoldsTemp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -180,8 +185,9 @@ func (s *Store) unpin(held map[string]*entry) {
 	}
 }
 
-// Verify compares the blob with its hash, unless that has happened or a trusted node has vouched for it. It is for a caller
-// that has the hash from another node than the blob. Afterwards MoveTo prefers a copy, so the blob stays in the cache.
+// Verify compares the blob with its hash, unless that has already been done or a trusted node has
+// vouched for it. Use it when the hash and the blob came from different nodes. Afterwards MoveTo
+// prefers a copy, so the blob stays in the cache.
 func (h *Held) Verify() error {
 	h.s.mu.Lock()
 	h.e.isMovable = false

@@ -13,7 +13,8 @@ import (
 // A value with a single reader needs no hash: no other blob shares its contents, and no peer supplies them. Such a blob has a
 // random name, and is compared only with its checksums.
 
-// unhashedPrefix is too long for any content to have such a hash.
+// unhashedPrefix starts the name of every blob that has no hash. It is too long for a real hash to
+// start with it.
 const unhashedPrefix = "ba5e0000000000000000"
 
 // NewUnhashedName returns a random name that looks like a hash.
@@ -28,7 +29,8 @@ func IsUnhashed(name string) bool { return strings.HasPrefix(name, unhashedPrefi
 
 type withoutHashKey struct{}
 
-// WithoutHash is AsValue for a value that no task will name. Receive and TakeStaged then return an unhashed name.
+// WithoutHash returns a context like AsValue, for a value that no task will refer to. Receive and
+// TakeStaged then skip hashing, and return a name from NewUnhashedName.
 func WithoutHash(ctx context.Context) context.Context {
 	return context.WithValue(AsValue(ctx), withoutHashKey{}, true)
 }
@@ -43,15 +45,16 @@ func (s *sums) nameForStore() string {
 	return s.hash()
 }
 
-// trustUnhashed accepts a blob of WithoutHash from a previous agent. A crash of the machine may have damaged it, but has
-// ended its reader too.
+// trustUnhashed marks an unhashed blob that a previous agent left as verified. A machine crash may
+// have damaged it, but would also have ended its only reader.
 func (s *Store) trustUnhashed(e *entry) {
 	e.verified = true
 	e.marks = sync.OnceValues(func() ([]byte, error) { return s.marksOf(e.path) })
 }
 
-// KeepUnhashed is KeepTemp for size bytes of r, under a name from NewUnhashedName. It asks for no room on a full disk, because
-// the budget would wait for the end of the process that writes r.
+// KeepUnhashed stores size bytes from r as a temporary file like KeepTemp, under a name from
+// NewUnhashedName. It doesn't try to free space on a full disk, because the budget would wait for
+// the process that writes r to end.
 func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
 	f, err := s.create(s.dir, incoming)
 	if err != nil {
@@ -77,7 +80,8 @@ func (s *Store) KeepUnhashed(name string, r io.Reader, size int64) error {
 	return nil
 }
 
-// fetchUnhashed completes the download of t from its sender alone.
+// fetchUnhashed downloads a blob that has no hash, and compares it only with its checksums. It uses
+// no peers or bases.
 func (d *download) fetchUnhashed(ctx context.Context, t *transfer) (*entry, error) {
 	if err := d.askMarks(ctx); err != nil {
 		return nil, err

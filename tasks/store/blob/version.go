@@ -11,9 +11,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
-// FetchVersion downloads a new version of the blobs with the hashes earlier, and holds it once. Only the chunks that
-// these lack travel, whatever the speed of the link. The sender must be allowed to read them. The blob is compared with
-// its hash, and is not for the cache: Discard removes it. Errors are those of Fetch.
+// FetchVersion downloads a blob that is a new version of stored blobs, and holds it once. earlier
+// lists the hashes of those blobs, which the sender must be allowed to read. Only the chunks that
+// they lack are downloaded, whatever the speed of the link.
+//
+// The blob is compared with its hash. It doesn't enter the cache, and Discard removes it.
+// FetchVersion returns the same errors as Fetch.
 func (s *Store) FetchVersion(ctx context.Context, client *http.Client, from, hash string, size int64, earlier []string) (err error) {
 	if !tasks.IsHash(hash) || size < 0 {
 		return fmt.Errorf("blob %.64q of %d bytes: invalid hash or size", hash, size)
@@ -67,7 +70,8 @@ func (s *Store) holdIntact(hash string) bool {
 	return s.Hold(hash) == nil
 }
 
-// ensureRoom returns ErrFull unless the disk has n free bytes, or gets them. It saves a download that would fill the disk.
+// ensureRoom makes sure that the disk has n free bytes, freeing space if necessary, or returns
+// ErrFull. This avoids starting a download that would fill the disk.
 func (s *Store) ensureRoom(n int64) error {
 	for s.freeBytes(s.dir) < n {
 		if made := s.roomFor(n); !made {
@@ -77,7 +81,8 @@ func (s *Store) ensureRoom(n int64) error {
 	return nil
 }
 
-// planVersion returns the assembly of the blob from earlier versions, or nil if it should travel whole.
+// planVersion plans how to build the blob from its earlier versions. It returns nil if the whole
+// blob should be downloaded.
 func (d *download) planVersion(ctx context.Context, earlier []string) *assembly {
 	var candidates []sentBlob
 	for _, hash := range earlier {

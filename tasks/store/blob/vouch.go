@@ -11,9 +11,10 @@ import (
 	"os"
 )
 
-// This file lets a download skip the hash. A node vouches for data that it knows to match its hash, and for data that it is
-// receiving from a node that vouches for it. The receiver believes that only over a connection that Bulk.Trusts, and then
-// compares the checksums alone. A checksum is easy to forge, so one byte from any other source makes it hash the whole blob.
+// This file lets a download skip hashing. A node vouches for data that it knows to match its hash,
+// and for data that it is receiving from a node that vouches for it. The receiver believes this
+// only on a connection that Bulk.Trusts accepts, and then compares only the checksums. A checksum
+// is easy to forge, so a single byte from any other source makes the receiver hash the whole blob.
 
 // vouchHeader in a request asks the node to vouch for its answer. In the answer, it says that the node does.
 const vouchHeader = "Scagent-Vouch"
@@ -35,7 +36,7 @@ func endWithHash(marks []byte, hash string) bool {
 // vouchesLocked reports whether the store vouches for a complete blob.
 func (e *entry) vouchesLocked() bool { return e.verified && !e.staged && !e.wasLinked }
 
-// vouchesFor reports whether the store vouches for all that the file of t has ever contained.
+// vouchesFor reports whether the store vouches for all data that t's file has ever contained.
 func (s *Store) vouchesFor(t *transfer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,14 +74,16 @@ func (d *download) doubt() error {
 	return nil
 }
 
-// vouchedFile reads the file of a transfer for an answer that vouches for it. It fails once the store no longer does.
+// vouchedFile reads a transfer's file for a response in which the store vouches for the data. Read
+// fails once the store no longer vouches for it.
 type vouchedFile struct {
 	s *Store
 	t *transfer
 	f *os.File
 }
 
-// Read checks after reading, because a download may replace the end of its file.
+// Read checks that the store still vouches after reading rather than before, because a download may
+// replace the end of its file.
 func (v vouchedFile) Read(p []byte) (int, error) {
 	n, err := v.f.Read(p)
 	if !v.s.vouchesFor(v.t) {

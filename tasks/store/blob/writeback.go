@@ -19,14 +19,15 @@ type writeback struct {
 	start func(f *os.File, at, n int64) // constant
 	f     *os.File                      // constant
 
-	size    atomic.Int64 // of the file
+	size    atomic.Int64 // the current size of the file
 	running atomic.Bool
 	stopped atomic.Bool
-	handed  int64 // belongs to the goroutine that has set running
+	handed  int64 // bytes handed to the disk; owned by the goroutine that set running
 	wg      sync.WaitGroup
 }
 
-// newWriteback returns nil unless the store expects a Sync of the blob.
+// newWriteback returns a writeback for the incoming file if the store expects the blob to be
+// synced, and nil otherwise.
 func (in *inbound) newWriteback() *writeback {
 	if !in.original || !in.s.expectsSync.Load() {
 		return nil
@@ -46,7 +47,8 @@ func (w *writeback) grow(size int64) {
 	}
 }
 
-// run hands over the complete ranges. A range that it misses is left to the next run, or to Sync.
+// run starts writing each complete range of writebackBytes to disk. A range that it misses is left
+// to the next run, or to Sync.
 func (w *writeback) run() {
 	defer w.running.Store(false)
 	for w.handed+writebackBytes <= w.size.Load() && !w.stopped.Load() {
@@ -55,7 +57,7 @@ func (w *writeback) run() {
 	}
 }
 
-// stop returns when the file is no longer used.
+// stop ends the writeback, and waits until it no longer uses the file.
 func (w *writeback) stop() {
 	if w != nil {
 		w.stopped.Store(true)

@@ -1,7 +1,11 @@
-// Package block keeps the blocks of map -pipe in memory. It is no part of the stable API.
+// Package block keeps the input blocks of map -pipe in memory.
 //
-// One task reads a block, and no job with blocks outlasts its agent. So a block needs neither a file nor a hash. Its name looks like
-// that of a blob, and has a prefix, its CRC-32C and a random part.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
+//
+// Only one task reads a block, and a job that uses blocks never outlives its agent. So a block
+// needs neither a file nor a hash. Its name looks like a blob's hash, and consists of a fixed
+// prefix, the block's CRC-32C and a random part.
 package block
 
 import (
@@ -16,20 +20,21 @@ import (
 )
 
 const (
-	// MaxBytes bounds a block. A larger one is a blob, whose broken transfer continues.
+	// MaxBytes is the maximum size of a block. Larger data is stored as a blob, whose transfer can
+	// resume after a break.
 	MaxBytes = 4 << 20
 
 	// maxTotalBytes limits the memory for all blocks of an agent. Further blocks are stored as files.
 	maxTotalBytes = 128 << 20
 
-	// grace is how long a block stays without a hold, unless it is dropped.
+	// grace is how long a new block is kept even if nobody holds it, unless Drop is called.
 	grace = 10 * time.Minute
 
-	// namePrefix is too long for any content to have such a hash.
+	// namePrefix starts the name of every block. It is too long for a real hash to start with it.
 	namePrefix = "b10c00000000000000000000"
 )
 
-// IsName reports whether the name of a content is that of a block.
+// IsName reports whether name refers to a block rather than a blob.
 func IsName(name string) bool { return strings.HasPrefix(name, namePrefix) }
 
 func prefixFor(data []byte) string {
@@ -43,10 +48,11 @@ func NewName(data []byte) string {
 	return prefixFor(data) + hex.EncodeToString(random[:])
 }
 
-// Matches reports whether data has the checksum in a name.
+// Matches reports whether data matches the checksum that is embedded in name.
 func Matches(name string, data []byte) bool { return strings.HasPrefix(name, prefixFor(data)) }
 
-// Store has blocks by name. The zero value is empty, and safe for concurrent use.
+// Store keeps blocks in memory by name. The zero value is an empty Store. It is safe for concurrent
+// use.
 type Store struct {
 	mu     sync.Mutex
 	blocks map[string]*block
@@ -60,7 +66,8 @@ type block struct {
 	expiry *time.Timer // nil after Drop
 }
 
-// Add stores constant data if there is room, and reports whether the Store has it.
+// Add stores data under name if it fits within the size limits, and reports whether the Store now
+// has the block. The caller must not change data afterwards.
 func (s *Store) Add(name string, data []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +90,8 @@ func (s *Store) Get(name string) (data []byte, found bool) {
 	return data, found
 }
 
-// Hash returns the SHA-256 of a block, for WithHash. For a missing block it returns the name.
+// Hash returns the hex SHA-256 of a block, and remembers it so that WithHash can find the block. If
+// there is no such block, it returns name.
 func (s *Store) Hash(name string) string {
 	data, found := s.Get(name)
 	if !found {

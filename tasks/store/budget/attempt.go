@@ -5,25 +5,26 @@ import (
 	"time"
 )
 
-// Attempt is a running attempt of a task, as the budget sees it.
+// Attempt is the budget's record of one running execution of a task.
 type Attempt struct {
 	// constant
 	b           *Budget
-	run         *run // nil unless further tasks of its run may follow
+	run         *run // nil unless more tasks of the same job may follow
 	began       time.Time
 	freedBefore int64
 
 	// guarded by Budget.mu
-	releases []func() // see ReleaseAfterRun
-	atEnd    []func() // see ReleaseAtEnd
+	releases []func() // added by ReleaseAfterRun
+	atEnd    []func() // added by ReleaseAtEnd
 	ended    bool
-	sawFull  bool // see NoteFailure
+	sawFull  bool // NoteFailure found the disk full
 }
 
 type attemptKey struct{}
 
-// Begin notes the start of an attempt, and returns the context for its runner. id is zero unless further tasks of the
-// run may follow. The caller must call End. b must not be nil.
+// Begin records the start of an attempt, and returns the context to pass to its runner. id
+// identifies the task's run (job) if more of its tasks may follow, and is zero otherwise. The
+// caller must call End. b must not be nil.
 func (b *Budget) Begin(ctx context.Context, id RunID) (context.Context, *Attempt) {
 	a := &Attempt{b: b, began: time.Now(), freedBefore: b.freed.Load()}
 
@@ -43,8 +44,8 @@ func attemptOf(ctx context.Context) *Attempt {
 	return a
 }
 
-// ReleaseAtEnd calls release when the attempt of ctx has ended, and not earlier for a full disk. Without an attempt,
-// it calls release at once.
+// ReleaseAtEnd calls release when the attempt in ctx ends. Even a full disk doesn't make that
+// happen earlier. If ctx has no attempt, it calls release at once.
 func ReleaseAtEnd(ctx context.Context, release func()) {
 	a := attemptOf(ctx)
 	if a == nil {

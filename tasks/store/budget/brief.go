@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// briefHolds has the holds of ReleaseAfter.
+// briefHolds tracks the pending releases of ReleaseAfter.
 type briefHolds struct {
 	mu       sync.Mutex
 	releases map[*time.Timer]func()
 }
 
-// ReleaseAfter takes over the hold of an entry that may be needed soon. It calls release after d, or earlier for a full
-// disk and for Clear. So the entry outlasts Trim, whatever its size. The caller may hold the lock of its cache.
+// ReleaseAfter takes over a hold on an entry that may be needed soon, which protects the entry from
+// Trim however large it is. It calls release after d, or earlier if the disk is full or Clear is
+// called. The caller may hold its cache's lock.
 func (b *Budget) ReleaseAfter(d time.Duration, release func()) {
 	if b == nil {
 		time.AfterFunc(d, release)

@@ -11,12 +11,13 @@ import (
 type Config struct {
 	// Dir is a directory on the disk of the caches.
 	Dir string
-	// Bytes limits the size of the unused entries. Negative: a quarter of the disk, and at most half of the space that
-	// is free without them.
+	// Bytes limits the total size of the unused entries. If it is negative, the limit is a quarter
+	// of the disk, but at most half of the space that would be free without those entries.
 	Bytes int64
-	// Watch has the free space checked while attempts run.
+	// Watch enables checking the free space while attempts run.
 	Watch bool
-	// Measure describes the disk of a directory. Default: the system's answer.
+	// Measure returns the size and free space of dir's disk. By default, the operating system is
+	// asked.
 	Measure func(dir string) Disk
 }
 
@@ -31,21 +32,21 @@ type Budget struct {
 
 	evicting sync.Mutex   // held while entries are chosen and removed
 	trimDue  atomic.Bool  // Trim was called while evicting was held
-	freed    atomic.Int64 // bytes since New
+	freed    atomic.Int64 // bytes freed since New
 
-	// mu guards the fields below. It is not held over a call of a cache.
+	// mu guards the fields below. It is not held while calling a cache.
 	mu        sync.Mutex
 	caches    []Cache
 	surpluses []Surplus
-	endIdle   func() // see SetIdleProcesses
+	endIdle   func() // set by SetIdleProcesses
 	runs      map[RunID]*run
-	running   int       // attempts
-	watching  bool      // the goroutine of watch exists
+	running   int       // the number of running attempts
+	watching  bool      // the watch goroutine is running
 	tightAt   time.Time // when watch last saw less than tightBytes
 	relief    relief
 	closed    bool
 
-	trimTimer *time.Timer // see planTrim; nil: no call is planned
+	trimTimer *time.Timer // set by planTrim; nil if no Trim is planned
 	trimAt    time.Time
 }
 
@@ -107,7 +108,7 @@ func (b *Budget) UnusedBytes() (bytes int64) {
 // Entries returns the entries of all caches, the least recently used one first.
 func (b *Budget) Entries() (entries []Entry) {
 	for _, it := range b.items() {
-		it.InUse = it.InUse && !it.Brief // Clear removes it
+		it.InUse = it.InUse && !it.Brief // Clear can remove an entry that is only held briefly
 		entries = append(entries, it.Entry)
 	}
 

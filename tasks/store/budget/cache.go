@@ -24,13 +24,14 @@ const (
 type Entry struct {
 	Kind    Kind
 	Key     string // for Cache.Remove; never shown
-	Label   string // for people; it has no hash and no credential, and may be empty
+	Label   string // for display; contains no hash or credential, and may be empty
 	Bytes   int64
 	LastUse time.Time
 	InUse   bool
-	Brief   bool // only holds of ReleaseAfter keep it in use
+	Brief   bool // it is in use only because of ReleaseAfter
 
-	// StaysUntil is the time before which the limit does not remove the entry. A full disk and Clear do.
+	// StaysUntil protects the entry from the size limit until the given time. A full disk or Clear
+	// can still remove it.
 	StaysUntil time.Time
 }
 

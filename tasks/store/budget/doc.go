@@ -1,31 +1,40 @@
-// Package budget decides which entries of an agent's caches stay on its disk. It is not part of the stable API.
+// Package budget limits the disk space that an agent's caches use together, and decides which
+// entries to evict.
 //
-// Each Cache knows its entries and how to remove one. The Budget sees the entries of all caches, and removes the least
-// recently used one first. It never removes an entry that is in use, and such an entry does not count.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// Trim keeps the unused entries within the limit. MakeRoom removes further ones when the disk is full.
+// Each Cache can list its entries and remove one. The Budget sees the entries of all caches, and
+// removes the least recently used first. Entries that are in use are never removed, and don't count
+// towards the limit.
+//
+// Trim keeps the unused entries within the limit. MakeRoom removes more of them when the disk is
+// full.
 //
 // # Attempts
 //
-// A worker calls Begin for each attempt that may use the disk. Its context then carries the Attempt to the caches.
+// A worker calls Begin for each attempt (one execution of a task) that may use the disk. The
+// returned context carries the Attempt to the caches.
 //
-//   - A cache passes its holds to ReleaseAfterRun. So what the tasks of a run share stays in use between them, whatever
-//     its size (run.go).
-//   - The writes of a program cannot wait for room. So the Budget checks the free space while attempts run, and helps
-//     to decide whether a failure came from a full disk (pressure.go).
+//   - A cache hands its holds on entries to ReleaseAfterRun. Entries that the tasks of one job (a
+//     run) share then stay in use between those tasks, however large they are (run.go).
+//   - A program's writes can't wait for space to be freed. So the Budget watches the free space
+//     while attempts run, and helps to decide whether a full disk caused a failure (pressure.go).
 //
 // # Failures for lack of space
 //
-// A program has failed for lack of space in any of these cases:
+// A program is considered to have failed for lack of space in any of these cases:
 //
 //   - The disk is full when it fails.
-//   - Entries were removed in its last 2 s to keep space free, which may hide a full disk.
-//   - It reports "No space left on device" on standard error, and less than 1 GiB was free while it ran.
+//   - Entries were removed to keep space free during its last 2 s, which may hide a full disk.
+//   - It reports "No space left on device" on standard error, and less than 1 GiB was free while it
+//     ran.
 //
 // # Work directories
 //
-// Idle work directories are entries too (package laidout). One is removed if a process that has started since its task
-// began still uses it. If the worker may not inspect a new process, it moves the files to new directories, and drops
-// those that are open for writing. The worker trusts change times only if a trial with a memory map succeeds (package
+// Idle work directories are entries too (package laidout). Such a directory is removed if it is
+// still in use by a process that started after its task began. If the worker isn't allowed to
+// inspect a new process, it moves the files to new directories, and drops the files that are open
+// for writing. The worker trusts change times only if a test with a memory map succeeds (package
 // changes).
 package budget

@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// With more than manyEntries, Trim removes a further fraction of the limit. Otherwise a full cache would list and
-// sort all its entries for each new one.
+// If there are more than manyEntries, Trim frees an extra 1/slackDivisor of the limit. Otherwise a
+// full cache would list and sort all its entries for each new one.
 const (
 	manyEntries  = 256
 	slackDivisor = 64
 )
 
-// Trim removes unused entries until they are within the limit. A cache calls it when an entry has arrived or has become
-// unused. It is cheap while there is room. If another call is removing entries, that call does the work.
+// Trim removes unused entries until they are within the limit. A cache calls it when an entry is
+// added or becomes unused. It is cheap while the limit isn't exceeded. If another call is already
+// removing entries, Trim leaves the work to that call.
 func (b *Budget) Trim() {
 	if b.Exceeded() {
 		b.trimDue.Store(true)
@@ -24,18 +25,20 @@ func (b *Budget) Trim() {
 func (b *Budget) trimIfDue() {
 	for b.trimDue.Load() && b.evicting.TryLock() {
 		b.trimDue.Store(false)
-		if removed := b.trimOnce(); removed && b.Exceeded() { // an entry may have held others
+		if removed := b.trimOnce(); removed && b.Exceeded() { // removing an entry may have released others
 			b.trimDue.Store(true)
 		}
 		b.evicting.Unlock()
 	}
 }
 
-// trimOnce reports whether it has removed an entry.
+// trimOnce makes one pass over the unused entries to bring them within the limit. It reports
+// whether it removed any.
 func (b *Budget) trimOnce() (removed bool) {
 	limit := b.Limit()
 
-	// An entry above the limit cannot stay, so it must not displace the others first.
+	// An entry that alone exceeds the limit can't stay, so remove it before it displaces the
+	// others.
 	var fitting []item
 	var total int64
 	for _, it := range b.unused() {
@@ -60,14 +63,16 @@ func (b *Budget) trimOnce() (removed bool) {
 	return removed
 }
 
-// MakeRoom is Shrink, but surpluses give way for the bytes that are still missing.
+// MakeRoom tries to free the given number of bytes, and returns how many were freed. It calls
+// Shrink, and then frees the remainder from the surpluses (see Surplus).
 func (b *Budget) MakeRoom(bytes int64) (freed int64) {
 	freed = b.Shrink(bytes)
 	return freed + b.freeSurpluses(bytes-freed)
 }
 
-// Shrink removes unused entries until it has freed the given bytes, or none is left. It returns the bytes that were
-// freed during the call, by other calls too. If there is no unused entry, those that only runs hold give way.
+// Shrink removes unused entries until it has freed the given number of bytes, or none are left. If
+// that frees nothing, it also releases and removes the entries that are only being kept for a job's
+// next tasks. It returns the bytes that were freed during the call, including by concurrent calls.
 func (b *Budget) Shrink(bytes int64) (freed int64) {
 	if b == nil {
 		return 0

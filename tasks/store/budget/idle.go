@@ -1,7 +1,7 @@
 package budget
 
-// SetIdleProcesses names the function that ends the idle processes which hold entries, such as warm interpreters.
-// Clear calls it, and so does MakeRoom if no entry is unused.
+// SetIdleProcesses sets the function that ends idle processes that hold entries, such as warm
+// interpreters. Clear calls it, and so does MakeRoom if there are no unused entries.
 func (b *Budget) SetIdleProcesses(end func()) {
 	if b == nil {
 		return

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// By default, unused entries take at most these fractions of the disk, and of the space that is free without them.
+	// By default, unused entries take at most 1/diskDivisor of the disk, and at most 1/freeDivisor
+	// of the space that would be free without them.
 	diskDivisor = 4
 	freeDivisor = 2
 

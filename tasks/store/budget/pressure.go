@@ -7,13 +7,15 @@ import (
 )
 
 const (
-	// While tasks run, unused entries leave this much free: a fraction of the disk, up to a size.
+	// While tasks run, unused entries are removed to keep a reserve of space free: 1/reserveDivisor
+	// of the disk, but at most maxReserveBytes.
 	reserveDivisor  = 10
 	maxReserveBytes = 256 << 20
 
-	// A disk with less free space is full. File systems refuse writes before they report 0.
+	// fullBytes is the free space below which a disk is treated as full. File systems refuse writes
+	// before they report 0.
 	fullBytes = 1 << 20
-	// A task can fill a disk with less free space between two checks.
+	// tightBytes is the free space below which a task could fill the disk between two checks.
 	tightBytes = 1 << 30
 
 	// The next check comes before a task that writes at this rate can fill the disk.
@@ -21,11 +23,12 @@ const (
 	minCheckInterval    = 50 * time.Millisecond
 	maxCheckInterval    = 5 * time.Second
 
-	// A program whose write has failed may take this long to end.
+	// exitTime is how long a program may take to exit after a write has failed.
 	exitTime = 2 * time.Second
 )
 
-// relief says when the watch has last restored the reserve. That hides a full disk from a program's failure.
+// relief records when watch last removed entries to restore the reserve of free space. After that,
+// the disk no longer looks full, even if that is why a program failed.
 type relief struct {
 	isUnderWay bool
 	endedAt    time.Time
@@ -36,12 +39,13 @@ func (r relief) mayHideFullDisk(a *Attempt) bool {
 	return r.isUnderWay || r.endedAt.After(a.began) && time.Since(r.endedAt) < exitTime
 }
 
-// hasLess reports whether the disk is known to have fewer free bytes.
+// hasLess reports whether the disk is known to have less free space than bytes.
 func (d Disk) hasLess(bytes int64) bool { return d.TotalBytes > 0 && d.FreeBytes < bytes }
 
 func (b *Budget) disk() Disk { return b.cfg.Measure(b.cfg.Dir) }
 
-// EnsureFree removes entries until the attempt of ctx can write the given bytes, or MakeRoom finds no more.
+// EnsureFree removes cache entries until the disk has the given number of bytes free, or nothing
+// more can be removed. It uses the budget of the attempt in ctx, and does nothing if there is none.
 func EnsureFree(ctx context.Context, bytes int64) {
 	a := attemptOf(ctx)
 	if a == nil {
@@ -94,7 +98,7 @@ func (b *Budget) startWatchLocked() {
 	}
 }
 
-// watch makes room for the writes of tasks, until no attempt runs.
+// watch keeps disk space free for the writes of tasks. It returns when no attempt is running.
 func (b *Budget) watch() {
 	for watching := true; watching; {
 		select {
@@ -110,7 +114,8 @@ func (b *Budget) watch() {
 	}
 }
 
-// check restores the reserve, and returns the time until the next check.
+// check frees space if the disk has less than the reserve, and returns how long to wait until the
+// next check.
 func (b *Budget) check() time.Duration {
 	d := b.disk()
 	if d.TotalBytes == 0 {
@@ -133,7 +138,8 @@ func (b *Budget) check() time.Duration {
 	return min(max(untilFull, minCheckInterval), maxCheckInterval)
 }
 
-// restoreReserve removes unused entries from d, which has less free space than the reserve.
+// restoreReserve removes unused entries, and then surplus data, until reserve bytes are free. d is
+// the latest measurement of the disk.
 func (b *Budget) restoreReserve(reserve int64, d Disk) {
 	b.mu.Lock()
 	b.relief.isUnderWay = true
@@ -152,8 +158,8 @@ func (b *Budget) restoreReserve(reserve int64, d Disk) {
 	}
 }
 
-// NoteFailure measures the disk for the attempt of ctx, whose program has failed. The caller has not yet removed the
-// files of that program.
+// NoteFailure records whether the disk is full at the moment when the program of the attempt in ctx
+// has failed. Call it before removing that program's files.
 func NoteFailure(ctx context.Context) {
 	a := attemptOf(ctx)
 	if a == nil {
@@ -166,8 +172,8 @@ func NoteFailure(ctx context.Context) {
 	a.sawFull = d.hasLess(fullBytes) || a.b.relief.mayHideFullDisk(a)
 }
 
-// LackedSpace reports whether an attempt has probably failed because the disk of the caches was full. complained says
-// that its program has reported a full disk, which may be another one.
+// LackedSpace reports whether the attempt probably failed because the caches' disk was full.
+// complained says whether its program reported a full disk, which may have been a different disk.
 func (a *Attempt) LackedSpace(complained bool) bool {
 	a.b.mu.Lock()
 	sawFull := a.sawFull
@@ -180,8 +186,9 @@ func (a *Attempt) LackedSpace(complained bool) bool {
 	return wasTight || a.b.disk().hasLess(tightBytes)
 }
 
-// MakeRoom removes all that it can for an attempt that lacked space, since its need is unknown. It reports whether
-// entries were removed since the attempt began, so that another one may succeed.
+// MakeRoom frees as much space as it can for an attempt that ran out of it, since the amount needed
+// is unknown. It reports whether anything was removed since the attempt began, in which case a
+// retry may succeed.
 func (a *Attempt) MakeRoom() bool {
 	a.b.releaseRuns()
 	a.b.evict(math.MaxInt64)

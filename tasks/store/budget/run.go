@@ -7,26 +7,28 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// runIdleTime is how long a run keeps its entries without an attempt on this worker.
+// runIdleTime is how long a job's entries stay held while none of its attempts runs on this worker.
 const runIdleTime = time.Hour
 
-// RunID names a run of a master.
+// RunID identifies a run, which is one submission of a job, together with its master.
 type RunID struct {
 	Master string
 	Run    tasks.ID
 }
 
-// run holds entries between the tasks of a run. It keeps the holds of the running attempts, and of the one that has
-// ended last. These include all that the tasks share, and little else. Budget.mu guards its fields.
+// run keeps cache entries in use between the tasks of one job. It keeps the holds of the running
+// attempts, and of the attempt that ended last. These cover everything that the tasks share, and
+// little else. Budget.mu guards its fields.
 type run struct {
 	running map[*Attempt]bool
 	last    *Attempt
 	idle    *time.Timer // ends the run; stopped while an attempt runs, and nil after the end
-	closed  bool        // it takes no more holds: it has ended, or the disk is too small for them
+	closed  bool        // it accepts no more holds, because it has ended or the disk is too small for them
 }
 
-// ReleaseAfterRun takes over a hold that the attempt of ctx no longer needs. It calls release when the next tasks of
-// the run do not need the entry either, which may be at once. The caller must not hold the lock of its cache.
+// ReleaseAfterRun takes over a hold on a cache entry that the attempt in ctx no longer needs. It
+// calls release once the next tasks of the same job don't need the entry either, which may be at
+// once. The caller must not hold its cache's lock.
 func ReleaseAfterRun(ctx context.Context, release func()) {
 	a := attemptOf(ctx)
 	if a == nil {
@@ -46,7 +48,8 @@ func ReleaseAfterRun(ctx context.Context, release func()) {
 	}
 }
 
-// RunKeeps reports whether ReleaseAfterRun would keep a hold.
+// RunKeeps reports whether ReleaseAfterRun would keep a hold for the job's next tasks, rather than
+// release it at once.
 func RunKeeps(ctx context.Context) bool {
 	a := attemptOf(ctx)
 	if a == nil {
@@ -79,7 +82,8 @@ func (b *Budget) joinLocked(id RunID, a *Attempt) *run {
 	return r
 }
 
-// leaveRunLocked makes a the last attempt of its run, and returns the holds of the previous one.
+// leaveRunLocked records a as the most recently ended attempt of its run. It returns the release
+// functions of the attempt that ended before it, for the caller to call.
 func (a *Attempt) leaveRunLocked() (releases []func()) {
 	r := a.run
 	if r == nil {
@@ -96,7 +100,7 @@ func (a *Attempt) leaveRunLocked() (releases []func()) {
 	return releases
 }
 
-// takeReleasesLocked removes the holds from a, which may be nil.
+// takeReleasesLocked removes and returns a's pending release functions. a may be nil.
 func (a *Attempt) takeReleasesLocked() (releases []func()) {
 	if a != nil {
 		releases, a.releases = a.releases, nil
@@ -112,11 +116,11 @@ func (r *run) takeReleasesLocked() []func() {
 	return releases
 }
 
-// EndRun releases the entries of a run. It does not block.
+// EndRun releases the cache entries that were being kept for the tasks of a run. It does not block.
 func (b *Budget) EndRun(id RunID) { b.endRuns(func(other RunID) bool { return other == id }) }
 
-// EndRunsOf is EndRun for all runs of a master.
-// The worker calls it when it loses the connection to that master.
+// EndRunsOf releases the cache entries that were being kept for any run of the given master. The
+// worker calls it when it loses the connection to that master.
 func (b *Budget) EndRunsOf(master string) {
 	b.endRuns(func(id RunID) bool { return id.Master == master })
 }
@@ -145,8 +149,8 @@ func (b *Budget) endRuns(matches func(RunID) bool) {
 	}
 }
 
-// releaseRuns gives up what the runs hold, for a full disk. These runs hold nothing from now on, or their next tasks
-// would fill the disk again.
+// releaseRuns releases the entries that are being kept for later tasks, because the disk is full.
+// The affected runs keep nothing from then on, or their next tasks would fill the disk again.
 func (b *Budget) releaseRuns() {
 	b.endIdleProcesses()
 	b.brief.releaseAll()

@@ -2,7 +2,8 @@ package budget
 
 import "time"
 
-// removeWhenDue removes an entry above the limit, or plans another Trim for the end of its stay.
+// removeWhenDue removes an entry that exceeds the limit. If the entry's StaysUntil is still in the
+// future, it schedules a Trim for that time instead.
 func (b *Budget) removeWhenDue(it item) (removed bool) {
 	if time.Now().Before(it.StaysUntil) {
 		b.planTrim(it.StaysUntil)
@@ -11,7 +12,7 @@ func (b *Budget) removeWhenDue(it item) (removed bool) {
 	return b.remove(it) > 0
 }
 
-// planTrim has Trim called at a time, unless an earlier call is planned.
+// planTrim schedules a call of Trim at the given time, unless an earlier one is already scheduled.
 func (b *Budget) planTrim(at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

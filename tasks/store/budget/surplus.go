@@ -2,21 +2,23 @@ package budget
 
 import "slices"
 
-// Surplus is data outside the limit, which gives way on a full disk after the caches. It must be comparable, and safe for
-// concurrent use.
+// Surplus is data that doesn't count towards the budget's limit, but is removed on a full disk if
+// emptying the caches isn't enough. An implementation must be comparable, and safe for concurrent
+// use.
 type Surplus interface {
-	// Bytes returns its size. It does not block.
+	// Bytes returns the size of the data. It does not block.
 	Bytes() int64
 
-	// Free removes about n bytes, and returns how many once the space is free.
+	// Free removes about n bytes, waits until the space is free, and returns the amount freed.
 	Free(n int64) int64
 
-	// Clear removes and returns what Entries lists.
+	// Entries lists the data that Clear would remove. Clear removes that data and returns its
+	// entries.
 	Entries() []Entry
 	Clear() []Entry
 }
 
-// AddSurplus lets r give way, until remove is called.
+// AddSurplus lets the budget remove r's data when the disk is full, until remove is called.
 func (b *Budget) AddSurplus(r Surplus) (remove func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

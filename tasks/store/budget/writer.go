@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 )
 
-// Writer wraps a file that the agent writes for the attempt of ctx. On a full disk, a write makes room and continues.
+// Writer wraps a file that the agent writes for the attempt in ctx. If a write finds the disk full,
+// it evicts cache entries and continues.
 func Writer(ctx context.Context, file io.Writer) io.Writer {
 	a := attemptOf(ctx)
 	if a == nil {

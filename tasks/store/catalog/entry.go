@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// MaxBytes bounds a catalog and a listing.
+// MaxBytes is the maximum size of an encoded catalog or listing.
 const MaxBytes = 64 << 20
 
 const (
@@ -33,7 +33,8 @@ const (
 // ErrBad is the error for a malformed listing or catalog.
 var ErrBad = errors.New("malformed snapshot")
 
-// Content is the data of a file or a catalog, and its place in the packs of its part. The zero value is empty data.
+// Content identifies the data of a file or a catalog, and says where it is stored in its part's
+// packs. The zero value stands for empty data.
 type Content struct {
 	Sum  listing.Sum
 	Size int64
@@ -48,9 +49,9 @@ type Entry struct {
 	Mode     fs.FileMode // the type and the permissions
 	Modified int64       // in Unix nanoseconds
 
-	Target   string  // of a link
-	Content  Content // of a file, or the catalog of a nested directory
-	Children []Entry // of another directory, sorted by name
+	Target   string  // a symbolic link's target
+	Content  Content // a file's data, or a nested directory's catalog
+	Children []Entry // the entries of a directory that isn't nested, sorted by name
 }
 
 // IsNested reports whether the entries of a directory are in a catalog of their own.
@@ -110,7 +111,22 @@ func appendContent(b []byte, c *Content) []byte {
 	return binary.AppendUvarint(b, uint64(c.Stored))
 }
 
-// Decode reads a catalog. Each name in the result is one element of a path, and occurs once in its directory.
+// Decode parses a catalog. Each name in the result is a single path element, and is unique in its
+// directory.
+//
+// A catalog is the number of its entries, followed by the entries in order of their names. A number
+// is a uvarint, and a text is its length followed by its bytes. An entry has these fields:
+//
+//	name  a text
+//	mode  the permissions times 4, plus the kind
+//	time  a varint: the modification time in nanoseconds, minus the previous entry's
+//	data  kind 0, a file: a content
+//	      kind 1, a directory: its catalog, inline
+//	      kind 2, a nested directory: the content that contains its catalog
+//	      kind 3, a symbolic link: its target as a text
+//
+// A content starts with its size. Unless that is 0, its SHA-256 follows, and then the number of its
+// pack, and its offset and length in that pack.
 func Decode(b []byte) ([]Entry, error) {
 	d := &decoder{rest: b}
 	entries := d.entries(0)
@@ -123,7 +139,7 @@ func Decode(b []byte) ([]Entry, error) {
 	return entries, nil
 }
 
-// decoder returns zero values after its first error.
+// decoder parses a catalog. After its first error, its methods return zero values.
 type decoder struct {
 	rest []byte
 	err  error

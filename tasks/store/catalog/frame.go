@@ -13,7 +13,7 @@ import (
 // windowBytes bounds the memory for one frame.
 const windowBytes = 4 << 20
 
-// ErrDamaged means that a frame does not give its content.
+// ErrDamaged means that a compressed frame does not decode to the expected data.
 var ErrDamaged = errors.New("a file in the snapshot is damaged")
 
 var encoders = sync.Pool{New: func() any {
@@ -34,7 +34,8 @@ func Compress(frame io.Writer, data io.Reader) (size int64, err error) {
 	return size, e.Close()
 }
 
-// Decompress calls use with the data of a frame. Reading it fails with an error of the frame's reader, or with ErrDamaged.
+// Decompress calls use with a reader for the decompressed data of frame. That reader passes on
+// errors from reading frame, and returns ErrDamaged if the frame is invalid.
 func Decompress(frame io.Reader, use func(data io.Reader) error) error {
 	source := &notingReader{from: frame}
 
@@ -48,7 +49,8 @@ func Decompress(frame io.Reader, use func(data io.Reader) error) error {
 	return use(dataReader{d, source})
 }
 
-// notingReader remembers its error, which the decoder does not tell from its own.
+// notingReader remembers the underlying reader's error, so that it can be told apart from the
+// decoder's own errors.
 type notingReader struct {
 	from io.Reader
 	err  error
@@ -78,7 +80,8 @@ func (r dataReader) Read(p []byte) (int, error) {
 	return n, ErrDamaged
 }
 
-// Extract writes a content of a pack, and compares it with its hash.
+// Extract decompresses the content c from pack into to. It returns ErrDamaged if the data doesn't
+// match c's size and hash.
 func Extract(to io.Writer, pack io.ReaderAt, c *Packed) error {
 	return Decompress(io.NewSectionReader(pack, c.At, c.Stored), func(data io.Reader) error {
 		h := sha256.New()

@@ -14,27 +14,29 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// version is that of the format.
+// version is the version of the snapshot format.
 const version = 1
 
-// MaxParts is below the number of layers that an overlay can have.
+// MaxParts is the maximum number of parts in a snapshot. It is below the number of layers that an
+// overlay file system supports.
 const MaxParts = 400
 
 // Listing describes a snapshot.
 type Listing struct {
 	Parts   []Part    `json:"parts"`
-	Largest []DirSize `json:"largest,omitempty"` // for messages
+	Largest []DirSize `json:"largest,omitempty"` // the largest directories, for messages
 }
 
-// Part is a tree from the root directory down.
+// Part is one piece of a snapshot, such as /usr or one installation. Its tree starts at the root
+// directory.
 type Part struct {
-	Path  string       `json:"path"` // the directory that has all its files
+	Path  string       `json:"path"` // the directory that contains all its files
 	Top   []byte       `json:"top"`  // the catalog of the root directory
 	Packs map[int]Pack `json:"packs,omitempty"`
-	Bytes int64        `json:"bytes"` // of its files
+	Bytes int64        `json:"bytes"` // the total size of its files
 }
 
-// Pack is a blob with contents.
+// Pack is a blob that contains the compressed files and catalogs of a part.
 type Pack struct {
 	Hash string `json:"hash"`
 	Size int64  `json:"size"`
@@ -46,17 +48,18 @@ type DirSize struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// Packed is a Content for hosts that do not have its listing.
+// Packed locates a Content by its pack's hash instead of its number, for hosts that don't have the
+// listing.
 type Packed struct {
 	Hash string `json:"hash"`
 	Size int64  `json:"size"`
 
-	Pack   string `json:"pack"` // its hash; empty if the part lacks that pack
+	Pack   string `json:"pack"` // the pack's hash; empty if the part lacks that pack
 	At     int64  `json:"at"`
 	Stored int64  `json:"stored"`
 }
 
-// Locate returns a content of the part with the hash of its pack.
+// Locate converts one of the part's contents to a Packed, by looking up the hash of its pack.
 func (p *Part) Locate(c *Content) Packed {
 	return Packed{Hash: hex.EncodeToString(c.Sum[:]), Size: c.Size, Pack: p.Packs[c.Pack].Hash, At: c.At, Stored: c.Stored}
 }
@@ -107,7 +110,8 @@ func (l *Listing) Packs() (packs []tasks.Content) {
 	return packs
 }
 
-// Sizes returns the bytes of all packs, and those of all files.
+// Sizes returns the total size of the snapshot's packs, and the total uncompressed size of its
+// files.
 func (l *Listing) Sizes() (packed, unpacked int64) {
 	for _, pack := range l.Packs() {
 		packed += pack.Size
@@ -118,7 +122,7 @@ func (l *Listing) Sizes() (packed, unpacked int64) {
 	return packed, unpacked
 }
 
-// Remedy says how a snapshot with these largest directories becomes smaller.
+// Remedy returns advice for the user on making a snapshot smaller, given its largest directories.
 func Remedy(largest []DirSize) string {
 	var dirs []string
 	for _, d := range largest {

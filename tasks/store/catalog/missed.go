@@ -8,13 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// Miss is a lookup that has failed in a snapshot.
+// Miss is a path that a program looked for, but that the snapshot doesn't contain.
 type Miss struct {
-	Path string // its last element is the first one that the snapshot lacks
-	Rest string // what the program wanted below that; empty: nothing, or it is not known
+	Path string // the path up to and including the first element that the snapshot lacks
+	Rest string // the rest of the path that the program wanted; empty if there is none or it is unknown
 }
 
-// AnyEntry as Rest says that the program has listed Path, a directory that the snapshot has only in part.
+// AnyEntry is the value of Miss.Rest when the program listed a directory of which the snapshot
+// contains only a part.
 const AnyEntry = "*"
 
 // IsValid reports whether a miss has clean paths that are safe to print.
@@ -26,11 +27,12 @@ func (m Miss) IsValid() bool {
 
 const (
 	maxMissBytes   = 400
-	maxMissesBytes = 2 << 10 // a link carries no longer text
+	maxMissesBytes = 2 << 10 // the longest text that the connection between worker and master carries
 )
 
-// EncodeMisses returns the text for tasks.Cause.MissedPaths, with as many of the first misses as fit. The first line is the
-// digest of the image. Each other has a directory, and a tab before each path below it.
+// EncodeMisses returns the text for tasks.Cause.MissedPaths, and the number of misses that fit into
+// it, taken from the start of the list. The first line is the image's digest. Each further line is
+// a directory followed by the paths below it, with a tab before each path.
 func EncodeMisses(digest string, misses []Miss) (text string, count int) {
 	var dirs []string
 	below := map[string]string{}

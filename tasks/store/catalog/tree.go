@@ -11,16 +11,17 @@ import (
 // maxLinks is how many symbolic links a path may have, as in Linux.
 const maxLinks = 40
 
-// Load returns the bytes of a catalog, which it has compared with their hash.
+// Load fetches the bytes of a catalog, and must verify them against their hash.
 type Load func(Packed) ([]byte, error)
 
-// Node is an entry in the union of the parts of a snapshot. If parts have an entry with the same path, the first counts, and
-// directories are merged. A Node is safe for concurrent use.
+// Node is an entry in the merged tree of a snapshot's parts. If several parts have an entry with
+// the same path, the first one wins, except that directories are merged. A Node is safe for
+// concurrent use.
 type Node struct {
 	*Entry
-	Parent *Node // the root is its own
+	Parent *Node // the root is its own parent
 
-	sources  []source // the first has Entry
+	sources  []source // this entry in each part that contributes to it; Entry is from the first
 	children atomic.Pointer[[]*Node]
 }
 
@@ -90,7 +91,7 @@ func (p *Part) EntriesOf(dir *Entry, load Load) ([]Entry, error) {
 	return Decode(b)
 }
 
-// Child returns the entry of a directory with a name, or nil.
+// Child returns the entry with the given name in the directory n, or nil if there is none.
 func (n *Node) Child(name string, load Load) (*Node, error) {
 	children, err := n.Children(load)
 	at, found := slices.BinarySearchFunc(children, name, func(c *Node, name string) int { return strings.Compare(c.Name, name) })
@@ -100,7 +101,8 @@ func (n *Node) Child(name string, load Load) (*Node, error) {
 	return children[at], nil
 }
 
-// Resolve returns the entry at a path, which may be relative to the directory n, or nil. It follows symbolic links.
+// Resolve looks up path, following symbolic links, and returns nil if it doesn't exist. A relative
+// path starts at the directory n.
 func (n *Node) Resolve(path string, load Load) (_ *Node, err error) {
 	var rest []string
 	follow := func(path string) {

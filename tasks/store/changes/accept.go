@@ -5,12 +5,12 @@ import (
 	"path"
 )
 
-// RecordAll records a directory with all entries that can be listed.
+// RecordAll records the directory root and every entry below it that can be listed.
 func (s *Snapshot) RecordAll(root *os.Root) error {
 	return s.Record(root, s.appendEntries([]string{"."}, root, "."))
 }
 
-// Accept is Compare, and then makes the present state the recorded one.
+// Accept returns the changes like Compare, and then updates the snapshot to the current state.
 func (s *Snapshot) Accept(root *os.Root) ([]Change, error) {
 	found, err := s.Compare(root)
 	if err != nil {
@@ -36,7 +36,8 @@ func (s *Snapshot) Accept(root *os.Root) ([]Change, error) {
 	return found, s.Record(root, names)
 }
 
-// appendEntries appends the names below a directory, those nearer to the top first. It leaves errors to the next scan.
+// appendEntries appends the names of all entries below the directory top, breadth first. It ignores
+// errors, which the next scan will report.
 func (s *Snapshot) appendEntries(names []string, root *os.Root, top string) []string {
 	for dirs := []string{top}; len(dirs) > 0; dirs = dirs[1:] {
 		f, err := root.Open(dirs[0] + "/.") // with the dot, opening a pipe fails and does not block

@@ -15,7 +15,7 @@ type Kind uint8
 // The kinds of changes.
 const (
 	Created Kind = iota + 1 // the entries of a new directory are not listed
-	Changed                 // also a file that got equal contents again, or a further name
+	Changed                 // also a file that was rewritten with the same contents, or got another hard link
 	Removed                 // the entries of a removed directory are listed too
 	Touched                 // a directory differs only in its modification time
 )
@@ -36,7 +36,7 @@ func (s *Snapshot) Compare(root *os.Root) ([]Change, error) {
 	c := &comparison{Snapshot: s, root: root}
 	c.passes++
 	if s.isLive() {
-		c.now = time.Now().Add(-Tick) // Now would cause an event
+		c.now = time.Now().Add(-Tick) // the package's Now would cause an event
 		s.watch.suspectWritable(root)
 	} else {
 		var err error
@@ -66,7 +66,7 @@ func (s *Snapshot) Compare(root *os.Root) ([]Change, error) {
 type comparison struct {
 	*Snapshot
 	root  *os.Root
-	now   time.Time // at its start
+	now   time.Time // when the comparison began
 	found []Change
 }
 
@@ -98,7 +98,7 @@ func (c *comparison) scan() error {
 	return nil
 }
 
-// visit compares an entry of parent, and all below it.
+// visit compares an entry of parent, and everything below it, with the snapshot.
 func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error {
 	if c.skips(name) {
 		return nil
@@ -113,7 +113,8 @@ func (c *comparison) visit(parent *os.Root, name string, info fs.FileInfo) error
 	return c.visitEntries(parent, name)
 }
 
-// compareEntry compares an entry of parent, without those below it.
+// compareEntry compares a single entry of parent with its record. It doesn't descend into
+// directories.
 func (c *comparison) compareEntry(parent *os.Root, name string, info fs.FileInfo) {
 	c.watch.noteRead()
 

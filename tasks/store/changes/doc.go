@@ -1,45 +1,61 @@
-// Package changes finds what was created, changed and removed in a directory. It is not part of the stable API.
+// Package changes finds out which files were created, changed or removed in a directory.
 //
-// A Snapshot has the state of each entry: its mode, owner, size, identity, number of links, and times. The change time decides
-// for most files, because no program can set it. So a comparison reads only the directories.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// The time is not enough in three cases. The snapshot then also has a sum of the contents and the extended attributes:
+// A Snapshot records the state of each entry: its mode, owner, size, identity, link count and
+// times. For most files the change time (ctime) is decisive, because no program can set it. So a
+// comparison only has to read directories.
 //
-//   - The file system does not note every write, see TimesShowWrites. That applies to Windows and tmpfs, and usually not
-//     to ext4, XFS, Btrfs, F2FS, ZFS, overlayfs, APFS and HFS+.
-//   - A file was recorded in the tick of the clock in which it was written, so another write could get the same time.
-//   - The entry is a directory, whose time changes with its entries too. Its sum covers only the attributes.
+// In three cases the time is not enough, and the snapshot also records a checksum of the contents
+// and extended attributes:
 //
-// A Stamp is that state for callers that keep their own records. IsSettled and Devices say when they can trust it.
+//   - The file system doesn't update the times on every write (see TimesShowWrites). That applies
+//     to Windows and tmpfs, and usually not to ext4, XFS, Btrfs, F2FS, ZFS, overlayfs, APFS and
+//     HFS+.
+//   - A file was recorded in the same clock tick in which it was written, so another write could
+//     get the same time.
+//   - The entry is a directory, whose time also changes when its entries do. Its checksum covers
+//     only the attributes.
 //
-// Reading a file is no change, although it may set the time of the last access.
+// Callers that keep their own records can get an entry's state as a Stamp. IsSettled and Devices
+// tell them when they can trust it.
+//
+// Reading a file is not a change, although it may update the access time.
 //
 // # Watching
 //
-// After Snapshot.Watch, Linux reports which entries were opened, made, removed or changed, and a comparison reads only these. It
-// scans the whole directory after any doubt: if the queue of events has overflowed, a mount has changed, or a directory was removed
-// or replaced. Files with several names are always compared, and so are those beyond half of the user's limit of watches
-// (fs.inotify.max_user_watches).
+// After Snapshot.Watch, Linux reports which entries were opened, created, removed or changed, and a
+// comparison reads only those. If there is any doubt, it scans the whole directory: when the event
+// queue has overflowed, a mount has changed, or a directory was removed or replaced. Files with
+// several hard links are always compared. So are files that got no watch, because this process uses
+// at most half of the user's limit (fs.inotify.max_user_watches).
 //
-// # The share of inotify
+// # Sharing inotify
 //
-// All programs of a user share fs.inotify.max_user_instances, which is usually 128. This process takes at most a quarter:
+// All of a user's programs share fs.inotify.max_user_instances, which is usually 128. This process
+// takes at most a quarter of them:
 //
-//   - A quarter of that share, and at least one instance, is for Lives. If there are more Lives than instances, several use the
-//     same one. Each gets only its own events, but an overflow of the common queue makes all of them scan once.
-//   - The rest is for Snapshot.Watch, which takes an instance for each snapshot. Further snapshots are scanned.
+//   - A quarter of that share, and at least one instance, is for the type Live. If there are more
+//     Lives than instances, several use the same one. Each gets only its own events, but an
+//     overflow of the common queue makes all of them scan once.
+//   - The rest is for Snapshot.Watch, which takes one instance per snapshot. When none are left,
+//     further snapshots are scanned.
 //
 // # Live snapshots
 //
-// The directory of a running interpreter is compared after each call, which may take only microseconds. So the snapshots of a Live
-// rely more on events:
+// The directory of a running interpreter is compared after each function call, and a call may take
+// only microseconds. So the snapshots that a Live makes rely more on events:
 //
-//   - A comparison without events is one system call.
-//   - A sum is compared only if its file was open for writing. Without events, and on a network file system, the state decides.
-//   - Directories report the writes to their files. Files of at least 1 MiB and those among the first 1,024 entries also have their
-//     own watches, which report openings and new hard links.
-//   - A memory map causes an event only when it ends. So the 16 largest files that were opened are checked for writers, and are
-//     compared for as long as they have one. That misses a map that is older than the snapshot. A file below 1 MiB is no longer
-//     checked after two checks without a writer.
-//   - Mounts, the top directory, and the times and extended attributes of other directories do not count.
+//   - If there were no events, a comparison takes one system call.
+//   - A checksum is compared only if its file was open for writing. If the system provides no
+//     events, and on a network file system, only the state is compared.
+//   - Directories report writes to their files. Files of at least 1 MiB, and files among the first
+//     1,024 entries, also have their own watches, which report opens and new hard links.
+//   - A memory map causes an event only when it is unmapped. So the 16 largest files that were
+//     opened are checked for writers, and are compared for as long as they have one. This misses a
+//     map that is older than the snapshot. A file below 1 MiB is no longer checked after two checks
+//     have found no writer.
+//   - Mounts and the top directory are ignored, and so are the times and extended attributes of
+//     other directories.
 package changes

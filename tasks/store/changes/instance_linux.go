@@ -9,10 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxWaitingEvents bounds an inbox that the reads of other notifiers fill. Further events are dropped, which causes a scan.
+// maxWaitingEvents limits how many events may pile up in an inbox while other notifiers read the
+// shared instance. Further events are dropped, which causes a scan.
 const maxWaitingEvents = 16384
 
-// instance is an instance of inotify. Whichever notifier reads it sorts the events into the inboxes of their subscribers.
+// instance is an inotify instance, which several notifiers may share. Whichever notifier reads it
+// delivers each event to the inboxes that have subscribed to that watch.
 type instance struct {
 	fd    int // constant
 	users int // guarded by instancePool.mu
@@ -28,10 +30,11 @@ type instance struct {
 type inbox struct {
 	events    []event
 	hasGap    bool // an event may be lost
-	overflows int  // of the instance, at the last receive
+	overflows int  // the instance's overflow count at the last receive
 }
 
-// openInstance returns nil if the user has no instance left.
+// openInstance creates an inotify instance. It returns nil if that fails, as when the user's limit
+// is reached.
 func openInstance() *instance {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
@@ -47,7 +50,8 @@ func (in *instance) close() {
 	usedInstances.Add(-1)
 }
 
-// subscribe watches a path for an inbox. All subscribers of an inode must ask for the same events.
+// subscribe watches path, and delivers its events to the inbox to. All subscribers of an inode must
+// ask for the same events.
 func (in *instance) subscribe(to *inbox, path string, events uint32) (watchID, error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -64,7 +68,8 @@ func (in *instance) subscribe(to *inbox, path string, events uint32) (watchID, e
 	return id, nil
 }
 
-// unsubscribe ends the events of a watch for an inbox. The watch ends with its last subscriber.
+// unsubscribe stops delivering a watch's events to an inbox. If that was the last subscriber, it
+// removes the watch.
 func (in *instance) unsubscribe(from *inbox, id watchID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -76,7 +81,7 @@ func (in *instance) unsubscribe(from *inbox, id watchID) {
 	}
 
 	delete(in.subscribers, id)
-	unix.InotifyRmWatch(in.fd, uint32(id)) // an error: the entry is gone
+	unix.InotifyRmWatch(in.fd, uint32(id)) // an error means that the entry is already gone
 }
 
 // receive reads the kernel's queue, and then empties an inbox and returns its contents.

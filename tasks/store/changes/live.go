@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// These bound the cost of a live snapshot, see the package comment.
+// These limit the cost of a live snapshot: how many small files get their own watch, what counts as
+// small, how many opened files are checked for writers, and how often a small file is checked.
 const (
 	maxWatchedSmallFiles = 1024
 	smallBytes           = 1 << 20
@@ -20,19 +21,21 @@ const (
 	maxSmallReadings     = 2
 )
 
-// Live makes the snapshots of the directories in which one process keeps running. One goroutine at a time may use them all.
+// Live makes snapshots of directories in which a process keeps running, such as an interpreter
+// between calls. Only one goroutine at a time may use a Live and its snapshots.
 type Live struct {
-	queue *queue // nil: the system reports no changes
+	queue *queue // nil if the system doesn't report changes
 }
 
-// LiveDir describes such a directory.
+// LiveDir describes a directory for Live.Record.
 type LiveDir struct {
 	Root        *os.Root
-	Overlay     string                 // the path of the overlay whose upper layer it is; may be empty
+	Overlay     string                 // if Root is an overlay's upper layer, the path of that overlay
 	TrustsTimes bool                   // from TimesShowWrites
 	Skips       func(name string) bool // selects entries that are never recorded or reported
 
-	// Earlier has sums that are still right, which saves reading their files. It may be nil.
+	// Earlier is a previous snapshot whose checksums are reused for unchanged files, which saves
+	// reading them. It may be nil.
 	Earlier *Snapshot
 }
 
@@ -77,7 +80,8 @@ func (s *Snapshot) isLive() bool { return s.live != nil }
 
 func (s *Snapshot) skips(name string) bool { return s.isLive() && s.live.Skips(name) }
 
-// earlierSum returns 0 unless LiveDir.Earlier has a file in the same state.
+// earlierSum returns the checksum that LiveDir.Earlier recorded for a file, if the file is still in
+// the same state. Otherwise it returns 0.
 func (s *Snapshot) earlierSum(name string, present state) uint64 {
 	if !s.isLive() || s.live.Earlier == nil {
 		return 0
@@ -100,8 +104,9 @@ func (w *watch) wantsWatch(r *record) bool {
 	return r.state.size >= smallBytes || len(w.names) < maxWatchedSmallFiles
 }
 
-// watchInOverlay adds the second watch of a directory, and reports false if that fails. Older kernels report a write only in the
-// overlay, and a copy from below only in the layer.
+// watchInOverlay also watches a directory through the overlay, if there is one, and returns false
+// if that fails. Both watches are needed, because older kernels report a write only in the overlay,
+// and a copy-up only in the upper layer.
 func (w *watch) watchInOverlay(name string) bool {
 	live := w.snapshot.live
 	if live == nil || live.Overlay == "" {
@@ -132,8 +137,9 @@ func (w *watch) noteLive(name string, e event) {
 	}
 }
 
-// IsIntact reports whether a file that Compare has just found changed is known to differ only in its change time and its
-// number of names. A hard link has that effect, and so has a chmod to the same mode.
+// IsIntact reports whether a file that Compare has just reported as changed is known to differ only
+// in its change time and link count. Creating a hard link has that effect, and so does a chmod to
+// the same mode.
 func (s *Snapshot) IsIntact(root *os.Root, name string) bool {
 	r := s.records[name]
 	if !s.seesAllWrites(r) || r.mayBeWritten {
@@ -157,15 +163,17 @@ func (s *Snapshot) IsIntact(root *os.Root, name string) bool {
 	return present == r.state && !fsutil.HasWriter(f) && !hasAttributes(f)
 }
 
-// seesAllWrites reports whether a file has a watch of its own, which serves all of its names. r may be nil.
+// seesAllWrites reports whether r is a file with its own watch, which reports writes through any of
+// its hard links. r may be nil.
 func (s *Snapshot) seesAllWrites(r *record) bool {
-	if !s.isLive() || s.watch == nil || s.live.Overlay != "" { // see watchInOverlay
+	if !s.isLive() || s.watch == nil || s.live.Overlay != "" { // in an overlay, the file's own watch may miss writes
 		return false
 	}
 	return r != nil && r.state.mode.IsRegular() && r.watch != noWatch
 }
 
-// mayStayMapped reports whether an opening is worth a check for writers, which costs as much as reading a small file.
+// mayStayMapped reports whether a file that was opened is worth checking for writers. The check
+// costs as much as reading a small file.
 func (r *record) mayStayMapped() bool {
 	return r.state.mode.IsRegular() && (r.state.size >= smallBytes || r.readings < maxSmallReadings)
 }
@@ -175,7 +183,8 @@ func (w *watch) isIdle() bool {
 	return w != nil && w.snapshot.isLive() && !w.hasDoubt && len(w.suspects)+len(w.opened)+len(w.writable) == 0
 }
 
-// suspectWritable finds the files that are still open for writing. A write through their memory maps causes no event.
+// suspectWritable marks the files that are still open for writing as possibly changed, because a
+// write through a memory map causes no event.
 func (w *watch) suspectWritable(root *os.Root) {
 	if w == nil {
 		return
@@ -210,14 +219,15 @@ func hasWriter(root *os.Root, name string) bool {
 	return fsutil.HasWriter(f)
 }
 
-// compareLiveSuspects is compareSuspects, but a directory that is removed or replaced causes a scan only of itself.
+// compareLiveSuspects compares the named entries of a live snapshot. If a directory was removed or
+// replaced, it scans only that directory, whereas an ordinary snapshot is then scanned in full.
 func (c *comparison) compareLiveSuspects(parents *parentDirs, names []string) error {
 	scanned := map[string]bool{}
 	for _, name := range names {
 		if name == "." || c.skips(name) || !c.IsDir(path.Dir(name)) || isBelowAny(name, scanned) {
 			continue
 		}
-		if c.IsLinked(name) { // its other names have no events
+		if c.IsLinked(name) { // its other hard links get no events
 			return errDoubt
 		}
 
@@ -241,7 +251,7 @@ func (c *comparison) compareLiveSuspects(parents *parentDirs, names []string) er
 	return nil
 }
 
-// scanDir compares whatever is in the place of a recorded directory.
+// scanDir compares whatever is now at the path of a recorded directory, and everything below it.
 func (c *comparison) scanDir(parents *parentDirs, name string) error {
 	parent, err := parents.open(name)
 	if err != nil {

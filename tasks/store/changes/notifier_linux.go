@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// An open file can be changed without a further event, as by ioctl(2). So each opening counts.
+	// An open file can be changed without causing another event, for example by ioctl(2). So every
+	// open is treated as a possible change.
 	dirEvents  = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_ATTRIB | unix.IN_OPEN | unix.IN_ONLYDIR
 	fileEvents = unix.IN_ATTRIB | unix.IN_MODIFY | unix.IN_CLOSE_WRITE
 
@@ -15,7 +16,8 @@ const (
 	liveFileEvents = fileEvents | unix.IN_OPEN
 )
 
-// assuredLiveWatches is how many watches a Live gets for directories even beyond the share of this process.
+// assuredLiveWatches lets a Live keep adding directory watches until it has this many, even if the
+// process has used up its share of watches.
 const assuredLiveWatches = 8192
 
 // watchID is a watch descriptor of inotify(7).
@@ -23,18 +25,20 @@ type watchID int32
 
 const noWatch watchID = 0
 
-// notifier has the watches of one snapshot, or those of a Live. One goroutine at a time may use it.
+// notifier owns the inotify watches of one snapshot or of one Live. It is not safe for concurrent
+// use.
 type notifier struct {
 	instance *instance
 	inbox    inbox // guarded by instance.mu
-	mounts   int   // the table of mounts, which poll(2) reports after each change
+	mounts   int   // /proc/self/mountinfo, for which poll(2) reports each change of the mounts
 	watches  map[watchID]bool
 
 	isLive    bool // it ignores mounts, and may share its instance
 	isRefused bool // other programs have taken the remaining watches
 }
 
-// newNotifier returns nil if changes below a directory may cause no events, or if this process has its share of instances.
+// newNotifier returns a notifier for one snapshot of dir. It returns nil if dir's file system may
+// not report all changes, or if this process has used up its share of inotify instances.
 func newNotifier(dir string) *notifier {
 	if !isLocal(dir) {
 		return nil
@@ -53,7 +57,8 @@ func newNotifier(dir string) *notifier {
 	return &notifier{instance: in, mounts: mounts, watches: map[watchID]bool{}}
 }
 
-// newLiveNotifier returns nil if this process has no instance for a Live, and cannot get one.
+// newLiveNotifier returns a notifier for a Live, which may share its inotify instance with others.
+// It returns nil if no instance is available.
 func newLiveNotifier() *notifier {
 	in := liveInstances.join()
 	if in == nil {
@@ -71,7 +76,8 @@ func isLocal(dir string) bool {
 	return err == nil && system.Type == unix.TMPFS_MAGIC || fsutil.KeepsChangeTimes(dir)
 }
 
-// eventsFor returns the events of a further watch, and whether the limits allow it. They keep some watches for directories.
+// eventsFor returns the event mask for a new watch, and whether the limits allow another watch. The
+// limits reserve some watches for directories.
 func (n *notifier) eventsFor(isDir bool) (events uint32, isAllowed bool) {
 	used := usedWatches.Load()
 	limit := maxWatches()
@@ -87,7 +93,7 @@ func (n *notifier) eventsFor(isDir bool) (events uint32, isAllowed bool) {
 	return fileEvents, used < limit-limit/10
 }
 
-// add returns the watch of an entry, or noWatch.
+// add starts watching path and returns the watch, or noWatch if that fails or a limit is reached.
 func (n *notifier) add(path string, isDir bool) watchID {
 	events, isAllowed := n.eventsFor(isDir)
 	if n.isRefused || !isAllowed {
@@ -119,7 +125,8 @@ func (n *notifier) noteEnd(id watchID) {
 	}
 }
 
-// read calls each with the queued events, and reports whether these are all that has happened.
+// read passes every queued event to each. It returns false if events may have been lost, or if the
+// mounts have changed.
 func (n *notifier) read(each func(event)) (isComplete bool) {
 	received := n.instance.receive(&n.inbox)
 	haveMountsChanged := !n.isLive && n.haveMountsChanged()
@@ -133,7 +140,8 @@ func (n *notifier) read(each func(event)) (isComplete bool) {
 	return !received.hasGap && !haveMountsChanged
 }
 
-// haveMountsChanged reports a change since its last call. A mount hides entries without an event.
+// haveMountsChanged reports whether the mount table has changed since the last call. A mount hides
+// entries without causing an event.
 func (n *notifier) haveMountsChanged() bool {
 	ready, err := unix.Poll([]unix.PollFd{{Fd: int32(n.mounts), Events: unix.POLLPRI}}, 0)
 	return err != nil || ready > 0

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TimesShowWrites reports whether each write below a directory changes the times of its file. The file system must be known for
-// that, and must note a write through a memory map, which TimesShowWrites tries in dir.
+// TimesShowWrites reports whether every write to a file below dir updates the file's times. That
+// requires a file system that is known to keep change times. It must also notice a write through a
+// memory map, which TimesShowWrites tests with a temporary file in dir.
 func TimesShowWrites(dir string) bool {
 	if !fsutil.KeepsChangeTimes(dir) {
 		return false
@@ -38,7 +39,8 @@ func TimesShowWrites(dir string) bool {
 	return err == nil && !info.ModTime().Equal(old)
 }
 
-// writeThroughMap reads before it writes, because some file systems note only the first access to a page.
+// writeThroughMap writes a byte to f through a memory map. It reads the byte first, because some
+// file systems notice only the first access to a page.
 func writeThroughMap(f *os.File) {
 	page, err := unix.Mmap(int(f.Fd()), 0, 1, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	if err != nil {
@@ -46,7 +48,7 @@ func writeThroughMap(f *os.File) {
 	}
 	defer unix.Munmap(page)
 
-	// On a full disk, the write is a fault.
+	// On a full disk, the write causes a memory fault.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { recover() }()
 

@@ -5,13 +5,14 @@ import (
 	"sync/atomic"
 )
 
-// Share is an amount of inotify's resources, which all programs of a user have in common.
+// Share is a number of inotify instances and watches. All of a user's programs draw these from the
+// same limits.
 type Share struct {
 	Instances int64
 	Watches   int64
 }
 
-// usualShare is what this process may take.
+// usualShare returns how many inotify instances and watches this process may use.
 var usualShare = sync.OnceValue(func() Share {
 	return Share{Instances: readLimit("max_user_instances") / 4, Watches: readLimit("max_user_watches") / 2}
 })
@@ -30,7 +31,7 @@ func LowerShare(to Share) (restore func()) {
 	return func() { loweredShare.Store(before) }
 }
 
-// UsedShare returns what this process holds at the moment.
+// UsedShare returns how many inotify instances and watches this process is using.
 func UsedShare() Share { return Share{Instances: usedInstances.Load(), Watches: usedWatches.Load()} }
 
 func allowedShare() Share {

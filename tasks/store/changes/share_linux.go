@@ -19,7 +19,8 @@ func readLimit(name string) int64 {
 
 func maxWatches() int64 { return allowedShare().Watches }
 
-// maxInstances divides the share, so that idle directories cannot take the instances that interpreters need, or the reverse.
+// maxInstances splits this process's inotify instances between single snapshots (private) and
+// Lives. That way idle directories can't take the instances that interpreters need, or the reverse.
 func maxInstances() (private, live int64) {
 	all := allowedShare().Instances
 	live = min(all, max(1, all/4))
@@ -51,7 +52,8 @@ func (in *instance) closePrivate() {
 
 // instancePool spreads any number of Lives over a few instances.
 type instancePool struct {
-	// mu guards open and instance.users. It is held while an instance closes, so that its successor fits into the share.
+	// mu guards open and instance.users. It is held while an instance is closed, so that opening
+	// the next one doesn't exceed the share.
 	mu   sync.Mutex
 	open []*instance
 }

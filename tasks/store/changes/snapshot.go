@@ -6,33 +6,35 @@ import (
 	"time"
 )
 
-// A large file that was just written is not read. Record waits for the next tick of the clock instead.
+// Record avoids reading a file of at least largeBytes that was just written. It waits longestTick
+// for the file system's clock to advance instead.
 const (
 	largeBytes  = 16 << 20
 	longestTick = 10 * time.Millisecond
 )
 
-// Snapshot has the recorded entries of a directory. Names have slashes, and "." is the directory itself. One goroutine at a
-// time may use it.
+// Snapshot records the state of a directory's entries, so that Compare can later find what has
+// changed. Names are slash-separated, and "." is the directory itself. It is not safe for
+// concurrent use.
 type Snapshot struct {
 	trustsTimes bool
 	records     map[string]*record
 	scans       int
-	passes      int      // over some or all entries
+	passes      int      // counts the passes over some or all entries
 	live        *LiveDir // nil unless a Live has made it
-	watch       *watch   // nil: each comparison is a scan
+	watch       *watch   // nil if every comparison scans the whole directory
 }
 
 type record struct {
 	state  state
-	sum    uint64 // 0: the state decides
+	sum    uint64 // 0 if comparing the state is enough
 	seenIn int    // the last pass that has found the entry
 	watch  watchID
 
 	// Only a live snapshot sets these.
-	isQuiet      bool  // no event has put the sum in doubt
-	mayBeWritten bool  // since it was last found equal
-	readings     uint8 // openings that have left no writer
+	isQuiet      bool  // no event suggests that the checksum has changed
+	mayBeWritten bool  // it may have been written since it last matched its record
+	readings     uint8 // how often it was opened, and then found to have no writer
 }
 
 // New returns an empty snapshot. trustsTimes comes from TimesShowWrites.
@@ -40,8 +42,9 @@ func New(trustsTimes bool) *Snapshot {
 	return &Snapshot{trustsTimes: trustsTimes, records: map[string]*record{}}
 }
 
-// Record adds the present state of some entries. It is fastest with sorted names. An entry that cannot be read is left out, and
-// so counts as created. In a live snapshot, its state decides.
+// Record adds the current state of the named entries to the snapshot. It is fastest if the names
+// are sorted. An entry that can't be read is left out, so Compare later reports it as created. A
+// live snapshot keeps such an entry, and compares only its state.
 func (s *Snapshot) Record(root *os.Root, names []string) error {
 	now, err := Now(root)
 	if err != nil {
@@ -54,7 +57,7 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 	s.watch.drain(true)
 	defer func() { s.watch.drain(false) }()
 
-	var newDirs []string // to the watch
+	var newDirs []string // directories that weren't watched before
 	hasWaited := false
 	for _, name := range names {
 		dir, info, err := parents.lstat(name)
@@ -105,7 +108,8 @@ func (s *Snapshot) Record(root *os.Root, names []string) error {
 	return nil
 }
 
-// needsSum reports whether a change from now on could leave the state as it is.
+// needsSum reports whether r needs a checksum, because a change after now might not be visible in
+// its state.
 func (s *Snapshot) needsSum(r *record, now time.Time) bool {
 	if s.isLive() && !r.state.mode.IsRegular() {
 		return false
@@ -113,7 +117,7 @@ func (s *Snapshot) needsSum(r *record, now time.Time) bool {
 	return !s.trustsTimes || r.state.mode.IsDir() || !IsSettled(time.Unix(0, r.state.changed), now)
 }
 
-// Forget removes an entry, but not those below it.
+// Forget removes an entry from the snapshot. Entries below it stay recorded.
 func (s *Snapshot) Forget(name string) {
 	s.watch.forget(name, s.records[name])
 	delete(s.records, name)
@@ -134,17 +138,18 @@ func (s *Snapshot) IsDir(name string) bool { return s.Has(name) && s.records[nam
 // Mode returns the mode of a recorded entry.
 func (s *Snapshot) Mode(name string) os.FileMode { return s.records[name].state.mode }
 
-// IsLinked reports whether a file had further names when it was recorded.
+// IsLinked reports whether a file had more than one hard link when it was recorded.
 func (s *Snapshot) IsLinked(name string) bool { return s.Has(name) && s.records[name].state.links > 1 }
 
-// IsWritten reports whether a recorded file has another size or modification time.
+// IsWritten reports whether a recorded file's size or modification time has changed.
 func (s *Snapshot) IsWritten(root *os.Root, name string) bool {
 	info, err := root.Lstat(name)
 	before := s.records[name].state
 	return err == nil && (info.Size() != before.size || info.ModTime().UnixNano() != before.modified)
 }
 
-// IsOnlyMoved reports whether a recorded file has its state, apart from the change time that a rename sets.
+// IsOnlyMoved reports whether a recorded file is unchanged apart from its change time, which a
+// rename updates.
 func (s *Snapshot) IsOnlyMoved(root *os.Root, name string) bool {
 	info, err := root.Lstat(name)
 	if err != nil || !s.Has(name) {
@@ -156,7 +161,7 @@ func (s *Snapshot) IsOnlyMoved(root *os.Root, name string) bool {
 	return present == s.records[name].state
 }
 
-// Now returns the time by the clock of a directory's file system, which may tick slowly.
+// Now returns the current time according to root's file system, whose clock may be coarse.
 func Now(root *os.Root) (time.Time, error) {
 	info, err := root.Lstat(".")
 	if err != nil || systemStateOf(info).changed == 0 {
@@ -172,7 +177,8 @@ func Now(root *os.Root) (time.Time, error) {
 	return time.Unix(0, systemStateOf(info).changed), nil
 }
 
-// parentDirs keeps the directory of the last name open.
+// parentDirs opens the parent directories of entries. It keeps the last one open, for the next
+// entry in the same directory.
 type parentDirs struct {
 	root *os.Root
 	name string

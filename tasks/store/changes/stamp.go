@@ -21,16 +21,16 @@ type Stamp struct {
 	Mode     fs.FileMode
 	Size     int64 // StampOf gives 0 for a directory
 	Modified int64 // in Unix nanoseconds
-	Changed  int64 // likewise; 0 for a directory, and if the system does not report it
+	Changed  int64 // in Unix nanoseconds; 0 for a directory, or if the system does not report it
 
 	Device, Inode uint64 // 0 if the system does not report them
 }
 
-// HasFurtherNames reports whether the result of Lstat is that of a file with hard links. It is false if the system does not
-// report them.
+// HasFurtherNames reports whether info, a result of Lstat, describes a file with more than one hard
+// link. It returns false if the system does not report link counts.
 func HasFurtherNames(info fs.FileInfo) bool { return stateOf(info).links > 1 }
 
-// StampOf returns the stamp in the result of Lstat.
+// StampOf returns the Stamp for info, a result of Lstat.
 func StampOf(info fs.FileInfo) Stamp {
 	s := stateOf(info)
 	return Stamp{Mode: s.mode, Size: s.size, Modified: s.modified, Changed: s.changed, Device: s.device, Inode: s.inode}
@@ -45,18 +45,21 @@ func (s Stamp) LooksLikeSameFile(other Stamp) bool {
 	return hasSameInode || s.Size == other.Size && s.Modified == other.Modified
 }
 
-// HasSameModeAndSize is for callers that compare the contents too.
+// HasSameModeAndSize reports whether both stamps have the same mode and size. It is for callers
+// that also compare the contents.
 func (s Stamp) HasSameModeAndSize(other Stamp) bool {
 	return s.Mode == other.Mode && s.Size == other.Size
 }
 
-// HasSameSizeAndTime reports whether no write shows. A new mode does not count.
+// HasSameSizeAndTime reports whether both stamps have the same size and modification time. It
+// ignores the mode.
 func (s Stamp) HasSameSizeAndTime(other Stamp) bool {
 	return s.Size == other.Size && s.Modified == other.Modified
 }
 
-// LooksUnchanged reports whether neither a write nor a new mode shows. It accepts a copy that has kept the modification time.
-// The time of a directory does not count, because temporary files change it.
+// LooksUnchanged reports whether both stamps have the same mode, size and modification time, so it
+// accepts a copy that preserved that time. For a directory it compares only the mode, because
+// temporary files change a directory's time.
 func (s Stamp) LooksUnchanged(other Stamp) bool {
 	if s.Mode != other.Mode {
 		return false
@@ -64,12 +67,14 @@ func (s Stamp) LooksUnchanged(other Stamp) bool {
 	return s.Mode.IsDir() || s.HasSameSizeAndTime(other)
 }
 
-// IsUnchanged is LooksUnchanged, but also detects a replacement, and a write that has restored the modification time.
+// IsUnchanged reports whether LooksUnchanged is true and the change time and inode are also the
+// same. So it also detects a replaced file, and a write that restored the modification time.
 func (s Stamp) IsUnchanged(other Stamp) bool {
 	return s.LooksUnchanged(other) && s.Changed == other.Changed && s.Inode == other.Inode
 }
 
-// IsSameVersion reports whether both stamps are of one entry, with no write between them. A new entry in a directory is a write.
+// IsSameVersion reports whether both stamps describe the same entry, with no write in between.
+// Adding an entry to a directory counts as a write to that directory.
 func (s Stamp) IsSameVersion(other Stamp) bool {
 	isSameEntry := s.Device == other.Device && s.Inode == other.Inode
 	return isSameEntry && s.HasSameSizeAndTime(other) && s.Changed == other.Changed

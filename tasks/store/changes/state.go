@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// state is what the system says of an entry without opening it. Fields that a system lacks are 0.
+// state is the metadata that the system reports for an entry without opening it. Fields that a
+// system lacks are 0.
 type state struct {
 	mode                    fs.FileMode
 	user, group             uint32
@@ -27,7 +28,7 @@ func stateOf(info fs.FileInfo) state {
 	s.size = info.Size()
 	s.modified = info.ModTime().UnixNano()
 
-	if info.IsDir() { // these follow from its entries
+	if info.IsDir() { // a directory's size, change time and link count depend on its entries
 		s.size = 0
 		s.changed = 0
 		s.links = 0
@@ -35,12 +36,12 @@ func stateOf(info fs.FileInfo) state {
 	return s
 }
 
-// seed is secret, so a task cannot make other contents with the same sum.
+// seed is secret, so that a task can't craft different contents with the same checksum.
 var seed = maphash.MakeSeed()
 
 var buffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
-// sumOf returns a sum of the attributes and the contents of an entry. It is not 0.
+// sumOf returns a checksum of an entry's attributes and contents. A valid checksum is never 0.
 func sumOf(dir *os.Root, name string, mode fs.FileMode) (uint64, error) {
 	if mode.Type() == fs.ModeSymlink {
 		target, err := dir.Readlink(name)

@@ -18,7 +18,7 @@ func systemStateOf(info fs.FileInfo) state {
 const layoutFlags = 0x1000 | 0x80000 | 0x10000000
 
 func flagsOf(f *os.File) uint32 {
-	flags, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS) // an error: the file system has none
+	flags, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS) // an error means that the file system has no flags
 	return flags &^ layoutFlags
 }
 

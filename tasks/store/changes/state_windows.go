@@ -14,7 +14,8 @@ func systemStateOf(info fs.FileInfo) state {
 	return state{flags: info.Sys().(*syscall.Win32FileAttributeData).FileAttributes}
 }
 
-// addAttributes adds the identity, the number of links and the access rights, which the list of a directory lacks.
+// addAttributes adds the file's identity, link count and access rights to sum, because a directory
+// listing doesn't include them.
 func addAttributes(sum *maphash.Hash, f *os.File, _ []byte) error {
 	handle := windows.Handle(f.Fd())
 
@@ -24,7 +25,7 @@ func addAttributes(sum *maphash.Hash, f *os.File, _ []byte) error {
 	}
 	fmt.Fprint(sum, info.FileIndexHigh, info.FileIndexLow, info.NumberOfLinks)
 
-	// An error: the file system has no rights.
+	// An error means that the file system has no access rights.
 	if rights, err := windows.GetSecurityInfo(handle, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION); err == nil {
 		sum.WriteString(rights.String())
 	}

@@ -9,32 +9,37 @@ import (
 	"slices"
 )
 
-// drainInterval is how many entries are read between two drains of the events, which reading causes too.
+// drainInterval is how many entries are read before the event queue is drained again, because
+// reading entries causes events too.
 const drainInterval = 256
 
-// errDoubt ends a comparison of the suspects. A scan follows.
+// errDoubt means that the events aren't enough to tell what has changed, so the whole directory
+// must be scanned.
 var errDoubt = errors.New("the events do not explain the directory")
 
-// watch knows which entries of a snapshot may differ from their records. The methods of a nil *watch do nothing.
+// watch uses inotify events to track which entries of a snapshot may differ from their records.
+// These entries are called suspects. The methods of a nil *watch do nothing.
 type watch struct {
 	*queue
 	snapshot *Snapshot
 
 	names    map[watchID]string
-	suspects map[string]bool // they stay until they are found equal to their records
+	suspects map[string]bool // an entry stays a suspect until it is found to match its record
 	// unwatched has the files whose changes may cause no event.
 	unwatched map[string]bool
 	// hasDoubt says that an event may be lost, or that a directory is not watched.
 	hasDoubt bool
 
-	// Only a live snapshot fills these, see suspectWritable.
-	opened   map[string]int64 // with their sizes
+	// Only a live snapshot fills these: files that were opened, and files that are still open for
+	// writing.
+	opened   map[string]int64 // the values are file sizes
 	writable map[string]bool
 
-	reads int // see drainInterval
+	reads int // counts the entries read, for noteRead
 }
 
-// queue has the events of some watches. A user has few notifiers, so the snapshots of a Live share one.
+// queue distributes one notifier's events to several watches. A user can have only a few inotify
+// instances, so the snapshots of a Live share one notifier.
 type queue struct {
 	notifier *notifier
 	watches  []*watch
@@ -57,15 +62,16 @@ func (q *queue) newWatch(s *Snapshot) *watch {
 // event says that something has happened to a watched entry, or to an entry of a watched directory.
 type event struct {
 	id    watchID
-	child string // empty: the entry itself
+	child string // empty if the event is about the watched entry itself
 
 	isOpening    bool
-	isOfMetadata bool // of a file, such as its mode or its number of names
+	isOfMetadata bool // a file's metadata changed, such as its mode or link count
 	isEnd        bool // the entry is no longer watched
 }
 
-// Watch lets the kernel report what is touched, so that Compare reads only that. It must precede the first Record, and Close must
-// follow. It does nothing if the system cannot watch dir, or if this process has used up its share of inotify.
+// Watch asks the kernel to report which entries below dir are touched, so that Compare reads only
+// those. Call it before the first Record, and call Close when done. It does nothing if the system
+// cannot watch dir, or if this process has used up its share of inotify.
 func (s *Snapshot) Watch(dir string) {
 	if n := newNotifier(dir); n != nil {
 		q := &queue{notifier: n}
@@ -73,7 +79,8 @@ func (s *Snapshot) Watch(dir string) {
 	}
 }
 
-// WatchRecorded is Watch for a snapshot that has records. The next comparison is still a scan.
+// WatchRecorded starts watching like Watch, for a snapshot that already has records. The next
+// comparison still scans the whole directory.
 func (s *Snapshot) WatchRecorded(root *os.Root) {
 	if s.watch != nil {
 		return
@@ -91,7 +98,8 @@ func (s *Snapshot) WatchRecorded(root *os.Root) {
 	}
 }
 
-// Detach ends Watch without a system call. Any goroutine then calls release, which may take milliseconds.
+// Detach stops watching, like Close, but makes no system call itself. The caller must then call
+// release, from any goroutine, which may take milliseconds.
 func (s *Snapshot) Detach() (release func()) {
 	w := s.watch
 	if w == nil {
@@ -102,7 +110,8 @@ func (s *Snapshot) Detach() (release func()) {
 	return w.notifier.close
 }
 
-// IsWatched reports whether a comparison without changes costs nothing.
+// IsWatched reports whether every entry is watched, so that a comparison costs nothing if there
+// were no changes.
 func (s *Snapshot) IsWatched() bool { return s.watch != nil && len(s.watch.unwatched) == 0 }
 
 // Close ends Watch. Later comparisons scan the directory.
@@ -124,7 +133,8 @@ func (s *Snapshot) Close() {
 	clear(w.names)
 }
 
-// drain turns the queued events into suspects. The openings of a comparison itself do not count.
+// drain reads the queued events, and marks the affected entries as suspects. If countsOpenings is
+// false, it ignores open events, which is right when the snapshot's own reading caused them.
 func (w *watch) drain(countsOpenings bool) {
 	if w == nil {
 		return
@@ -151,7 +161,8 @@ func (w *watch) drain(countsOpenings bool) {
 	}
 }
 
-// note ignores the events of other watches.
+// note marks the entries that an event affects as suspects. It ignores events that belong to other
+// watches.
 func (w *watch) note(e event) {
 	name, isKnown := w.names[e.id]
 	if !isKnown {
@@ -172,7 +183,8 @@ func (w *watch) note(e event) {
 	}
 }
 
-// noteRead keeps the reading of many entries from overflowing the queue.
+// noteRead counts an entry that was read, and drains the events periodically. Otherwise reading
+// many entries would overflow the queue.
 func (w *watch) noteRead() {
 	if w == nil {
 		return
@@ -184,9 +196,11 @@ func (w *watch) noteRead() {
 	}
 }
 
-// startWatching watches a recorded entry, and reports whether that is new. A directory that cannot be watched ends the whole watch.
+// startWatching watches a recorded entry, and reports whether the watch is new. If a directory
+// can't be watched, the whole snapshot stops watching.
 //
-// Each file has a watch of its own, because its directory does not learn of a hard link to it. A task could write through that.
+// Each file gets its own watch, because its directory isn't told when a hard link to the file is
+// created, and a task could write through that link.
 func (s *Snapshot) startWatching(root *os.Root, name string, r *record) (isNew bool) {
 	w := s.watch
 	if w == nil {
@@ -222,7 +236,8 @@ func (s *Snapshot) startWatching(root *os.Root, name string, r *record) (isNew b
 	return isNew
 }
 
-// pathBelow keeps the name ".", because the path of the top may end in a link, as those in /proc do.
+// pathBelow joins top and name without cleaning the result. A name of "." must stay, because top
+// may end in a symbolic link, as paths in /proc do.
 func pathBelow(top, name string) string { return top + "/" + name }
 
 func (w *watch) stopWatching(name string, r *record) {
@@ -232,7 +247,8 @@ func (w *watch) stopWatching(name string, r *record) {
 	}
 }
 
-// forget follows the removal of a record. The entry may still exist.
+// forget stops watching an entry whose record is being removed. It marks the entry as a suspect,
+// because it may still exist.
 func (w *watch) forget(name string, r *record) {
 	if w == nil {
 		return
@@ -245,7 +261,8 @@ func (w *watch) forget(name string, r *record) {
 	w.suspects[name] = true
 }
 
-// suspectUnrecorded looks for the entries that a directory had before its watch began.
+// suspectUnrecorded marks the unrecorded entries of a newly watched directory as suspects. They
+// existed before the watch began, so no event reports them.
 func (s *Snapshot) suspectUnrecorded(root *os.Root, dir string) {
 	w := s.watch
 	if w == nil {
@@ -269,7 +286,8 @@ func (s *Snapshot) suspectUnrecorded(root *os.Root, dir string) {
 	}
 }
 
-// compareSuspects is the comparison of a watched directory.
+// compareSuspects compares only the entries that events have marked as possibly changed. If it
+// returns an error, the caller must scan the whole directory.
 func (c *comparison) compareSuspects(root *os.Root) error {
 	w := c.watch
 	if w == nil || w.hasDoubt {
@@ -279,7 +297,8 @@ func (c *comparison) compareSuspects(root *os.Root) error {
 	parents := &parentDirs{root: root}
 	defer parents.close()
 
-	// A directory precedes its entries, so each path is known to be as it was recorded.
+	// Sorting puts a directory before its entries, so an entry's parents have already been checked
+	// when it is compared.
 	maps.Copy(w.suspects, w.unwatched)
 	names := slices.Sorted(maps.Keys(w.suspects))
 	clear(w.suspects)

@@ -19,9 +19,11 @@ const (
 	// The average size of a chunk is between 2 KiB and 1 MiB.
 	minGrain Grain = 11
 	maxGrain Grain = 20
-	// minTreeGrain makes most small files of a tree one chunk each, which keeps its list short.
+	// minTreeGrain is the smallest grain for a packed directory. It turns most small files into a
+	// single chunk, which keeps the list short.
 	minTreeGrain Grain = 14
-	// maxSections is how many heads and files of a tree are cut apart. The rest is cut like any other data.
+	// maxSections is how many entry headers and files of a packed directory get their own chunk
+	// boundaries. The rest is cut like any other data.
 	maxSections = 1 << 20
 )
 
@@ -91,12 +93,12 @@ func Cut(ctx context.Context, content *io.SectionReader, grain Grain) ([]Chunk, 
 	return c.chunks, nil
 }
 
-// cutter collects the chunks of the data that it gets.
+// cutter splits the data passed to add into chunks, and collects them.
 type cutter struct {
 	fresh   *chunker.BaseChunker // constant; the state at the beginning of a chunk
 	rolling chunker.BaseChunker
-	sum     *xxhash.Digest // of the current chunk
-	size    int64          // of the current chunk
+	sum     *xxhash.Digest // the current chunk's hash so far
+	size    int64          // the current chunk's size so far
 	chunks  []Chunk
 }
 

@@ -8,25 +8,26 @@ import (
 	"io"
 )
 
-// The formats. A number is a uvarint unless it has a type.
+// These are the wire formats. Numbers are uvarints unless a type is given.
 //
-//	outline  the size; 1 for a tree or else 0, as u8; 16 samples of 64 bytes
-//	list     for each chunk its size, and its sum as a big-endian u64; a size of 0 is padding, and has no sum
-//	ranges   for each range its distance from the end of the range before it, and its size
+//	outline  the size; a u8 that is 1 for a tree and otherwise 0; 16 samples of 64 bytes
+//	list     for each chunk, its size and its sum as a big-endian u64; a size of 0 is padding, and has no sum
+//	ranges   for each range, its distance from the end of the previous range, and its size
 
 // ErrBad is the error for an outline, a list or ranges that are malformed.
 var ErrBad = errors.New("malformed description of chunks")
 
-// Padding may stand before any chunk of a list. It shows the receiver that the sender is still cutting.
+// Padding may be sent before any chunk in an encoded list. It tells the receiver that the sender is
+// still computing chunks.
 const Padding = "\x00"
 
 // maxPadding bounds the padding of a list.
 const maxPadding = 1 << 16
 
-// AppendSize appends the beginning of an outline to b.
+// AppendSize appends a content's size, which is the first field of an encoded outline, to b.
 func AppendSize(b []byte, size int64) []byte { return binary.AppendUvarint(b, uint64(size)) }
 
-// ReadSize reads the beginning of an outline.
+// ReadSize reads a content's size, which is the first field of an encoded outline.
 func ReadSize(r io.ByteReader) (int64, error) {
 	size, err := binary.ReadUvarint(r)
 	if err != nil {
@@ -75,7 +76,7 @@ func EncodeList(chunks []Chunk) (b []byte) {
 	return b
 }
 
-// ReadList reads the list of a content of size bytes.
+// ReadList reads the encoded chunk list for a content of size bytes.
 func ReadList(from io.Reader, size int64) (chunks []Chunk, err error) {
 	r := bufio.NewReader(from)
 	var sum [8]byte
@@ -115,8 +116,8 @@ func EncodeRanges(ranges []Range) (b []byte) {
 	return b
 }
 
-// ReadRanges reads ranges of a content of size bytes, until from ends. The ranges do not overlap, so they have at most
-// size bytes in total.
+// ReadRanges reads encoded ranges from the reader until EOF. They must lie within a content of size
+// bytes. Ranges can't overlap, so they add up to at most size bytes.
 func ReadRanges(from io.Reader, size int64) (ranges []Range, err error) {
 	r := bufio.NewReader(from)
 	for end := int64(0); ; {

@@ -12,15 +12,17 @@ import (
 const MinBytes = 128 << 10
 
 const (
-	samples     = 16 // in an outline; the first is the beginning of the content, and the last is its end
+	samples     = 16 // per outline; the first is the content's beginning, and the last is its end
 	sampleBytes = 64
-	// Find looks for a sample this far around its expected place.
+	// slackBytes is how far before and after its expected position Find looks for a sample.
 	slackBytes = 32 << 10
-	// maxShiftBytes is the largest difference of sizes at which Find searches all places that the difference allows.
+	// maxShiftBytes is the largest size difference between base and content for which Find searches
+	// every position to which a sample may have shifted.
 	maxShiftBytes = 256 << 10
 )
 
-// Outline describes a content in about 1 KB.
+// Outline summarizes a content in about 1 KB: its size and a few samples of its bytes. A receiver
+// uses it to find similar contents.
 type Outline struct {
 	Size    int64
 	IsTree  bool
@@ -67,8 +69,9 @@ func (o *Outline) SharesAnEnd(base *io.SectionReader) bool {
 	return o.isAt(samples-1, base, base.Size()-sampleBytes, buf[:])
 }
 
-// Find returns the samples that base has near their places. It counts places from the beginning and from the end,
-// because inserted or removed bytes shift all that follows them. It reads at most 5 MiB.
+// Find returns the samples that occur in base near their expected positions. It measures positions
+// both from the beginning and from the end, because inserting or removing bytes shifts everything
+// after them. It reads at most 5 MiB.
 func (o *Outline) Find(base *io.SectionReader) (found Found) {
 	shift := base.Size() - o.Size
 	starts := []int64{0, shift}
@@ -90,7 +93,8 @@ func (o *Outline) Find(base *io.SectionReader) (found Found) {
 	return found
 }
 
-// isAt reports whether the len(buf) bytes of base from an offset on contain a sample.
+// isAt reads len(buf) bytes of base from offset at, and reports whether they contain the given
+// sample.
 func (o *Outline) isAt(sample int, base io.ReaderAt, at int64, buf []byte) bool {
 	n, _ := base.ReadAt(buf, max(at, 0)) // bytes that cannot be read contain no sample
 	return bytes.Contains(buf[:n], o.samples[sample][:])

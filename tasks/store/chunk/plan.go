@@ -7,7 +7,7 @@ type Range struct{ At, Size int64 }
 
 func (r Range) end() int64 { return r.At + r.Size }
 
-// Base is a content of the receiver, with its chunks.
+// Base is a content that the receiver already has, together with its chunks.
 type Base struct {
 	Data   io.ReaderAt
 	Chunks []Chunk
@@ -19,7 +19,8 @@ type piece struct {
 	base io.ReaderAt
 }
 
-// Plan lists the sources of the parts of a content, in the order of the content.
+// Plan says how to build a content. It lists the content's pieces in order, each of which is either
+// copied from a base or supplied by the sender.
 type Plan []piece
 
 // NewPlan returns the plan for a content with the given chunks.
@@ -46,7 +47,7 @@ func NewPlan(chunks []Chunk, bases []Base) Plan {
 	return p
 }
 
-// Copy appends a range of a base.
+// Copy returns the plan extended by a piece that is copied from the range r of base.
 func (p Plan) Copy(base io.ReaderAt, r Range) Plan {
 	if r.Size == 0 {
 		return p
@@ -54,7 +55,8 @@ func (p Plan) Copy(base io.ReaderAt, r Range) Plan {
 	return p.add(piece{r, base})
 }
 
-// Join appends the plan for a part of the content that begins at an offset.
+// Join returns the plan extended by part, which is the plan for a section of the content that
+// begins at offset at.
 func (p Plan) Join(part Plan, at int64) Plan {
 	for _, next := range part {
 		if next.base == nil {
@@ -107,13 +109,13 @@ func (p Plan) Missing() (ranges []Range, size int64) {
 	return ranges, size
 }
 
-// Reader returns the content. missing has the bytes of the ranges that Missing returns. If missing or a base ends
-// early, the reader returns io.ErrUnexpectedEOF.
+// Reader returns a reader that assembles the content. missing must supply the bytes of the ranges
+// that Missing returns. If missing or a base ends early, the reader returns io.ErrUnexpectedEOF.
 func (p Plan) Reader(missing io.Reader) io.Reader { return &planReader{rest: p, missing: missing} }
 
 type planReader struct {
 	rest    Plan
-	done    int64 // bytes of rest[0]
+	done    int64 // how many bytes of rest[0] have been read
 	missing io.Reader
 }
 

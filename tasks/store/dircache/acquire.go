@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	// ErrTimeout says that the build of another request has outlasted Request.Timeout.
+	// ErrTimeout means that the caller waited longer than its Request.Timeout for a build that
+	// another request started.
 	ErrTimeout = errors.New("timed out")
 	// ErrDamaged says that a held entry has lost files. The next Acquire replaces it.
 	ErrDamaged = errors.New("files were deleted from the cache")
@@ -23,31 +24,38 @@ var (
 type Request struct {
 	// Key identifies the files. It consists of letters and digits.
 	Key string
-	// Label describes a new entry to people. See budget.Entry.
+	// Label is the display name of a new entry. It becomes budget.Entry.Label.
 	Label string
-	// Exclusive asks for an entry that no other caller holds. It is the same in all requests for a key.
+	// Exclusive asks for an entry that no other caller holds. It must be the same in all requests
+	// for a key.
 	Exclusive bool
 
-	// IsStale reports whether a ready entry must be replaced. It is not called for an entry whose build the caller
-	// has waited for, and it must not release the hold. nil: no entry is stale.
+	// IsStale reports whether a ready entry must be replaced. It is not called for an entry whose
+	// build the caller has waited for, and it must not release the hold. If it is nil, no entry is
+	// stale.
 	IsStale func(*Hold) bool
 
-	// Build fills a new entry. It may outlive the call of Acquire, and may run again in an empty directory.
-	// Its context has the values of the caller's.
+	// Build fills a new entry. It may outlive the call to Acquire, and may be run again in an empty
+	// directory. Its context carries the values of the caller's context.
 	Build func(context.Context, *Build) error
-	// Timeout is the limit that Build applies to itself. It also ends the wait for a build with a longer one. 0: none.
+	// Timeout is the time limit that the Build function applies to itself, or 0 for none. If the
+	// caller joins a build with a longer limit, it stops waiting after Timeout and gets ErrTimeout.
 	Timeout time.Duration
-	// Retries reports whether this request may succeed although the build of another has failed. starterLeft says
-	// that the other caller had stopped waiting. nil: both get the error.
+	// Retries decides whether this request tries again after waiting for another request's build
+	// that failed with err. starterLeft is true if that other caller had stopped waiting. If
+	// Retries is nil, both callers get the error.
 	Retries func(err error, starterLeft bool) bool
 
-	// Report receives the steps of the build that the caller waits for.
+	// Report is called with each step (Build.SetStep) of the build that the caller is waiting for.
 	Report func(step string)
-	// NewShared makes Build.Shared, for each build that this request starts. It must not call the cache.
+	// NewShared creates the value that Build.Shared returns, for each build that this request
+	// starts. It must not call the cache.
 	NewShared func() any
-	// Join is called with the Shared of each build that the caller waits for, and its result after the wait.
+	// Join is called with a build's shared value when the caller starts waiting for that build. The
+	// returned function is called when the wait ends.
 	Join func(shared any) (leave func())
-	// Kill is passed on to Build.Killed while the caller waits for a build that it has stopped.
+	// Kill lets the caller force the end of a build that it has stopped and is still waiting for.
+	// When Kill fires, Build.Killed is closed.
 	Kill <-chan struct{}
 }
 
@@ -111,7 +119,8 @@ func (c *Cache) chooseLocked(r *Request) *entry {
 	return nil
 }
 
-// check returns errAgain, and drops the entry, if it has lost files or is stale.
+// check verifies that a ready entry is still usable. If it has lost files or is stale, check drops
+// the entry and returns errAgain.
 func (c *Cache) check(r *Request, hold *Hold) error {
 	e := hold.entry
 	usable := c.isIntact(e)
@@ -159,10 +168,11 @@ func (c *Cache) await(ctx context.Context, r *Request, b *Build) error {
 	}
 }
 
-// Outlasts reports whether the time limit a is longer than b. 0 is no limit.
+// Outlasts reports whether the time limit a is longer than b, where 0 means no limit.
 func Outlasts(a, b time.Duration) bool { return b > 0 && (a == 0 || a > b) }
 
-// takeResult returns the result of a build that has ended, as await does.
+// takeResult returns the outcome of a finished build for the request r: nil, the build's error, or
+// errAgain if the caller must look for another entry.
 func (c *Cache) takeResult(r *Request, b *Build) error {
 	c.mu.Lock()
 	wasOccupied := b.entry.occupied
@@ -182,8 +192,8 @@ func (c *Cache) takeResult(r *Request, b *Build) error {
 	return b.err
 }
 
-// leave ends the wait of a caller. The last one stops the build and waits for its end, so that no build
-// runs without a slot.
+// leave ends a caller's wait for a build. The last caller stops the build and waits for it to end,
+// so that a build never runs without a task's slot.
 func (c *Cache) leave(r *Request, b *Build) {
 	c.mu.Lock()
 	b.starterLeft = b.starterLeft || b.request == r

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Build is the making of one entry.
+// Build represents the build of one entry while it runs. It is passed to Request.Build.
 type Build struct {
 	// These fields are constant.
 	cache   *Cache
@@ -24,17 +24,18 @@ type Build struct {
 	// Cache.mu guards these fields.
 	step        string
 	changed     chan struct{} // closed and replaced when step changes
-	starterLeft bool          // the caller that brought the request has stopped waiting
-	abandoned   bool          // all callers have
+	starterLeft bool          // the caller whose request started the build has stopped waiting
+	abandoned   bool          // all callers have stopped waiting
 }
 
 // Dir returns the directory of the entry. It contains the empty directory Kept, which only the agent's user can enter.
 func (b *Build) Dir() string { return b.entry.dir }
 
-// Shared returns the value that the build shares with the callers that wait, see Request.Join.
+// Shared returns the value from Request.NewShared, which the build shares with the callers that
+// wait for it.
 func (b *Build) Shared() any { return b.shared }
 
-// Killed is closed when a build that was stopped must end at once.
+// Killed returns a channel that is closed when a build that was asked to stop must end at once.
 func (b *Build) Killed() <-chan struct{} { return b.killed }
 
 // SetStep reports a step to the callers that wait. It ignores "".
@@ -100,7 +101,8 @@ func (c *Cache) run(ctx context.Context, b *Build) {
 	close(b.done)
 }
 
-// try builds an entry, and once more if a user has deleted it meanwhile. After an error, nothing of it is left.
+// try builds an entry, and tries once more if a user deleted the directory during the build. After
+// an error, it removes the entry's directory.
 func (c *Cache) try(ctx context.Context, b *Build) error {
 	err := c.fill(ctx, b)
 	if err == nil {
@@ -140,7 +142,7 @@ func (c *Cache) makeDirs(e *entry) error {
 		return err
 	}
 
-	// The user of the tasks must be able to pass these directories, whatever the umask.
+	// The user that runs tasks must be able to traverse these directories, whatever the umask.
 	if err := os.Chmod(c.cfg.Dir, 0o711); err != nil {
 		return err
 	}

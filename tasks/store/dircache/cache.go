@@ -11,22 +11,24 @@ import (
 
 // Config configures a Cache.
 type Config struct {
-	// Dir belongs to this Cache alone. It is made with the first entry.
+	// Dir is the cache's directory, which nothing else may use. It is created with the first entry.
 	Dir  string
 	Kind budget.Kind
-	// Main names a file or directory that each entry has in Kept. An entry without it counts as deleted. It may be "".
+	// Main optionally names a file or directory that every entry has in its Kept directory. An
+	// entry that lacks it is treated as deleted.
 	Main string
-	// Budget removes unused entries. nil: they stay.
+	// Budget evicts unused entries. If it is nil, they are never evicted.
 	Budget *budget.Budget
-	// Mutable lets holders change the files at any time. The entry is measured in the background after its
-	// uses, and counts as one without files while the directories in Kept are empty.
+	// Mutable lets holders change an entry's files at any time. The entry is then measured in the
+	// background after it is used. It is treated as having no files while all directories in Kept
+	// are empty.
 	Mutable bool
-	// NoSync lets an entry count before its files are on the disk.
+	// NoSync marks an entry as ready without first syncing its files to disk.
 	NoSync bool
 	// RemoveAll removes a directory. Default: os.RemoveAll.
 	RemoveAll func(dir string) error
 
-	Logger *slog.Logger // nil: none
+	Logger *slog.Logger // if nil, nothing is logged
 }
 
 // Cache is a set of directories. It is safe for concurrent use.
@@ -34,9 +36,10 @@ type Cache struct {
 	cfg    Config                 // constant
 	usage  func(dir string) int64 // Usage, except in tests
 	loaded sync.Once
-	wg     sync.WaitGroup // builds, counts and trims
+	wg     sync.WaitGroup // background builds, size counts and trims
 
-	// mu guards the fields below, and those of entries and builds. It is not held over I/O or a call of the budget.
+	// mu guards the fields below, and the mutable fields of entries and builds. It is not held
+	// during I/O or calls to the budget.
 	mu      sync.Mutex
 	entries map[string][]*entry // by key
 	closed  bool
@@ -55,7 +58,8 @@ func New(cfg Config) *Cache {
 	return c
 }
 
-// Close waits for the removal of entries. No call of Acquire may run any more.
+// Close waits for background work, such as the removal of entries. No call of Acquire may be
+// running or made later.
 func (c *Cache) Close() {
 	c.mu.Lock()
 	c.closed = true
@@ -66,14 +70,14 @@ func (c *Cache) Close() {
 
 // Stats describes a Cache.
 type Stats struct {
-	Entries  int   // that are ready
-	InUse    int   // of these, the ones that are held
+	Entries  int   // entries that are ready
+	InUse    int   // ready entries that are held
 	Building int   // builds that run now
-	Bytes    int64 // of the ready entries, on disk
+	Bytes    int64 // disk space used by the ready entries
 	MaxBytes int64 // the limit of the budget, which other caches share
 
-	// These count from New.
-	Builds   int64 // that succeeded
+	// These are totals since New.
+	Builds   int64 // builds that succeeded
 	Failures int64 // builds that failed or were stopped
 	Hits     int64 // calls of Acquire that found a ready entry
 }

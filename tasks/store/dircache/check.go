@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// fewFiles is the number of files up to which an entry is counted without a suspicion.
+	// fewFiles is the size of the largest entry, in files, whose files are counted even if no loss
+	// is suspected.
 	fewFiles = 1000
-	// countPause is the pause after a count, as a multiple of its duration. It bounds the cost for a stream of short tasks.
+	// After counting an entry's files, the cache waits countPause times as long as the count took
+	// before it counts them again. This limits the cost for a stream of short tasks.
 	countPause = 100
 )
 
@@ -61,7 +63,8 @@ func (c *Cache) isIntact(e *entry) bool {
 	return true
 }
 
-// hasFewerFiles reports whether a directory certainly has fewer than want names below it.
+// hasFewerFiles reports whether there are certainly fewer than want entries below dir, at any
+// depth.
 func hasFewerFiles(dir string, want int64) bool {
 	found := int64(-1) // dir does not count
 	err := filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error {
@@ -78,8 +81,8 @@ func hasFewerFiles(dir string, want int64) bool {
 	return found < want
 }
 
-// refresh loads the cache, and removes the rest of each unused entry that a user has deleted.
-// It waits until the sizes of the unused entries are up to date.
+// refresh loads the cache if necessary, and removes what is left of unused entries that a user has
+// deleted. It waits until the sizes of the unused entries are up to date.
 func (c *Cache) refresh() {
 	c.loaded.Do(c.load)
 

@@ -14,7 +14,7 @@ type state int
 const (
 	building state = iota
 	ready
-	dropped // the last user removes the entry, which keeps its name until its path is free
+	dropped // its last user will remove it; its name stays reserved until the path is free
 )
 
 // entry is one directory.
@@ -24,7 +24,7 @@ type entry struct {
 	name  string // KEY-N
 	dir   string
 	label string
-	turn  chan struct{} // has a token while the files are changed or counted
+	turn  chan struct{} // a semaphore, taken while the files are changed or counted
 
 	memoized sync.Once
 	memo     any
@@ -33,10 +33,10 @@ type entry struct {
 	state      state
 	build      *Build // while it is building
 	users      int    // holds, and callers that wait for its build
-	occupied   bool   // by an exclusive hold
+	occupied   bool   // it has an exclusive hold
 	size       size
 	used       time.Time
-	staysUntil time.Time // see stayTime
+	staysUntil time.Time // stayTime after its last use
 	suspect    bool      // files may be missing
 	nextCount  time.Time // the files are not counted again before this time
 
@@ -74,7 +74,7 @@ func (c *Cache) findLocked(name string) *entry {
 	return nil
 }
 
-// addLocked adds an entry with the lowest number that is free.
+// addLocked adds an entry for key, named KEY-N with the lowest unused N.
 func (c *Cache) addLocked(key, label string) *entry {
 	for number := 1; ; number++ {
 		name := key + "-" + strconv.Itoa(number)

@@ -19,7 +19,7 @@ func isTrash(name string) bool { return strings.HasPrefix(name, trashPrefix) }
 func (c *Cache) Sweep() {
 	c.loaded.Do(c.load)
 
-	dirs, _ := os.ReadDir(c.cfg.Dir) // an error: there are none
+	dirs, _ := os.ReadDir(c.cfg.Dir) // after an error, there is nothing to remove
 	for _, d := range dirs {
 		if isTrash(d.Name()) {
 			c.removeDir(filepath.Join(c.cfg.Dir, d.Name()))
@@ -108,7 +108,7 @@ func (c *Cache) trimSoon() {
 
 // remove removes a dropped entry that has no users.
 func (c *Cache) remove(e *entry) {
-	c.awaitCount(e) // it writes to the entry's path, which a new entry may take
+	c.awaitCount(e) // the count writes to the entry's path, which a new entry may reuse
 	trash := c.moveToTrash(e)
 
 	c.mu.Lock()
@@ -118,7 +118,8 @@ func (c *Cache) remove(e *entry) {
 	c.removeDir(trash)
 }
 
-// moveToTrash frees the path of an entry in one step, so that no half of it counts. It returns the new path.
+// moveToTrash renames an entry's directory out of the way, so that a half-removed entry is never
+// taken for a complete one. It returns the new path.
 func (c *Cache) moveToTrash(e *entry) string {
 	trash := filepath.Join(c.cfg.Dir, trashPrefix+rand.Text())
 	if err := os.Rename(e.dir, trash); err != nil { // on a full disk, for example

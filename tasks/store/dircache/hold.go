@@ -9,19 +9,19 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// stayTime is how long an entry stays after a use, whatever the limit of the budget. Otherwise an entry above that limit
-// would be built again for each of a series of jobs.
+// stayTime is how long an entry is kept after a use, even if it exceeds the budget's limit.
+// Otherwise such an entry would be rebuilt for every job in a series.
 const stayTime = time.Minute
 
 // Hold keeps an entry on the disk until Release.
 type Hold struct {
-	ctx      context.Context // of Acquire, for budget.ReleaseAfterRun
+	ctx      context.Context // the context passed to Acquire, for budget.ReleaseAfterRun
 	cache    *Cache
 	entry    *entry
 	released sync.Once
 }
 
-// Dir returns the directory of the entry. See Kept.
+// Dir returns the entry's directory. The cached files are in Kept(h.Dir()).
 func (h *Hold) Dir() string { return h.entry.dir }
 
 // IsDeleted reports whether a user has deleted the entry.
@@ -34,7 +34,8 @@ func (h *Hold) Memo(compute func() any) any {
 	return e.memo
 }
 
-// Suspect records that a use of the entry has failed, so that Acquire counts its files.
+// Suspect records that a use of the entry has failed, so that a later Acquire checks whether it has
+// lost files.
 func (h *Hold) Suspect() {
 	h.cache.mu.Lock()
 	defer h.cache.mu.Unlock()
@@ -52,7 +53,7 @@ func (h *Hold) Change(ctx context.Context, change func() error) error {
 		return context.Cause(ctx)
 	}
 
-	// The new measurement would hide an earlier loss.
+	// Check for lost files first, because measuring the entry again would hide the loss.
 	c.mu.Lock()
 	want := e.size.files
 	c.mu.Unlock()
@@ -70,12 +71,12 @@ func (h *Hold) Change(ctx context.Context, change func() error) error {
 		c.drop(e) // its holders can still use it
 		return changeErr
 	}
-	os.Remove(e.changeMark()) // an error: the next agent removes the entry
+	os.Remove(e.changeMark()) // if this fails, the next agent removes the entry
 	return changeErr
 }
 
-// Release ends the hold. The entry stays in use while further tasks of the caller's run may need it.
-// Release may be called twice.
+// Release ends the hold. The entry stays in use for as long as further tasks of the caller's job
+// may need it. Calling Release again has no effect.
 func (h *Hold) Release() {
 	h.released.Do(func() {
 		if h.cache.cfg.Mutable {
@@ -83,7 +84,7 @@ func (h *Hold) Release() {
 		}
 
 		now := time.Now()
-		os.Chtimes(h.entry.marker(), now, now) // an error: the next agent evicts the entry earlier
+		os.Chtimes(h.entry.marker(), now, now) // if this fails, the next agent evicts the entry earlier
 
 		h.cache.mu.Lock()
 		h.entry.occupied = false

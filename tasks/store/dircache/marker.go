@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// about has the facts that release 4 would reject in a marker. The setups of that release lack this file.
+// about is the contents of an entry's "about" file. It is separate from the marker, because release
+// 4 would reject a marker with these fields. Setups built by that release lack the file.
 type about struct {
 	Label string `json:"label"`
 	Files int64  `json:"files"`
@@ -51,7 +52,7 @@ func (c *Cache) writeMarker(e *entry, s size) error {
 
 // load reads the entries that earlier agents have left, and moves everything else to the trash.
 func (c *Cache) load() {
-	dirs, _ := os.ReadDir(c.cfg.Dir) // an error: there are none, or builds fail with the reason
+	dirs, _ := os.ReadDir(c.cfg.Dir) // an error means no entries, and builds report any real problem
 	for _, d := range dirs {
 		if isTrash(d.Name()) {
 			continue
@@ -80,7 +81,7 @@ func (e *entry) read() bool {
 		return false
 	}
 
-	text, _ := os.ReadFile(e.marker()) // an error: it is not a number
+	text, _ := os.ReadFile(e.marker()) // after an error, parsing the number fails
 	bytes, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil || bytes < 0 {
 		return false
@@ -88,7 +89,7 @@ func (e *entry) read() bool {
 
 	facts := about{Files: 1}
 	text, _ = os.ReadFile(e.aboutFile())
-	json.Unmarshal(text, &facts) // an error: the entry has no label, and at least one file
+	json.Unmarshal(text, &facts) // after an error, assume no label and at least one file
 
 	e.state = ready
 	e.label = facts.Label

@@ -11,10 +11,11 @@ import (
 // size describes the contents of a directory.
 type size struct {
 	bytes int64 // on the disk
-	files int64 // names of any type
+	files int64 // entries of any type, including directories
 }
 
-// measure returns the size of a directory. It lets the owner read all files, since they may be copied later.
+// measure returns the size of a directory. It also makes all files readable by their owner, since
+// they may be copied later.
 func measure(dir string) (s size, err error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -58,7 +59,7 @@ func (s *size) addFile(dir *os.Root, name string, links tree.Links) error {
 	s.bytes += diskBytes(st)
 
 	if needed := readRights(st.Mode()); st.Mode()&needed != needed && os.Getuid() != 0 {
-		dir.Chmod(name, st.Mode().Perm()|needed) // an error: reading it fails with the reason
+		dir.Chmod(name, st.Mode().Perm()|needed) // if this fails, reading the file reports the error
 	}
 	if !st.IsDir() {
 		return nil

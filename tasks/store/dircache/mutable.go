@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// noteChanges follows each use of a mutable entry. A stream of short uses is measured only now and then.
+// noteChanges is called after each use of a mutable entry, and measures it again if that is due.
+// During a stream of short uses, that happens only now and then.
 func (c *Cache) noteChanges(e *entry) {
 	c.mu.Lock()
 	e.isUnmeasured = true
@@ -76,7 +77,7 @@ func (c *Cache) countBytes(e *entry) {
 		s := e.size
 		c.mu.Unlock()
 
-		c.writeMarker(e, s) // an error: the next agent begins with the earlier size
+		c.writeMarker(e, s) // if this fails, the next agent starts with the earlier size
 		c.mu.Lock()
 	}
 
@@ -97,7 +98,7 @@ func (c *Cache) awaitCount(e *entry) {
 
 // hasContents reports whether one of the directories in dir is not empty.
 func hasContents(dir string) bool {
-	entries, _ := os.ReadDir(dir) // an error: no task can use them either
+	entries, _ := os.ReadDir(dir) // after an error, no task could use them either
 	for _, e := range entries {
 		if !e.IsDir() {
 			continue

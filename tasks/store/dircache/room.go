@@ -8,17 +8,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// maxTries bounds the calls of WithRoom, because other tasks may keep adding unused entries.
+// maxTries limits how many times WithRoom calls write, because other tasks may keep adding unused
+// entries.
 const maxTries = 3
 
-// ErrFull marks an error as that of a full disk, if it does not wrap the error of the system.
+// ErrFull can be wrapped to mark an error as caused by a full disk, when it doesn't already wrap
+// the system's error.
 var ErrFull = errors.New("the disk is full")
 
 // IsFull reports whether a lack of space has caused an error.
 func IsFull(err error) bool { return errors.Is(err, ErrFull) || fsutil.NoSpace(err) }
 
-// WithRoom calls write, and calls it again if it has met a full disk that had unused entries. All of these are
-// removed, because the need is unknown and each try may take long.
+// WithRoom calls write. If write fails because the disk is full, WithRoom frees space and calls it
+// again, provided that there was something to remove. It removes all unused entries at once,
+// because the amount needed is unknown and each try may take a long time.
 func (c *Cache) WithRoom(ctx context.Context, write func() error) error {
 	for try := 1; ; try++ {
 		hadUnused := c.cfg.Budget.SpareBytes() > 0 // another writer may remove them first

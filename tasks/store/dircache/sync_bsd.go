@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// syncFile hands a file to the disk. On macOS, File.Sync would also flush the cache of the disk, for each file.
+// syncFile sends a file's data to the drive with a plain fsync. On macOS, File.Sync would also
+// flush the drive's cache, once per file.
 func syncFile(f *os.File) error { return os.NewSyscallError("fsync", syscall.Fsync(int(f.Fd()))) }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncFiles returns when the files in a directory are on the disk. One call for the file system is much
-// faster than one for each of many thousand files.
+// syncFiles waits until the files in dir are on disk. It syncs the whole file system, which is much
+// faster than syncing many thousands of files one by one.
 func syncFiles(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

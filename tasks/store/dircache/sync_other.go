@@ -17,7 +17,7 @@ func syncFiles(dir string) error {
 		}
 
 		flags := os.O_RDONLY
-		if runtime.GOOS == "windows" { // it syncs only files that are open for writing
+		if runtime.GOOS == "windows" { // Windows syncs only files that are open for writing
 			flags = os.O_RDWR
 		}
 		f, err := os.OpenFile(path, flags, 0)

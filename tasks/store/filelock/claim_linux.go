@@ -17,7 +17,7 @@ func TryClaim(f *os.File) error {
 	return err
 }
 
-// ReleaseClaim is Release for a claim.
+// ReleaseClaim ends a claim and closes the file.
 func ReleaseClaim(f *os.File) {
 	unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, wholeFile(unix.F_UNLCK))
 	f.Close()

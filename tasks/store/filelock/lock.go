@@ -5,7 +5,8 @@ import (
 	"os"
 )
 
-// ErrLocked is the error for a lock that is held through another open file. Its text follows the name of the file.
+// ErrLocked means that the lock is held through another open file. Its text is meant to be printed
+// after the file's name.
 var ErrLocked = errors.New("is in use")
 
 // TryLock takes an exclusive lock, or returns ErrLocked. On NFS the file must be open for writing.

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// IsOnlyAppended reports whether all visible writers of a file have opened it for appending, and there is one.
+// IsOnlyAppended reports whether a file has at least one writer, and all of its writers opened it
+// for appending. It considers only the processes that it can inspect in /proc.
 func IsOnlyAppended(file fs.FileInfo) (found bool) {
 	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is valid
 	for _, link := range descriptors {
@@ -31,7 +32,9 @@ func IsOnlyAppended(file fs.FileInfo) (found bool) {
 	return found
 }
 
-// leadsTo compares the name first, because a stat on a foreign file system may hang. It ignores the device, which an overlay changes.
+// leadsTo reports whether link, a descriptor in /proc, refers to file. It compares the name first,
+// because a stat on some other file system may hang. It ignores the device number, which an overlay
+// changes.
 func leadsTo(link string, file fs.FileInfo) bool {
 	if target, err := os.Readlink(link); err != nil || filepath.Base(target) != file.Name() {
 		return false

@@ -2,5 +2,6 @@
 
 package fsutil
 
-// KeepsChangeTimes reports false, because no file system of this system is known.
+// KeepsChangeTimes returns false, because no file system on this platform is known to keep change
+// times.
 func KeepsChangeTimes(string) bool { return false }

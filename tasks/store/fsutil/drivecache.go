@@ -6,11 +6,12 @@ import (
 	"os"
 )
 
-// driveCache syncs files on a system whose fsync leaves them in the cache of the drive, as that of macOS does. There, File.Sync
-// flushes that whole cache, which takes milliseconds. One flush covers all earlier fsyncs on the same device.
+// driveCache syncs files on a system such as macOS, where fsync leaves the data in the drive's
+// cache. File.Sync flushes that whole cache there, which takes milliseconds. One flush covers all
+// earlier fsyncs on the same device.
 type driveCache struct {
 	fsync func(*os.File) error // hands a file to the drive
-	flush func(*os.File) error // makes all that the file's drive has received durable
+	flush func(*os.File) error // makes everything that the file's drive has received durable
 }
 
 // syncBatch makes files and directories durable, with one flush for each device. It returns the error for each path.
@@ -41,7 +42,8 @@ func (c *driveCache) syncBatch(paths []string) []error {
 	return errs
 }
 
-// syncInDir is syncBatch for files and their directory. An error of the directory applies to each file.
+// syncInDir makes files and their directory dir durable, and returns an error for each file. An
+// error from syncing dir is reported for every file.
 func (c *driveCache) syncInDir(dir string, paths []string) []error {
 	errs := c.syncBatch(append([]string{dir}, paths...))
 
@@ -56,7 +58,8 @@ func (c *driveCache) syncInDir(dir string, paths []string) []error {
 	return errs
 }
 
-// withSyncable opens a file or a directory for do. For anything else, such as a pipe, it returns errors.ErrUnsupported.
+// withSyncable opens a regular file or a directory, and calls do with it. For anything else, such
+// as a pipe, it returns errors.ErrUnsupported.
 func withSyncable(path string, do func(*os.File) error) error {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"syscall"
 )
 
-// SyncAll makes files and directories durable. Concurrent syncs share the work of the disk. It skips paths that are gone,
-// that this user may not open, or whose file system has no syncs.
+// SyncAll makes files and directories durable. It syncs them concurrently, so that the disk can
+// combine the work. It skips paths that are gone, that this user may not open, or whose file system
+// doesn't support syncing.
 func SyncAll(paths []string) error {
 	if drive != nil {
 		return cmp.Or(slices.DeleteFunc(drive.syncBatch(paths), cannotSync)...)
@@ -22,8 +23,9 @@ func SyncAll(paths []string) error {
 	return cmp.Or(slices.DeleteFunc(syncEach(paths, syncPath), cannotSync)...)
 }
 
-// SyncInDir makes some files of one directory durable, with their names. It returns the error for each. Where it can, it
-// needs one sync for all. Otherwise it calls syncFile for each file and syncDir once.
+// SyncInDir makes the given files in dir durable, including their directory entries, and returns an
+// error for each file. Where possible, it uses a single sync for all of them. Otherwise it calls
+// syncFile for each file and syncDir once.
 func SyncInDir(dir string, paths []string, syncFile, syncDir func(string) error) []error {
 	if isSynced := syncFileSystem(dir, len(paths)); isSynced {
 		return syncEach(paths, checkSynced)
@@ -60,10 +62,11 @@ func syncEach(paths []string, syncOne func(string) error) []error {
 	return errs
 }
 
-// SyncWithParents is SyncAll for paths and all directories that they name.
+// SyncWithParents calls SyncAll for paths and all their ancestor directories.
 func SyncWithParents(paths []string) error { return SyncAll(WithParents(paths, "")) }
 
-// WithParents returns paths and the directories above them, each once. It stops after top, which may be empty.
+// WithParents returns paths and their ancestor directories, without duplicates. It includes no
+// directories above top, which may be empty for no limit.
 func WithParents(paths []string, top string) []string {
 	all := map[string]bool{}
 	for _, path := range paths {
@@ -77,7 +80,8 @@ func WithParents(paths []string, top string) []string {
 	return slices.Collect(maps.Keys(all))
 }
 
-// SyncOpen is SyncAll for an open file.
+// SyncOpen syncs an open file. Like SyncAll, it ignores errors that mean that the file can't be
+// synced.
 func SyncOpen(f *os.File) error {
 	if err := f.Sync(); !cannotSync(err) {
 		return err
@@ -102,7 +106,7 @@ func syncPath(path string) error {
 	}
 
 	flags := os.O_RDONLY
-	if runtime.GOOS == "windows" { // it syncs only files that are open for writing
+	if runtime.GOOS == "windows" { // Windows syncs only files that are open for writing
 		flags = os.O_RDWR
 	}
 

@@ -19,8 +19,9 @@ const (
 	bytesPerSync = 4 << 20
 )
 
-// syncFileSystem syncs the whole file system of dir, if that costs less than the syncs of some files. It also writes the
-// data of all other programs.
+// syncFileSystem syncs dir's whole file system, if that is likely to be cheaper than syncing the
+// given number of files one by one. It reports whether it did. Such a sync also writes the data of
+// all other programs.
 func syncFileSystem(dir string, files int) (isSynced bool) {
 	if files < minFilesForSyncfs || !syncfsReportsErrors() || unwrittenBytes() > int64(files)*bytesPerSync {
 		return false
@@ -48,7 +49,8 @@ var syncfsReportsErrors = sync.OnceValue(func() bool {
 	return major > 5 || major == 5 && minor >= 17
 })
 
-// unwrittenBytes returns how much of the page cache waits for a disk, or the largest number if that is not known.
+// unwrittenBytes returns how much of the page cache is waiting to be written to disk, or
+// math.MaxInt64 if that is unknown.
 func unwrittenBytes() (n int64) {
 	info, _ := os.ReadFile("/proc/meminfo")
 
@@ -64,8 +66,9 @@ func unwrittenBytes() (n int64) {
 	return n
 }
 
-// checkSynced returns the error with which the writing of a file has failed. The syncfs of another program may have taken
-// that of the file system. It starts no I/O.
+// checkSynced returns any error that occurred while the file was written to disk. This is needed
+// after syncfs, because another program's syncfs may have consumed the file system's error. It
+// starts no I/O.
 func checkSynced(path string) error {
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // a pipe may have replaced it
 	if err != nil {

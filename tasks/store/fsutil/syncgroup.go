@@ -5,10 +5,11 @@ import (
 	"path/filepath"
 )
 
-// SyncGroup is SyncWithParents with one sync for all paths of a file system, where that is possible and costs less.
+// SyncGroup makes paths and their ancestor directories durable, like SyncWithParents. It uses a
+// single sync for all paths on a file system, where that is possible and cheaper.
 func SyncGroup(paths []string) error { return syncByDevice(paths, SyncWithParents) }
 
-// SyncListed is SyncGroup without the parents.
+// SyncListed makes paths durable like SyncGroup, but doesn't add their ancestor directories.
 func SyncListed(paths []string) error { return syncByDevice(paths, SyncAll) }
 
 func syncByDevice(paths []string, syncSingly func([]string) error) error {

@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncDirStrict is SyncDir, but a directory that this user may not read is an error. Some network file systems cannot sync
-// directories; there, names are as durable as the file system makes them.
+// SyncDirStrict makes the names in a directory durable. Unlike SyncDir, it returns an error if this
+// user may not read the directory. Some network file systems cannot sync directories. That is not
+// an error, and names are then only as durable as the file system makes them.
 func SyncDirStrict(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -26,12 +27,13 @@ func SyncDirStrict(dir string) error {
 	return err
 }
 
-// NoSpace reports whether the disk is full, or a limit is reached: a quota, or the size of a file.
+// NoSpace reports whether err means that the disk is full, or that a quota or the file size limit
+// was reached.
 func NoSpace(err error) bool {
 	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || errors.Is(err, unix.EFBIG)
 }
 
-// deviceOf returns the file system of a directory, or 0.
+// deviceOf returns the device number of dir's file system, or 0 after an error.
 func deviceOf(dir string) uint64 {
 	var st unix.Stat_t
 	unix.Stat(dir, &st)

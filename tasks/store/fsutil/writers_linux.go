@@ -6,9 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// HasWriter reports whether a process has the file open for writing. The kernel then denies a lease for reading, see
-// fcntl(2). On a file system without leases the answer is false. Network file systems deny them for other reasons too.
-// The answer is also false for another user's file, unless the caller is root.
+// HasWriter reports whether any process has the file open for writing. It finds out by asking for a
+// read lease, which the kernel denies in that case (see fcntl(2)).
+//
+// It returns false if it can't tell: on a file system without leases, on a network file system,
+// which denies leases for other reasons too, and for another user's file unless the caller is root.
 func HasWriter(f *os.File) bool {
 	var where unix.Statfs_t
 	if err := unix.Fstatfs(int(f.Fd()), &where); err != nil || isRemote(uint32(where.Type)) {

@@ -10,5 +10,5 @@ import (
 // HasWriter reports false, because this system does not say who has a file open.
 func HasWriter(*os.File) bool { return false }
 
-// IsOnlyAppended reports false, for the same reason.
+// IsOnlyAppended reports false, because this system does not say who has a file open.
 func IsOnlyAppended(fs.FileInfo) bool { return false }

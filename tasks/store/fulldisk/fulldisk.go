@@ -1,7 +1,8 @@
-// Package fulldisk lets a test fill the disk of a directory without a file system of its own. It is no part of the
-// stable API.
+// Package fulldisk lets a test simulate a full disk for a directory, without creating a separate
+// file system. The journal and the blob store call Check before they write. Only tests call Fill.
 //
-// The journal and the blob store call Check before they write. Only tests call Fill.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 package fulldisk
 
 import (
@@ -26,7 +27,8 @@ func Fill(dir string) {
 // Free undoes Fill of the same directory.
 func Free(dir string) { full.Delete(filepath.Clean(dir)) }
 
-// Check returns the error of a write to a full disk if path is in a filled directory.
+// Check returns the error that a write to a full disk would give, if path is in a directory that
+// was passed to Fill. Otherwise it returns nil.
 func Check(path string) error {
 	if !used.Load() {
 		return nil

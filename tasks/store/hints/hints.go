@@ -1,15 +1,20 @@
-// Package hints remembers which workers hold which contents. It is no part of the stable API.
+// Package hints remembers which workers have a copy of which contents (input and result files).
 //
-// A master has one Table, in memory. Its scheduler sends tasks to the holders of their inputs, and its store of contents
-// names holders as the sources of downloads. Nobody reports an eviction, so every hint may be wrong. A wrong hint must
-// cost no more than a little time.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// The Table has up to 8 workers for each of the latest 32,768 contents of at least 128 KiB. A new master learns up to
-// 4,096 contents of a worker when it sends that worker the first task with such an input. A worker that has lost a
-// content costs one request. A silent one costs 1.5 s, once a minute.
+// A master has one Table, in memory. Its scheduler sends tasks to the workers that already have
+// their inputs, and its content store offers those workers as sources for downloads. Nobody reports
+// evictions, so any hint may be wrong, and a wrong hint must cost no more than a little time. A
+// worker that has lost a content costs one request. A silent worker costs 1.5 s, once a minute.
 //
-// The hash of a content is the permission to read it, and a download reveals the hash to its source. So a caller notes
-// only a node that already knows the hash, or has named its Key.
+// The Table lists up to 8 workers for each of the latest 32,768 contents of at least 128 KiB. A new
+// master learns up to 4,096 of a worker's contents when it first sends that worker a task with an
+// input of that size.
+//
+// Knowing a content's hash is the permission to read it, and a download reveals the hash to its
+// source. So a caller must only note a node that already knows the hash, or that has reported the
+// content's Key.
 package hints
 
 import (
@@ -19,9 +24,11 @@ import (
 )
 
 const (
-	// MinBytes is the size of the smallest content whose holders matter.
+	// MinBytes is the size of the smallest content for which it is worth remembering who has a
+	// copy.
 	MinBytes = 128 << 10
-	// MaxHolders bounds the holders of one content. The latest stay.
+	// MaxHolders is how many nodes a Table remembers for one content. It keeps the most recent
+	// ones.
 	MaxHolders = 8
 	// MinContents is how many of the latest contents a Table remembers at least. It has at most twice as many.
 	MinContents = 1 << 15
@@ -39,7 +46,8 @@ func KeyOf(hash string) (k Key) {
 	return k
 }
 
-// Table has the holders of contents. Its zero value is empty. It is safe for concurrent use.
+// Table records which nodes have a copy of each content. The zero value is empty. It is safe for
+// concurrent use.
 type Table struct {
 	mu sync.Mutex
 	// A content is in at most one of the maps. When young is full, it replaces old. The slices never change.

@@ -1,12 +1,17 @@
-// Package inprocess tracks the values that have stayed in the processes that made them. It is not part of the stable API.
+// Package inprocess tracks the results of function calls that are kept in the memory of the process
+// that computed them.
 //
-// A value of a graph that only one call needs stays in its Python process. Masters and callers see a temporary file with an
-// unhashed name, see package blob. If that call runs in the same process, it takes the value, and no file is ever written.
-// The value is written out to the store when another process or host asks for it. That also happens before its process ends
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
+//
+// In a task graph, a value that only one other call needs stays in its Python process. Masters and
+// callers see it as a temporary file with an unhashed name (see package blob). If that call runs in
+// the same process, it takes the value, and no file is ever written. The value is written to the
+// store when another process or host asks for it. That also happens before its process ends
 // gracefully, or makes a call outside of a graph.
 //
-// A value is lost if its process crashes, or if the disk has no room for it. The caller then repeats the call, as after the loss
-// of a worker.
+// A value is lost if its process crashes, or if the disk has no space for it. The caller then
+// repeats the call, as it would after losing a worker.
 package inprocess
 
 import (
@@ -14,10 +19,11 @@ import (
 	"sync"
 )
 
-// maxBytesPerProcess bounds the values of one process. Further ones are ordinary files.
+// maxBytesPerProcess limits the total size of the values that one process keeps in memory. Further
+// values are stored as ordinary files.
 const maxBytesPerProcess = 256 << 20
 
-// Process has values in its memory.
+// Process is a process that keeps values in its memory.
 type Process interface {
 	// Read calls use with the bytes of a value.
 	Read(name string, size int64, use func(io.Reader) error) error
@@ -31,7 +37,8 @@ type Files interface {
 	FreeDiskBytes() int64
 }
 
-// Table has the values in the processes of a worker. It is safe for concurrent use.
+// Table tracks which of a worker's processes has each value in memory. It is safe for concurrent
+// use.
 type Table struct {
 	files        Files
 	hasOldWorker func() bool
@@ -44,7 +51,7 @@ type Table struct {
 type value struct {
 	process Process
 	size    int64
-	leaves  sync.Once // by Take or WriteOut
+	leaves  sync.Once // ensures that only one Take or WriteOut gets the value
 }
 
 // NewTable returns an empty table. hasOldWorker reports whether a worker of the pool would reject an unhashed name.
@@ -57,7 +64,8 @@ func NewTable(files Files, hasOldWorker func() bool) *Table {
 	}
 }
 
-// FreeBytes returns the size of the largest value that p may keep now. The disk must have room for all values.
+// FreeBytes returns the size of the largest value that p may keep in memory now. The limit also
+// depends on the free disk space, because all values may have to be written out.
 func (t *Table) FreeBytes(p Process) int64 {
 	if t.hasOldWorker() {
 		return 0
@@ -98,7 +106,8 @@ func (t *Table) IsEmpty() bool {
 	return len(t.values) == 0
 }
 
-// Take gives a value to the next call of p, and reports whether p had it. That call may change it, so the table forgets it.
+// Take hands a value to p's next call, and reports whether p had the value. That call may change
+// it, so the table forgets it.
 func (t *Table) Take(name string, p Process) (taken bool) {
 	if t.ProcessOf(name) == p {
 		t.remove(name, func(*value) { taken = true })
@@ -122,7 +131,8 @@ func (t *Table) WriteOutAll(p Process) {
 	}
 }
 
-// Drop frees values that no call needs. It ignores other names, and does not wait for a WriteOut.
+// Drop frees the named values, which no call needs any more. It ignores unknown names, and does not
+// wait for a running WriteOut.
 func (t *Table) Drop(names []string) {
 	for _, name := range names {
 		if v := t.forget(name); v != nil {
@@ -131,7 +141,8 @@ func (t *Table) Drop(names []string) {
 	}
 }
 
-// remove calls last with a value, and then forgets it. A concurrent caller only waits for that.
+// remove calls last with the named value, and then forgets the value. If another caller is already
+// doing that, remove only waits for it.
 func (t *Table) remove(name string, last func(*value)) {
 	if v := t.lookup(name); v != nil {
 		v.leaves.Do(func() { last(v) })
@@ -139,7 +150,7 @@ func (t *Table) remove(name string, last func(*value)) {
 	}
 }
 
-// forget returns nil if the table lacks the value.
+// forget removes a value from the table and returns it, or returns nil if the table lacks it.
 func (t *Table) forget(name string) *value {
 	t.mu.Lock()
 	defer t.mu.Unlock()

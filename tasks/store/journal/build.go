@@ -13,8 +13,8 @@ import (
 // lockWait is how long openDB waits for another process that has the database open.
 const lockWait = time.Second
 
-// openDB opens a verified or an empty database. bbolt finds the free pages when it opens the file,
-// and does not store a list of them.
+// openDB opens a database that has been verified, or is empty. No freelist is stored, so bbolt
+// finds the free pages when it opens the file.
 func openDB(path string, readOnly bool) (*bbolt.DB, error) {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
 		Timeout:        lockWait,
@@ -30,7 +30,7 @@ func openDB(path string, readOnly bool) (*bbolt.DB, error) {
 
 // builder writes a new database, in transactions of about buildBytes.
 type builder struct {
-	head  head // of the records that are written so far
+	head  head // the totals for the records written so far
 	db    *bbolt.DB
 	batch []pair // the records of the next transaction
 	bytes int    // the size of batch
@@ -45,8 +45,8 @@ type pair struct {
 // buildBytes is how many bytes a builder writes at a time.
 const buildBytes = 4 << 20
 
-// createDB creates a database, and replaces an incomplete one. It syncs the database once, when fill
-// has written the records.
+// createDB creates a database at path, replacing any incomplete one, and calls fill to write the
+// records. It syncs only once, at the end.
 func createDB(path string, fill func(db *bbolt.DB) error) error {
 	if err := os.RemoveAll(path); err != nil {
 		return err
@@ -64,9 +64,8 @@ func createDB(path string, fill func(db *bbolt.DB) error) error {
 	return errors.Join(err, db.Close())
 }
 
-// build creates the database of a directory, or replaces it. fill passes the records to the
-// builder; the last one of each key counts. The database appears only when it is complete and
-// synced.
+// build creates or replaces the database in dir. fill passes the records to the builder, and the
+// last record for each key wins. The database appears only when it is complete and synced.
 func build(dir, node string, fill func(b *builder) error) (head, error) {
 	path := filepath.Join(dir, dbFile)
 	tmp := path + tmpSuffix
@@ -118,8 +117,8 @@ func (b *builder) flush() error {
 // the database, while files and written cover only that call.
 type tally struct {
 	head
-	files   map[sum]int // how many records name each value file
-	written int         // bytes of the pairs of writePairs
+	files   map[sum]int // how many records refer to each value file
+	written int         // the bytes that writePairs wrote
 }
 
 // add counts a record: n is 1 for a record that is added, and -1 for one that is removed.

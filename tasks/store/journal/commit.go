@@ -21,8 +21,8 @@ const (
 	recordCost = int64(elementSize + keySize + recordHeader)
 )
 
-// commit writes the first calls of todo as one group: at least one, and more while they have at
-// most limit bytes.
+// commit writes calls from the front of w.todo in one transaction. It takes at least one call, and
+// more as long as their total size is within limit bytes.
 func (w *writer) commit(limit int64) {
 	calls := w.nextGroup(limit)
 	if len(calls) == 0 {
@@ -42,8 +42,8 @@ func (w *writer) commit(limit int64) {
 	}
 }
 
-// nextGroup takes the calls of the next group from todo. It rejects calls that are invalid, and
-// those of Try for which there is no space.
+// nextGroup removes the calls for the next transaction from w.todo and returns them. Along the way,
+// it fails calls that are invalid, and calls from Try for which there is no space.
 func (w *writer) nextGroup(limit int64) []call {
 	calls := make([]call, 0, len(w.todo))
 	var size, files int64
@@ -151,7 +151,8 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 	return pairs, created, syncValues(w.cfg.Dir, created)
 }
 
-// write stores pairs in one transaction, and removes value files that no record names any more.
+// write stores pairs in one transaction, and removes the value files that no record refers to any
+// more.
 func (w *writer) write(pairs []pair) error {
 	if err := fulldisk.Check(w.cfg.Dir); err != nil {
 		return err

@@ -45,7 +45,8 @@ func (f *findings) err() error {
 	return damaged(f.damage[0])
 }
 
-// contents are the intact records of a database.
+// contents is the result of reading and verifying a database: the totals of its intact records, and
+// any damage.
 type contents struct {
 	findings
 	tally
@@ -53,8 +54,9 @@ type contents struct {
 	bytes  int64
 }
 
-// readContents reads and verifies a database without bbolt. Of value files it checks the length,
-// or with hashes set their contents. It calls each, unless that is nil, with every intact record.
+// readContents reads and verifies a database without using bbolt. It checks the length of each
+// value file or, if hashes is true, its contents. If each is not nil, it is called with every
+// intact record.
 func readContents(dir string, hashes bool, each func(key, value []byte) error) (*contents, error) {
 	c := &contents{tally: tally{files: make(map[sum]int)}}
 	path := filepath.Join(dir, dbFile)
@@ -111,7 +113,8 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 	return c, nil
 }
 
-// readIntact is readContents for a database that must not be damaged.
+// readIntact reads and verifies a database with readContents, and returns ErrDamaged if it finds
+// any damage.
 func readIntact(dir string, hashes bool) (*contents, error) {
 	c, err := readContents(dir, hashes, nil)
 	if err != nil {
@@ -120,7 +123,7 @@ func readIntact(dir string, hashes bool) (*contents, error) {
 	return c, c.err()
 }
 
-// ownerOf returns the id of the node that aboutFile names, or "" if there is none.
+// ownerOf returns the node id that is recorded in dir's aboutFile, or "" if there is none.
 func ownerOf(dir string) (node string) {
 	about, _ := os.ReadFile(filepath.Join(dir, aboutFile))
 	fmt.Sscanf(string(about), aboutForm, &node)
@@ -128,7 +131,7 @@ func ownerOf(dir string) (node string) {
 }
 
 // leftovers returns the paths of files that a database does not need: incomplete files, segments of
-// format 1, and value files that no record names.
+// format 1, and value files that no record refers to.
 func leftovers(dir string, named map[sum]int) (paths []string, err error) {
 	for _, sub := range []string{".", valuesDir} {
 		entries, err := os.ReadDir(filepath.Join(dir, sub))

@@ -34,7 +34,7 @@ func valuePath(dir string, h sum) string {
 	return filepath.Join(dir, valuesDir, hex.EncodeToString(h[:]))
 }
 
-// valueName returns the hash that is the name of a value file.
+// valueName parses the name of a value file, and returns the hash that it stands for.
 func valueName(name string) (h sum, ok bool) {
 	n, err := hex.Decode(h[:], []byte(name[:min(len(name), 2*len(h))]))
 	return h, err == nil && n == len(h) && len(name) == 2*len(h)
@@ -57,7 +57,7 @@ func readValue(dir string, h sum) ([]byte, error) {
 	return b, nil
 }
 
-// checkValue checks the length of a value file, or with hashes set its hash.
+// checkValue checks the length of a value file or, if hashes is true, its hash.
 func checkValue(dir string, h sum, size int64, hashes bool) error {
 	if hashes {
 		_, err := readValue(dir, h)
@@ -83,7 +83,8 @@ func writeFile(path string, b []byte) error {
 	return syncName(path)
 }
 
-// writeValue creates a value file. It needs no temporary name, because Open removes a file that no record names.
+// writeValue creates a value file. It needs no temporary name, because Open removes any file that
+// no record refers to.
 func writeValue(dir string, h sum, b []byte) error {
 	if err := fulldisk.Check(dir); err != nil {
 		return err
@@ -91,7 +92,8 @@ func writeValue(dir string, h sum, b []byte) error {
 	return os.WriteFile(valuePath(dir, h), b, 0o600)
 }
 
-// syncValues syncs the files of writeValue together.
+// syncValues syncs the value files with the given hashes together, after writeValue has created
+// them.
 func syncValues(dir string, hashes []sum) error {
 	if len(hashes) == 0 {
 		return nil
@@ -118,7 +120,7 @@ func syncFile(path string) error {
 	return f.Sync()
 }
 
-// syncContents is File.Sync with a syncError.
+// syncContents syncs f, and wraps any error in a syncError.
 func syncContents(f *os.File) error {
 	if err := f.Sync(); err != nil {
 		return syncError{err}
@@ -146,7 +148,7 @@ func syncName(path string) error {
 	return nil
 }
 
-// FreeBytes returns the free space of a directory's file system, or the largest number if that is unknown.
+// FreeBytes returns the free space on dir's file system, or math.MaxInt64 if that is unknown.
 func FreeBytes(dir string) int64 {
 	u, err := disk.Usage(dir)
 	if err != nil || u.Total == 0 { // some virtual file systems do not report their size
@@ -162,8 +164,8 @@ type syncError struct{ error }
 
 func (e syncError) Unwrap() error { return e.error }
 
-// markSync wraps an error of bbolt in a syncError if a sync failed. Such errors have no path, or the
-// operation "sync".
+// markSync wraps an error from bbolt in a syncError if it comes from a failed sync. Such an error
+// is a system error that either has no path or has the operation "sync".
 func markSync(err error) error {
 	var path *fs.PathError
 	var number syscall.Errno
@@ -174,8 +176,9 @@ func markSync(err error) error {
 	return syncError{err}
 }
 
-// temporary reports whether a failed write can succeed later, when there is space. It compares a text,
-// because bbolt has no error value for a file that cannot grow.
+// temporary reports whether a failed write may succeed later, for example when there is space
+// again. It has to check the error's text, because bbolt has no error value for a file that cannot
+// grow.
 func temporary(err error) bool {
 	var s syncError
 	if errors.As(err, &s) {

@@ -15,9 +15,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// This file reads journals of format 1; nothing writes them any more. They are logs in segments:
-// files with the name NNNNNNNN.log. A segment begins with a header. Integers are big-endian,
-// checksums are CRC-32C:
+// This file reads journals of format 1, which the first release wrote. Open converts such a journal
+// to a database beside it, which needs disk space for all records, and removes the old files when
+// the database is complete.
+//
+// A journal of format 1 is a log that is split into segments: files with the name NNNNNNNN.log.
+// Integers are big-endian, and checksums are CRC-32C. A segment begins with a header:
 //
 //	offset  size  field
 //	0       8     magic, "scjournl"
@@ -41,7 +44,8 @@ import (
 //	28            the records: checksum u32 of the rest, length u32 of the value, sequence
 //	              number u64, op u8, kind u8, id (16 bytes), value
 //
-// Programs that only know this format reject a header with another version, see newerSegment.
+// Programs that only know this format reject a header with another version, which is what
+// newerSegment relies on.
 const (
 	magic1         = "scjournl"
 	header1        = 128
@@ -49,14 +53,15 @@ const (
 	recordHeader1  = 34
 	segmentSuffix1 = ".log"
 
-	opPut1    = 1 // value is the value
+	opPut1    = 1 // the record contains the value itself
 	opDelete1 = 2 // no value
 	opFile1   = 3 // value is the SHA-256 of the value, which names its file
 	opSeal1   = 4 // last record of a segment; value: number and mark of the next segment
 	opBase1   = 5 // value: number of the oldest valid segment
 )
 
-// newerSegment is the name of a segment that only has a header, with the current version.
+// newerSegment is the name of a dummy segment whose header has the current version. It makes
+// programs that only know format 1 reject the journal.
 const newerSegment = "ffffffff" + segmentSuffix1
 
 // newerHeader returns the contents of newerSegment: the header, and a line for people.
@@ -88,7 +93,7 @@ type log1 struct {
 	findings
 	dir      string
 	node     string
-	segments []segment1 // the valid ones, in order
+	segments []segment1 // the valid segments, in order
 	bytes    int64
 	torn     int64 // bytes of an incomplete last write
 	gaps     []Gap
@@ -127,7 +132,7 @@ func openLog1(dir string) (*log1, error) {
 			return nil, err
 		}
 		if s.intact {
-			l.node = s.node // the last one counts
+			l.node = s.node // the last intact header decides
 		}
 		l.bytes += s.size
 		base = max(base, s.base)
@@ -237,7 +242,8 @@ func parseEntry1(b []byte) (e entry1, size int, ok bool) {
 	return e, int(n), true
 }
 
-// group1 returns the length of the group at the beginning of b, including its header.
+// group1 checks the header of the group at the beginning of b, and returns the group's length
+// including that header.
 func group1(b []byte, mark [8]byte) (int, bool) {
 	if len(b) < groupHeader1 || [8]byte(b) != mark ||
 		binary.BigEndian.Uint32(b[8:]) != crc32.Update(crc32.Checksum(b[:8], castagnoli), castagnoli, b[12:groupHeader1]) {
@@ -246,7 +252,8 @@ func group1(b []byte, mark [8]byte) (int, bool) {
 	return groupHeader1 + int(binary.BigEndian.Uint32(b[12:])), true
 }
 
-// entries1 returns the intact records of a group, and the offset of the first corrupt one, or 0.
+// entries1 returns the intact records of a group. bad is the offset of the first corrupt record, or
+// 0 if there is none.
 func entries1(b []byte) (es []entry1, bad int) {
 	for at := groupHeader1; at < len(b); {
 		e, size, ok := parseEntry1(b[at:])
@@ -275,11 +282,12 @@ func skip1(b []byte) int {
 	return 0
 }
 
-// each calls do with the intact records of a segment. For each damaged group it calls torn, which
-// reports whether the group is an incomplete write. If so, each skips all records of the group.
+// each calls do for every intact record of a segment. For a damaged group it first calls torn,
+// which reports whether the damage is just an incomplete write. If so, all records of that group
+// are skipped.
 //
-// A group begins after another one, or at a mark of the segment. The mark is random, so a value cannot
-// contain it and be mistaken for a group.
+// A group begins where the previous one ends, or else at the next occurrence of the segment's mark.
+// The mark is random, so a value cannot contain it and be mistaken for a group.
 func (s *segment1) each(do func(*entry1) error, torn func(b []byte, at, bad int) bool) error {
 	b, err := os.ReadFile(s.path)
 	if err != nil {
@@ -314,7 +322,7 @@ func (s *segment1) each(do func(*entry1) error, torn func(b []byte, at, bad int)
 // replay calls do with the intact records in the order in which they were written, and notes all
 // damage.
 func (l *log1) replay(do func(*entry1) error) error {
-	var next uint64 // sequence number
+	var next uint64 // the expected sequence number
 	var sealed bool // the segment says that another one follows
 
 	for i := range l.segments {
@@ -330,7 +338,7 @@ func (l *log1) replay(do func(*entry1) error) error {
 		err := s.each(func(e *entry1) error {
 			next = cmp.Or(next, e.seq)
 			if e.seq < next {
-				return nil // a copy
+				return nil // a duplicate of an earlier record
 			}
 			if e.seq > next {
 				l.gaps = append(l.gaps, Gap{next, e.seq - 1})
@@ -360,10 +368,10 @@ func (l *log1) replay(do func(*entry1) error) error {
 	return nil
 }
 
-// torn1 reports whether a crash during the last write can have left b, the end of a file. After such a
-// crash, the last bytes of a group are missing, or whole sectors of it are zeros. The parameter at is the
-// offset of b in the file. bad is the offset of the first corrupt record in b, or 0 if the header is
-// corrupt.
+// torn1 reports whether the damage in b, the end of a file, can be explained by a crash during the
+// last write. After such a crash, the last bytes of a group are missing, or whole sectors of it are
+// zeros. at is the offset of b in the file. bad is the offset of the first corrupt record in b, or
+// 0 if the header is corrupt.
 func torn1(b []byte, mark [8]byte, at, bad int) bool {
 	if len(b) < groupHeader1 {
 		return bytes.HasPrefix(mark[:], b[:min(len(b), len(mark))]) || missing1(b, at, 0, len(b))

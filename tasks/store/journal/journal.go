@@ -21,29 +21,30 @@ import (
 )
 
 var (
-	// ErrNone: there is no such record.
+	// ErrNone means that there is no such record.
 	ErrNone = errors.New("no such record")
-	// ErrFull: the disk has no space for more records at the moment.
+	// ErrFull means that the disk has no space for more records at the moment.
 	ErrFull = errors.New("no disk space for the journal")
-	// ErrFailed: the disk failed. The journal rejects all records until the next Open.
+	// ErrFailed means that the disk failed. The journal rejects all records until the next Open.
 	ErrFailed = errors.New("the journal's disk failed")
-	// ErrDamaged: the files differ from what was written.
+	// ErrDamaged means that the files differ from what was written.
 	ErrDamaged = errors.New("the journal is damaged")
-	// ErrOther: the journal belongs to another node.
+	// ErrOther means that the journal belongs to another node.
 	ErrOther = errors.New("the journal belongs to another agent")
-	// ErrVersion: a newer program wrote the journal, or the record.
+	// ErrVersion means that a newer program wrote the journal or the record.
 	ErrVersion = errors.New("the journal has a newer format")
-	// ErrClosed: the journal is closed.
+	// ErrClosed means that the journal is closed.
 	ErrClosed = errors.New("the journal is closed")
-	// ErrBad: the records of a call can never be stored.
+	// ErrBad means that a call's records are invalid, and can never be stored.
 	ErrBad = errors.New("invalid record")
 )
 
 // Kind distinguishes the records of one ID. Callers define the kinds, from 1.
 type Kind uint8
 
-// Record is the value of an ID and a Kind. A nil Value deletes the record; an empty one does not.
-// The caller must not change Value until done is called, see Write.
+// Record is a value to store under a Kind and an ID. A nil Value deletes the record, but an empty
+// one does not. The caller must not change Value until the done function passed to Write or Try is
+// called.
 type Record struct {
 	Kind  Kind
 	ID    tasks.ID
@@ -59,28 +60,29 @@ type Config struct {
 	// Node is the id of the node that owns the journal. Open rejects the journal of another node.
 	Node string
 
-	// MinFree is how many bytes of the file system Try leaves free. Write may use them, so that
-	// running tasks can still end when the disk fills up. 0: Try may use all. Default: 16 MiB.
+	// MinFree is how many bytes Try leaves free on the file system. Write may use them, so that
+	// running tasks can still record their end when the disk fills up. With 0, Try may use all the
+	// space. The default is 16 MiB.
 	MinFree int64
 
 	// FileBytes is the length above which a value gets a file of its own. Default: 64 KiB.
 	FileBytes int
 
-	// SubmissionKind marks a call of Try as the submission of a job, if its first record has this
+	// SubmissionKind identifies job submissions: a call of Try is one if its first record has this
 	// kind. While submissions come back to back, other records wait briefly to share their syncs.
-	// Default: 0, and no record waits.
+	// With the default of 0, no record waits.
 	SubmissionKind Kind
 
 	// Logger receives the messages of the journal. Default: they are discarded.
 	Logger *log.Logger
 
-	shrinkBytes int64 // see shrink
-	mappedBytes int64 // see mappable; 0: no limit
+	shrinkBytes int64 // the database is compacted only if at least this much of it is free
+	mappedBytes int64 // the database size above which Try fails, or 0 for no limit
 }
 
 func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
-// DefaultConfig returns a Config that lacks Dir and Node.
+// DefaultConfig returns the default settings. The caller must still set Dir and Node.
 func DefaultConfig() Config {
 	return Config{
 		MinFree:     16 << 20,
@@ -100,18 +102,20 @@ type Journal struct {
 
 	// mu guards the fields below. It is not held over I/O.
 	mu      sync.Mutex
-	queue   []call // bounded by the callers, who wait for done
+	queue   []call // limited only by the callers, who wait for done
 	closing bool
 
-	// The writer sets these sizes of the pages of the database, see Shortage.
+	// These are the total sizes of the database's used and free pages. The writer sets them, and
+	// Shortage reads them.
 	usedBytes, spareBytes atomic.Int64
 
 	writer writer // belongs to the writer goroutine
 }
 
-// Open verifies and opens the journal in a directory, or creates one. It converts a journal of an
-// earlier format; if that is interrupted, nothing is lost. If anything differs from what was
-// written, Open changes nothing and returns ErrDamaged with the file and the place.
+// Open verifies and opens the journal in cfg.Dir, or creates one. It converts a journal of an
+// earlier format, and nothing is lost if that is interrupted. If anything differs from what was
+// written, Open changes nothing and returns ErrDamaged, with the file and the position of the
+// damage.
 //
 // The caller must ensure that only one process has the journal open.
 func Open(cfg Config) (*Journal, error) {
@@ -209,8 +213,8 @@ func formatOf(dir string) (int, error) {
 	return 0, fmt.Errorf("no journal in %s: %w", dir, fs.ErrNotExist)
 }
 
-// finish creates the missing files beside an intact database, and removes unused ones. named has the
-// value files that records name.
+// finish creates any missing auxiliary files beside an intact database, and removes unused files.
+// named contains the value files that records refer to.
 func finish(dir, node string, named map[sum]int) error {
 	for name, contents := range map[string][]byte{
 		newerSegment: newerHeader(),

@@ -24,19 +24,20 @@ const (
 // Lingering changes only when a transaction begins. Records keep their order, and done is still
 // called after the sync.
 type lingering struct {
-	kind Kind // see Config.SubmissionKind
+	kind Kind // Config.SubmissionKind
 
-	storedAt time.Time     // when the last submission was on disk
-	window   time.Duration // how long after that the next one is expected
-	others   int           // transactions since then
-	inLoop   bool          // that submission came straight after the previous one
+	storedAt time.Time     // when the last submission reached the disk
+	window   time.Duration // how soon after storedAt the next submission is expected
+	others   int           // transactions since storedAt
+	inLoop   bool          // the last submission came straight after the one before it
 }
 
 func (l *lingering) isSubmission(c call) bool {
 	return !c.must && len(c.records) > 0 && c.records[0].Kind == l.kind
 }
 
-// noteStored is called after a transaction that began at the given time has stored calls.
+// noteStored updates the state after a transaction has stored calls. began is when the transaction
+// started.
 func (l *lingering) noteStored(calls []call, began time.Time) {
 	i := slices.IndexFunc(calls, l.isSubmission)
 	if i < 0 {

@@ -11,14 +11,14 @@ import (
 	"os"
 )
 
-// bbolt trusts its file. So the journal reads and verifies all pages before bbolt opens it. bbolt's own
-// means cannot replace that:
+// bbolt trusts its file, so the journal reads and verifies all pages before bbolt opens it. bbolt's
+// own checks aren't enough:
 //   - Open without a stored free list, and Tx.Check, panic in goroutines where nothing can recover.
-//   - A cursor fills the memory if a page names itself, or a page above it.
+//   - A cursor uses up all memory if a page refers to itself or to a page above it.
 //   - A stored free list has no checksum. If it is corrupt, new records overwrite others.
 //   - If page 0 or 1 is corrupt, bbolt uses the other, which may lack the last write.
 //
-// These are the pages, with integers in the byte order of the machine:
+// This is the layout of the pages, with integers in the machine's byte order:
 //
 //	page           id u64, flags u16, count u16, further pages u32; elements; keys and values
 //	branch         flags 1; element: position u32 of the key from here, length u32, page u64
@@ -59,20 +59,21 @@ const (
 
 var native = binary.NativeEndian
 
-// pages is a file of bbolt.
+// pages reads and verifies the pages of a bbolt file.
 type pages struct {
 	findings
 	path string
 	file *os.File
 	size int64
-	page int64 // bytes of a page
+	page int64 // the page size in bytes
 	root uint64
-	end  uint64   // higher pages are not in use
-	seen []bool   // the pages that others name
+	end  uint64   // pages from this number on are not in use
+	seen []bool   // which pages have been reached from another page
 	free [][]byte // buffers for pages
 
-	// each is called with the contents of the buckets, in order. The slices are valid until it
-	// returns. If it returns damaged, that is noted; any other error ends the reading.
+	// each is called with every key and value in the buckets, in order. The slices are valid until
+	// it returns. An error of type damaged is recorded as a finding, and any other error ends the
+	// reading.
 	each func(bucket, key, value []byte) error
 }
 
@@ -144,7 +145,8 @@ func (p *pages) meta() error {
 	return nil
 }
 
-// bounds are the bounds of the keys of a page: at least low, and below high unless that is nil.
+// bounds is the range of keys that a page may contain: at least low, and below high unless high is
+// nil.
 type bounds struct{ low, high []byte }
 
 func (b *bounds) contain(key []byte) bool {
@@ -172,8 +174,8 @@ func (p *pages) walk(id uint64, within bounds, leaf leafElement) error {
 	return p.visit(id, "", b, within, leaf)
 }
 
-// visit walks the elements of the page b. The page is id, or lies inside an element of id, which
-// the prefix then describes.
+// visit walks the elements of the page data b. b is either page id itself, or a page embedded in
+// one of its elements. In the second case, prefix describes that element for messages.
 func (p *pages) visit(id uint64, prefix string, b []byte, within bounds, leaf leafElement) error {
 	es, corrupt := elements(b)
 	if corrupt != "" {
@@ -204,7 +206,7 @@ func (p *pages) visit(id uint64, prefix string, b []byte, within bounds, leaf le
 	return nil
 }
 
-// read returns a page with its further pages, or nil if it is corrupt.
+// read returns a page together with its overflow pages, or nil if it is corrupt.
 func (p *pages) read(id uint64) ([]byte, error) {
 	if id < 2 || id >= p.end {
 		p.note(id, "another page names this one, which does not exist")
@@ -246,8 +248,8 @@ func (p *pages) read(id uint64) ([]byte, error) {
 	return b, nil
 }
 
-// elements returns the elements of a page up to the first corrupt one, which it describes. The keys
-// and values follow each other without gaps.
+// elements parses the elements of a page, whose keys and values must follow each other without
+// gaps. It stops at the first corrupt element, and returns a description of it in corrupt.
 func elements(b []byte) (es []element, corrupt string) {
 	count := int(native.Uint16(b[pageCountAt:]))
 	next := pageHeader + count*elementSize
@@ -284,7 +286,7 @@ func elements(b []byte) (es []element, corrupt string) {
 	return es, ""
 }
 
-// bucket reads the bucket that the element e of the root describes.
+// bucket reads the bucket described by e, an element of the root bucket.
 func (p *pages) bucket(page uint64, e *element) error {
 	if e.flags != 1 || len(e.value) < 16 {
 		p.note(page, "%q is not a bucket", e.key)

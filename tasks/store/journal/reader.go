@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Reader reads the records that are on disk. Journal describes the methods.
+// Reader reads the records that are on disk. Its methods are documented on Journal.
 type Reader interface {
 	Get(k Kind, id tasks.ID) ([]byte, error)
 	Scan(k Kind, after tasks.ID, each func(id tasks.ID, value []byte) error) error
@@ -25,16 +25,17 @@ type Reader interface {
 // reader is the Reader of a database.
 type reader struct {
 	dir string
-	// view is read-locked while db is in use, and locked while db is replaced or a value file is removed.
-	// So the value files of the records that a transaction sees are there.
+	// view is read-locked while db is in use, and write-locked while db is replaced or a value file
+	// is removed. So a transaction always finds the value files of the records that it sees.
 	view sync.RWMutex
 	db   *bbolt.DB
 
-	mapped atomic.Int64              // see touched
-	last   atomic.Pointer[lastWrite] // nil before the first
+	mapped atomic.Int64              // the estimate of mapped bytes that touched maintains
+	last   atomic.Pointer[lastWrite] // nil before the first write
 }
 
-// lastWrite is the newest write transaction. bbolt shows it to readers before its last sync has ended.
+// lastWrite identifies the newest write transaction. bbolt makes it visible to readers before its
+// last sync has finished, so they wait for ended.
 type lastWrite struct {
 	id    int
 	ended chan struct{}
@@ -46,7 +47,8 @@ const maxMapped = 16 << 20
 // neighbourBytes is how much Linux maps at least when a program reads one page of a file.
 const neighbourBytes = 64 << 10
 
-// touched adds to the estimate of the bytes that are mapped into memory, after a transaction.
+// touched adds a transaction that accessed n bytes to the estimate of how much of the database is
+// mapped into memory. Once that exceeds maxMapped, it releases the pages.
 func (r *reader) touched(n int) {
 	mapped := r.mapped.Add(int64(n + neighbourBytes))
 	if mapped > maxMapped {
@@ -69,7 +71,8 @@ func guarded(f func() error) (err error) {
 	return f()
 }
 
-// read calls f with the bucket of the records, when all that f can see is synced.
+// read calls f with the records bucket in a read transaction. It first waits until everything that
+// f can see has been synced.
 func (r *reader) read(f func(*bbolt.Bucket) error) error {
 	r.view.RLock()
 	defer r.view.RUnlock()
@@ -120,14 +123,15 @@ func (r *reader) value(k key, b []byte) ([]byte, error) {
 	return nil, fmt.Errorf("%w: a record has the form %d", ErrVersion, rec.form)
 }
 
-// Scan calls each with the records of a kind, in the order of their IDs. It begins with the first ID
-// that is higher than the parameter after. It stops when each returns an error, and returns that. It
-// may omit records that are written meanwhile, and omits records whose form only newer versions know.
+// Scan calls each for every record of kind k whose ID is higher than after, in ascending order. If
+// each returns an error, Scan stops and returns it. Scan may miss records that are written
+// meanwhile, and skips records in a form that only newer versions can read.
 func (r *reader) Scan(k Kind, after tasks.ID, each func(id tasks.ID, value []byte) error) error {
 	return r.walk(k, keyOf(k, after), false, true, func(p *pair) error { return each(p.key.id(), p.record) })
 }
 
-// IDs is Scan without the values.
+// IDs calls each with the ID of every record of kind k that is higher than after, in ascending
+// order. Unlike Scan, it doesn't read the values.
 func (r *reader) IDs(k Kind, after tasks.ID, each func(id tasks.ID) error) error {
 	return r.walk(k, keyOf(k, after), false, false, func(p *pair) error { return each(p.key.id()) })
 }
@@ -148,9 +152,9 @@ const (
 	walkBytes   = 1 << 20
 )
 
-// walk calls each with records of a kind: those whose keys are higher than the parameter from, or with
-// down set, those whose keys are lower, in descending order. Unless values is set, it leaves out the
-// values.
+// walk calls each for the records of kind k whose keys are higher than from, in ascending order. If
+// down is true, it visits the lower keys in descending order instead. It reads the records' values
+// only if values is true.
 func (r *reader) walk(k Kind, from key, down, values bool, each func(*pair) error) error {
 	batch := make([]pair, 0, walkRecords)
 	for {

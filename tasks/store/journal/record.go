@@ -95,8 +95,8 @@ func fileOf(h sum, size int) []byte {
 	return binary.BigEndian.AppendUint64(h[:], uint64(size))
 }
 
-// head describes the journal: its node and its records. If pages are missing or out of date, count and
-// sums do not match the records.
+// head is the database's summary record: the node that owns the journal, and totals over all
+// records. If pages are missing or out of date, count and sums do not match the records.
 type head struct {
 	count, sums uint64 // number of records, and the sum of their checksums
 	node        string

@@ -17,8 +17,8 @@ import (
 type Report struct {
 	Node     string
 	Records  int   // intact records of all kinds
-	Bytes    int64 // length of the files with records, without value files
-	Segments int   // number of these files
+	Bytes    int64 // total size of the files that contain records, excluding value files
+	Segments int   // the number of files that contain records
 	Torn     int64 // bytes of an incomplete last write, which Open ignores
 
 	Damage []string // descriptions of the damage, one line each; empty if there is none

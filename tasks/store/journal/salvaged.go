@@ -17,18 +17,20 @@ const (
 	textOfBackup  = "scagent journal backup has copied this journal, so it may lack later records.\n"
 )
 
-// MarkBackup marks a snapshot as a journal that may lack records. WasSalvaged and IsBackup report that until AcceptSalvaged.
+// MarkBackup marks the journal copy in dir as a backup, which may lack later records. WasSalvaged
+// and IsBackup then return true until AcceptSalvaged is called.
 func MarkBackup(dir string) error {
 	return writeFile(filepath.Join(dir, salvagedFile), []byte(textOfBackup))
 }
 
-// IsBackup reports whether a journal has the mark of MarkBackup.
+// IsBackup reports whether MarkBackup has marked the journal in dir.
 func IsBackup(dir string) bool {
 	text, _ := os.ReadFile(filepath.Join(dir, salvagedFile)) // most journals have no mark
 	return string(text) == textOfBackup
 }
 
-// markSalvaged writes the mark. That precedes the new database, so that a crash leaves none without it.
+// markSalvaged marks the journal in dir as salvaged. Call it before building the new database, so
+// that a crash can't leave a salvaged database unmarked.
 func markSalvaged(dir string) error {
 	if IsBackup(dir) {
 		return nil

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// maxMappedBytes32 is how much of the database Try may fill on a system with 32 bits. bbolt maps the whole file, and
-// doubles the mapping after 1 GiB, for which such a process has no addresses. The rest of that GiB is left to Write.
+// maxMappedBytes32 is how large Try may make the database on a 32-bit system. bbolt maps the whole
+// file, and doubles the mapping beyond 1 GiB, for which a 32-bit process lacks the address space.
+// The rest of that GiB is left for Write.
 const maxMappedBytes32 = 768 << 20
 
 // defaultMappedBytes returns how much of the database Try may fill on this system.
@@ -23,25 +24,29 @@ func defaultMappedBytes() int64 {
 // records fit. bbolt may leave half of each page empty.
 func MaxRetainedBytes() int64 { return defaultMappedBytes() / 3 }
 
-// MaxRetainedBytes is the function of that name, for callers that know a journal by an interface.
+// MaxRetainedBytes returns the result of the package's MaxRetainedBytes, for callers that use the
+// journal through an interface.
 func (j *Journal) MaxRetainedBytes() int64 { return MaxRetainedBytes() }
 
 // Shortage describes the space that is missing for new data, so that a caller can tell whether removing old data helps.
 type Shortage struct {
-	// Bytes must be freed before Try accepts the data. It is 0 if the free space does not explain a failure.
+	// Bytes is how much must be freed before Try accepts the data. It is 0 if a lack of space does
+	// not explain a failure.
 	Bytes int64
-	// Reserved is the part of Bytes that only Try needs. Write may use the reserve.
+	// Reserved is the part of Bytes that is needed only to keep Config.MinFree free. Write doesn't
+	// need it, because it may use that reserve.
 	Reserved int64
-	// MinValueBytes is the length above which a removed value frees the missing kind of space. A shorter value only
-	// frees pages within the database.
+	// MinValueBytes is how long a value must be for its removal to free the kind of space that is
+	// missing. Removing a value of at most this length only frees pages inside the database.
 	MinValueBytes int
-	// Delay is how long removed data may still take space.
+	// Delay is how long removed data may continue to take up space.
 	Delay time.Duration
-	// Exempt forbids a removal, because other hosts have room for the data.
+	// Exempt says that no old data may be removed, because other hosts have space for the new data.
 	Exempt bool
 }
 
-// Shortage returns what is missing for records, and for files that the caller stores on the same disk.
+// Shortage returns how much space is missing to store the records rs, plus fileBytes of files that
+// the caller stores on the same disk.
 func (j *Journal) Shortage(rs []Record, fileBytes int64) Shortage {
 	var recordBytes int64
 	for _, r := range rs {
@@ -53,7 +58,7 @@ func (j *Journal) Shortage(rs []Record, fileBytes int64) Shortage {
 		}
 	}
 
-	// Free pages of the database hold records, but no files.
+	// Free pages in the database can take records, but not files.
 	var s Shortage
 	free := min(FreeBytes(j.cfg.Dir), math.MaxInt64/2)
 	if fileBytes > 0 {

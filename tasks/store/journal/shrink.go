@@ -13,9 +13,9 @@ import (
 // shrinkInterval is the minimum time between two runs of shrink.
 const shrinkInterval = time.Minute
 
-// shrink copies the database to a new file if three quarters of the old one are free, and at least
-// Config.shrinkBytes. bbolt reuses free pages, but never shortens its file. Windows cannot replace
-// an open file.
+// shrink compacts the database by copying it to a new file, because bbolt reuses free pages but
+// never shortens its file. It does so only if three quarters of the file, and at least
+// Config.shrinkBytes, are free. It does nothing on Windows, which cannot replace an open file.
 func (w *writer) shrink() {
 	if runtime.GOOS == "windows" || w.failed != nil || w.full != nil {
 		return

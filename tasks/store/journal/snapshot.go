@@ -8,11 +8,13 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Snapshot writes a journal with the records of one moment to a new directory. That moment follows all earlier calls of
-// Write and Try. Snapshot calls atMoment before any later record is stored, so that function must be brief.
-// The copy also gets the marks, which are small records.
+// Snapshot copies the journal, as it is at one moment, to the new directory dir. That moment is
+// after all earlier calls of Write and Try. Snapshot calls atMoment before any later record is
+// stored, so that function must be quick. marks are small extra records that are added only to the
+// copy.
 //
-// Value files become hard links if possible. A write that enlarges the database or removes a value file waits for the copy.
+// Value files are hard-linked if possible. A write that enlarges the database or removes a value
+// file waits until the copy is done.
 func (j *Journal) Snapshot(dir string, atMoment func() error, marks ...Record) error {
 	if err := MakeDirs(filepath.Join(dir, valuesDir)); err != nil {
 		return err
@@ -46,7 +48,8 @@ func (j *Journal) pauseWriter() (resume func(), err error) {
 	return sync.OnceFunc(func() { close(resumed) }), <-paused
 }
 
-// copyRecords builds a new database, because the free pages of this one contain deleted records.
+// copyRecords writes marks and all records to a new journal in dir. It builds a new database
+// instead of copying the file, whose free pages still contain deleted records.
 func (j *Journal) copyRecords(records *bbolt.Bucket, dir string, marks []Record) error {
 	copied := tally{files: map[sum]int{}}
 	_, err := build(dir, j.cfg.Node, func(b *builder) error {

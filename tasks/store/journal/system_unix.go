@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// noDescriptor reports whether the process or the system has too many open files. A sync never
-// fails for that reason.
+// noDescriptor reports whether err means that the process or the system has too many open files. A
+// sync itself never fails for that reason.
 func noDescriptor(err error) bool { return errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) }
 
 // releasePages drops the mapped pages of the database from the memory of the process. Otherwise each
@@ -31,8 +31,10 @@ func release(at, size uintptr) error {
 	return unix.Madvise(unsafe.Slice(*(**byte)(unsafe.Pointer(&at)), size), unix.MADV_DONTNEED)
 }
 
-// releasePagesWhile calls open, which maps the database at path and reads all its pages, and drops these meanwhile. bbolt
-// tells the address only afterwards, so it comes from /proc. The mapping must stay until releasePagesWhile returns.
+// releasePagesWhile calls open, which maps the database at path and reads all its pages, and keeps
+// dropping those pages from memory while it runs. bbolt reveals the mapping's address only
+// afterwards, so it is looked up in /proc. The mapping must stay in place until releasePagesWhile
+// returns.
 func releasePagesWhile(path string, open func()) {
 	path, _ = filepath.Abs(path) // after an error, no mapping has the path
 	path, _ = filepath.EvalSymlinks(path)

@@ -33,16 +33,17 @@ func (j *Journal) Write(done func(error), rs ...Record) {
 	j.Flush()
 }
 
-// WriteLater is Write for records that can share the syncs of the next call. They wait for that, for Flush or for Close.
+// WriteLater queues records like Write, but doesn't start storing them, so that they can share the
+// syncs of a later call. They are stored with the next Write or Try, or by Flush or Close.
 func (j *Journal) WriteLater(done func(error), rs ...Record) {
 	j.add(call{records: rs, done: done, must: true})
 }
 
-// Flush starts to store the records of WriteLater. It never blocks.
+// Flush starts storing the records that WriteLater has queued. It never blocks.
 func (j *Journal) Flush() { j.signal() }
 
-// Try is Write for records that may be rejected: if there is no space for them now, the journal
-// discards them and calls done with ErrFull.
+// Try stores records that may be rejected. It works like Write, except that if there is no space
+// for them now, the journal discards them and calls done with ErrFull.
 func (j *Journal) Try(done func(error), rs ...Record) {
 	j.add(call{records: rs, done: done, triedAt: time.Now()})
 	j.Flush()
@@ -72,17 +73,17 @@ func (j *Journal) signal() {
 type writer struct {
 	*Journal
 	head  head
-	files map[sum]int // how many records name each value file
+	files map[sum]int // how many records refer to each value file
 	spare int64       // bytes of free pages in the database
 	bytes int64       // bytes of all its pages
 	todo  []call      // taken from the queue, in order
 
 	lingering lingering
 
-	failed    error     // ErrFailed: the writer has given up
-	full      error     // ErrFull: the last write failed for lack of space
-	low       error     // ErrFull: less than MinFree is free, so Try fails
-	rejecting bool      // the log says so
+	failed    error     // wraps ErrFailed once the writer has given up
+	full      error     // wraps ErrFull if the last write failed for lack of space
+	low       error     // wraps ErrFull while less than MinFree is free, so that Try fails
+	rejecting bool      // the log has reported that records are being rejected
 	nextCheck time.Time // when to check the space again
 	shrunk    time.Time // when shrink last ran
 
@@ -173,7 +174,8 @@ func (w *writer) end() {
 	w.view.Unlock()
 }
 
-// reject removes the pending calls of Try, and with withWrites also those of Write, and passes them an error.
+// reject fails the pending calls of Try with err. If withWrites is true, it also fails the pending
+// calls of Write.
 func (w *writer) reject(err error, withWrites bool) {
 	w.todo = slices.DeleteFunc(w.todo, func(c call) bool {
 		rejected := withWrites || !c.must
@@ -226,7 +228,8 @@ func (w *writer) space() (records, files int64) {
 	return max(records, 0), files
 }
 
-// setLow records whether Try fails for lack of space. files is the second result of space.
+// setLow records whether Try must fail for lack of space. files is the free disk space minus
+// Config.MinFree.
 func (w *writer) setLow(low bool, files int64) {
 	w.low = nil
 	if low {

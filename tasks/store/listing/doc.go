@@ -1,28 +1,27 @@
-// Package listing names the files of a tree by their contents. It is not part of the stable API.
+// Package listing describes the files of a packed directory by their hashes, so that a host can
+// download only the files that it lacks.
 //
-// A listing is a tree of package tree in which the SHA-256 of each file stands in place of its data. So it has the names, modes and
-// times of a directory in about 45 bytes for each file, after compression. A host that has the listing asks only for the
-// contents that it lacks, whatever names they had before. This package only computes and encodes, and package blob makes the
-// requests.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-//  1. The sender makes the Listing of a blob. Any blob that is not a tree counts as one file.
-//  2. The receiver looks for the files in its own blobs, the bases (Match). It hashes only files of the right size.
-//  3. If it has earlier versions of large files, it asks for the chunks of these files, see package chunk. It recognizes them by
-//     their names, or else by their sizes.
-//  4. It makes a plan, and asks for all that is missing in one request. The result has the bytes of the sender's blob, and the
-//     receiver compares it with that hash.
+// A listing is a tree (see package tree) in which each file's data is replaced by its SHA-256. So
+// it gives a directory's names, modes and times in about 45 bytes per file, after compression. A
+// host that has the listing asks only for the contents that it lacks, whatever names they had
+// before. This package only computes and encodes, and package blob makes the requests.
 //
-// # Format
+//  1. The sender makes the Listing of a blob. A blob that is not a tree is treated as a single
+//     file.
+//  2. The receiver looks for the files in its own blobs, called bases (Match). It hashes only files
+//     of the right size.
+//  3. If it has earlier versions of large files, it asks for the chunk lists of those files
+//     (package chunk). It recognizes earlier versions by their names, or else by their sizes.
+//  4. It makes a plan, and asks for everything that is missing in one request. The result is a
+//     byte-for-byte copy of the sender's blob, and the receiver verifies its hash.
 //
-// A number is a uvarint. Any zeros may precede a listing, while the sender is still hashing.
-//
-//	size   of the blob; above 0
-//	sum    its SHA-256
-//	kind   a byte: 0 for one file, after which nothing follows; 1 for a tree
-//	tree   its heads and its end; the data of a file is replaced by its SHA-256 if it has more than 32 bytes
+// [Read] describes the wire format.
 //
 // # Trust
 //
-// The ranges that a receiver asks for show the sender which contents the bases have. So the receiver must use only bases that the
-// sender may read.
+// The ranges that a receiver asks for reveal to the sender which contents the bases have. So the
+// receiver must use only bases that the sender may read.
 package listing

@@ -5,24 +5,29 @@ import (
 	"slices"
 )
 
-// A file that has a new name and a small edit, such as a rotated log, is recognized only by its size.
+// A file that was both renamed and slightly edited, such as a rotated log, can be recognized only
+// by its size.
 
 const (
-	// minGuessedBytes is the size of the smallest file for which a wrong guess costs little beside its transfer.
+	// minGuessedBytes is the size of the smallest file whose earlier version is guessed. From this
+	// size on, a wrong guess costs little compared with the transfer.
 	minGuessedBytes = 256 << 10
-	// maxSizeShare bounds the difference of the sizes: a 16th.
+	// A file is guessed to be an earlier version only if the sizes differ by at most
+	// 1/maxSizeShare.
 	maxSizeShare = 16
 )
 
-// isNear reports whether a file of the size earlier may be an earlier version of a large file.
+// isNear reports whether a file of size bytes is large enough for guessing, and close enough to the
+// size earlier to be a later version of that file.
 func isNear(earlier, size int64) bool {
 	return size >= minGuessedBytes && distance(earlier, size) <= size/maxSizeShare
 }
 
 func distance(a, b int64) int64 { return max(a-b, b-a) }
 
-// GuessEarlier gives each large file for which Match has found nothing the file with the nearest size as its earlier version.
-// Both hosts must cut these files, so they have at most allowedBytes together.
+// GuessEarlier guesses an earlier version for each large file for which Match found nothing: the
+// file in bases that is closest in size. Both hosts must then split these files into chunks, so
+// their total size is limited to allowedBytes.
 func (m *Matching) GuessEarlier(bases []*Base, allowedBytes int64) {
 	candidates := largeFilesBySize(bases)
 

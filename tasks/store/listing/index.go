@@ -10,8 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
-// Index has the files of a local blob. It takes less memory than a listing, and hashes a file only when its sum is needed. It is
-// safe for concurrent use.
+// Index lists the files of a local blob, so that Match can search them. It takes less memory than a
+// Listing, and hashes a file only when its sum is needed. It is safe for concurrent use.
 type Index struct {
 	files []indexedFile // constant, apart from the sums
 	mu    sync.Mutex    // guards the sums; it is held while a file is hashed
@@ -20,10 +20,10 @@ type Index struct {
 type indexedFile struct {
 	chunk.Range
 	names
-	sum Sum // zero: it is not hashed yet
+	sum Sum // zero until the file is hashed
 }
 
-// names has the hashes of a file's path and of the last element of that. They only guide the search.
+// names contains hashes of a file's path and of its base name. They only guide the search.
 type names struct{ path, base uint64 }
 
 var seed = maphash.MakeSeed()
@@ -32,7 +32,8 @@ func namesOf(name string) names {
 	return names{path: maphash.String(seed, name), base: maphash.String(seed, path.Base(name))}
 }
 
-// NewIndex reads the heads of a blob. If that is not a tree, it is one file with the given name and sum.
+// NewIndex builds the index of a blob by reading its entry headers. A blob that is not a tree is
+// indexed as a single file with the given name and sum.
 func NewIndex(blob *io.SectionReader, name string, sum Sum) *Index {
 	l := outline(blob)
 	if !l.isTree() {
@@ -41,7 +42,8 @@ func NewIndex(blob *io.SectionReader, name string, sum Sum) *Index {
 	return l.Index(name)
 }
 
-// Index is NewIndex for the blob that l describes.
+// Index returns the index of the blob that l describes. name is used only if the blob is a single
+// file rather than a tree.
 func (l *Listing) Index(name string) *Index {
 	x := &Index{files: make([]indexedFile, len(l.Files))}
 	for i, f := range l.Files {
@@ -60,7 +62,8 @@ func (l *Listing) namesOf(file int, nameOfBlob string) names {
 // Len returns the number of files.
 func (x *Index) Len() int { return len(x.files) }
 
-// MayResemble reports whether a file has a name, or about a size.
+// MayResemble reports whether the index contains a file with the same base name as name, or with
+// roughly the given size.
 func (x *Index) MayResemble(name string, size int64) bool {
 	wanted := namesOf(name)
 	for i := range x.files {

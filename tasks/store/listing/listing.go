@@ -16,7 +16,8 @@ import (
 // Sum is the SHA-256 of a content.
 type Sum [sha256.Size]byte
 
-// maxInlineBytes is the size of the largest data that stays in a listing. Its sum would be no shorter.
+// maxInlineBytes is the size of the largest file whose data is included in a listing instead of its
+// hash, which would be no shorter.
 const maxInlineBytes = sha256.Size
 
 // These bound the memory for the listing of another node.
@@ -35,23 +36,23 @@ const (
 // ErrBad is the error for a listing that is malformed or too large.
 var ErrBad = errors.New("malformed listing")
 
-// File is a content in a blob.
+// File describes one file's data within a blob: its position, its size and its hash.
 type File struct {
 	Name string // empty if the blob is not a tree
 	chunk.Range
 	Sum Sum
 }
 
-// Listing describes a blob. It is constant.
+// Listing describes a blob by the hashes of the files in it. It must not be modified.
 type Listing struct {
 	Size  int64
 	Sum   Sum
-	Files []File // in ascending order
+	Files []File // in ascending order of offset
 
-	frame []byte // all bytes of the blob that are in no file; empty if it is not a tree
+	frame []byte // the blob's bytes outside of Files; empty if it is not a tree
 }
 
-// Of returns the listing of a blob that is not empty. sum is that of the blob, or zero if it is unknown.
+// Of computes the listing of a non-empty blob. sum is the blob's hash, or zero to have it computed.
 func Of(ctx context.Context, blob *io.SectionReader, sum Sum) (l *Listing, err error) {
 	l = outline(blob)
 	l.Sum = sum
@@ -102,7 +103,9 @@ func outline(blob *io.SectionReader) *Listing {
 	return l
 }
 
-// readTree reads the frame and the files of a tree or a listing. readFile reads what stands for the data of a file.
+// readTree fills in l.frame and l.Files from a tree, or from the tree part of an encoded listing.
+// For each file that isn't inlined, it calls readFile, which must consume the file's data or the
+// hash that replaces it.
 func (l *Listing) readTree(r *bufio.Reader, readFile func(*File) error) error {
 	buf := make([]byte, 1<<10)
 	var at int64
@@ -142,7 +145,8 @@ func (l *Listing) readTree(r *bufio.Reader, readFile func(*File) error) error {
 	return fmt.Errorf("%w: it has too many entries", ErrBad)
 }
 
-// walk calls do with each file and the range of the frame before it. It returns the range after the last file.
+// walk calls do for each file, with the range of l.frame that precedes it in the blob. It returns
+// the range of l.frame that follows the last file.
 func (l *Listing) walk(do func(before chunk.Range, file int)) (rest chunk.Range) {
 	var inFrame, inBlob int64
 	for i, f := range l.Files {
@@ -153,7 +157,7 @@ func (l *Listing) walk(do func(before chunk.Range, file int)) (rest chunk.Range)
 	return chunk.Range{At: inFrame, Size: int64(len(l.frame)) - inFrame}
 }
 
-// Encode returns the listing as it travels.
+// Encode returns the listing in its wire format, which Read describes.
 func (l *Listing) Encode() []byte {
 	b := binary.AppendUvarint(nil, uint64(l.Size))
 	b = append(b, l.Sum[:]...)
@@ -169,7 +173,13 @@ func (l *Listing) Encode() []byte {
 	return append(b, l.frame[rest.At:]...)
 }
 
-// Read reads the result of Encode.
+// Read parses a listing that Encode produced. Any number of zero bytes may precede it, as padding
+// while the sender is still hashing. The fields are:
+//
+//	size  the blob's size as a uvarint; above 0
+//	sum   the blob's SHA-256
+//	kind  a byte: 0 for a single file, after which nothing follows; 1 for a tree
+//	tree  the tree, with the data of each file over 32 bytes replaced by its SHA-256
 func Read(from io.Reader) (*Listing, error) {
 	r := bufio.NewReader(from)
 

@@ -10,17 +10,19 @@ import (
 )
 
 const (
-	// minCutBytes is the size of the smallest changed file whose chunks are compared. The files of a blob must have twice
-	// as many bytes together, because that costs a round trip.
+	// minCutBytes is the size of the smallest changed file whose chunks are compared. Comparing
+	// costs a round trip, so a blob's changed files must also add up to twice this size.
 	minCutBytes = 16 << 10
-	// maxShrinkage is how many times larger an earlier version may be. Cutting it takes time.
+	// maxShrinkage is how many times larger than a file its earlier version may be, because
+	// splitting that version into chunks takes time.
 	maxShrinkage = 4
 
-	// The search among files with other names hashes this many bytes, and twice as many as are missing.
+	// The search among moved and renamed files hashes at most minSearchedBytes, plus twice the
+	// bytes that are still missing.
 	minSearchedBytes = 4 << 20
 )
 
-// Base is a blob of the receiver. Data must be comparable.
+// Base is a blob that the receiver already has, with its index. Data must be comparable.
 type Base struct {
 	Data  io.ReaderAt
 	Index *Index
@@ -39,18 +41,19 @@ type wantedFile struct {
 	*File
 	names
 
-	equal   found // has its content
-	earlier found // has its path, or else its last element
+	equal   found // a file in a base with the same content
+	earlier found // a file in a base with the same path, or else the same base name
 
-	earlierChunks []chunk.Chunk // see CutEarlier
+	earlierChunks []chunk.Chunk // the chunks of earlier, set by CutEarlier
 }
 
-// Matching says where the receiver has the files of a listing. One goroutine at a time may use it.
+// Matching records where the receiver's bases contain the files of a listing. It is not safe for
+// concurrent use.
 type Matching struct {
 	listing *Listing
 	files   []wantedFile
 
-	// These have the files that were not found yet.
+	// These track the files that haven't been found yet.
 	bySum        map[Sum][]*wantedFile
 	countBySize  map[int64]int
 	missingBytes int64
@@ -58,12 +61,14 @@ type Matching struct {
 	byPath, byBase map[uint64]*wantedFile
 }
 
-// Match looks for the files of a listing in some bases. The first base with an earlier version of a file counts. name is that of a
-// blob that is not a tree.
+// Match looks for the files of a listing in bases. If several bases have an earlier version of a
+// file, the first one is used. name is the file's name if the blob is a single file rather than a
+// tree.
 func Match(ctx context.Context, l *Listing, name string, bases []*Base) *Matching {
 	m := newMatching(l, name)
 
-	// Most files keep their paths. Others are hashed only if they are still needed then.
+	// Most files keep their paths, so compare those first. The others are hashed afterwards, and
+	// only if they are still needed.
 	type namedSize struct {
 		base uint64
 		size int64
@@ -120,7 +125,8 @@ func newMatching(l *Listing, name string) *Matching {
 	return m
 }
 
-// noteEarlier notes f if it may be an earlier version of a file. It returns the file with the same path, or nil.
+// noteEarlier records f as the earlier version of a wanted file with the same path or base name,
+// unless an equally good one is known. It returns the wanted file with the same path, or nil.
 func (m *Matching) noteEarlier(f found) *wantedFile {
 	w := m.byPath[f.path]
 	if w != nil && (!w.earlier.exists() || w.earlier.path != w.path) {
@@ -133,7 +139,7 @@ func (m *Matching) noteEarlier(f found) *wantedFile {
 	return w
 }
 
-// compare gives f to the files with its content.
+// compare hashes f, and records it as the source for every wanted file with the same content.
 func (m *Matching) compare(ctx context.Context, f found) {
 	sum := f.base.Index.sumOf(ctx, f.base.Data, f.indexedFile)
 	for _, w := range m.bySum[sum] {
@@ -146,7 +152,8 @@ func (m *Matching) compare(ctx context.Context, f found) {
 	delete(m.bySum, sum)
 }
 
-// search compares the candidates whose sizes are still missing, while that costs little beside the transfer.
+// search compares the candidates that have the size of a file that is still missing. It limits the
+// bytes hashed, to stay cheap compared with the transfer.
 func (m *Matching) search(ctx context.Context, candidates []found) {
 	allowedBytes := minSearchedBytes + 2*m.missingBytes
 	for _, f := range candidates {
@@ -157,7 +164,7 @@ func (m *Matching) search(ctx context.Context, candidates []found) {
 	}
 }
 
-// changedFiles returns the files of which an earlier version may supply chunks.
+// changedFiles returns the files that can reuse chunks from an earlier version.
 func (m *Matching) changedFiles() (changed []*wantedFile) {
 	var total int64
 	for i := range m.files {
@@ -175,7 +182,8 @@ func (m *Matching) changedFiles() (changed []*wantedFile) {
 	return changed
 }
 
-// Changed returns the ranges of the files whose chunks are worth a request.
+// Changed returns the ranges of the changed files whose chunk lists are worth requesting from the
+// sender.
 func (m *Matching) Changed() (ranges []chunk.Range) {
 	for _, w := range m.changedFiles() {
 		ranges = append(ranges, w.Range)
@@ -183,7 +191,8 @@ func (m *Matching) Changed() (ranges []chunk.Range) {
 	return ranges
 }
 
-// CutEarlier cuts the earlier versions of the files of Changed. The sender can cut its own files meanwhile.
+// CutEarlier splits the earlier versions of the files that Changed returns into chunks. The sender
+// can split its own files meanwhile.
 func (m *Matching) CutEarlier(ctx context.Context) {
 	for _, w := range m.changedFiles() {
 		w.earlierChunks, _ = chunk.Cut(ctx, w.earlier.data(), chunk.GrainFor(w.Size)) // an unreadable file has no chunks
@@ -192,7 +201,8 @@ func (m *Matching) CutEarlier(ctx context.Context) {
 
 func (f found) data() *io.SectionReader { return io.NewSectionReader(f.base.Data, f.At, f.Size) }
 
-// Plan returns the plan for the blob. chunks has the list of some ranges of Changed, by their offsets.
+// Plan returns the plan for assembling the blob. chunks contains the sender's chunk lists for some
+// or all of the ranges from Changed, keyed by offset.
 func (m *Matching) Plan(chunks map[int64][]chunk.Chunk) (p chunk.Plan) {
 	frame := bytes.NewReader(m.listing.frame)
 	rest := m.listing.walk(func(before chunk.Range, file int) {
@@ -211,7 +221,8 @@ func (m *Matching) Plan(chunks map[int64][]chunk.Chunk) (p chunk.Plan) {
 	return p.Copy(frame, rest)
 }
 
-// Supersedes reports whether the blob has all files of a base, or later versions of them.
+// Supersedes reports whether the new blob has a file at every path that b has, so that b is no
+// longer needed as a base.
 func (m *Matching) Supersedes(b *Base) bool {
 	for i := range b.Index.files {
 		if m.byPath[b.Index.files[i].path] == nil {

@@ -11,11 +11,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxInflatedBytes bounds what FilesIn makes of a damaged record.
+// maxInflatedBytes limits how much FilesIn decompresses, in case a record is damaged.
 const maxInflatedBytes = 256 << 20
 
-// FilesIn returns the blobs that a record of a later release may name. It relies on a rule for all releases: after its
-// first byte, a record is plain or compressed by DEFLATE, and has the names of its blobs in hexadecimal.
+// FilesIn returns the blobs that a record may refer to, even if a later release wrote it and this
+// one can't decode it. It relies on a rule that all releases follow: after its first byte, a record
+// is either plain or compressed with DEFLATE, and contains the names of its blobs in hexadecimal.
 func FilesIn(record []byte) (files []tasks.Content) {
 	if len(record) == 0 {
 		return nil

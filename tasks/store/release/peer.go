@@ -2,21 +2,24 @@ package release
 
 import "github.com/scagent/scagent/tasks"
 
-// Peer is what another node has shown of itself. A caller sets the fields that it can see.
+// Peer collects the evidence from which Of determines another node's release. A caller sets the
+// fields that it can observe.
 type Peer struct {
-	// Announced is the release that the node has named. Agents do so since release 6, and keepers since release 5.
+	// Announced is the release that the node has reported. Agents report it since release 6, and
+	// keepers since release 5.
 	Announced Number
 
-	// Earlier releases show only these signs. The list does not grow.
-	RunsCheckpoints   bool // in the document of a worker
-	KnowsEnvironments bool // likewise: it says whether it runs setups or images
-	KnowsRemovals     bool // in the traits of a member
-	KnowsKeepers      bool // likewise
-	NamesOwners       bool // in the answers of its API
-	AcceptsOrigins    bool // in the requests to its API
+	// Earlier releases can be recognized only by these signs. No more will be added.
+	RunsCheckpoints   bool // from a worker's description
+	KnowsEnvironments bool // from a worker's description, which says whether it runs setups or images
+	KnowsRemovals     bool // from a member's traits
+	KnowsKeepers      bool // from a member's traits
+	NamesOwners       bool // its API responses include owners
+	AcceptsOrigins    bool // its API accepts origins in requests
 }
 
-// Of returns the release of a peer. If the peer has not named it, that is the oldest release with its signs.
+// Of returns a peer's release. If the peer has not announced it, Of returns the oldest release that
+// matches the signs in p.
 func Of(p Peer) Number {
 	switch {
 	case p.Announced != Any:
@@ -31,7 +34,7 @@ func Of(p Peer) Number {
 	return Two
 }
 
-// Worker returns what the document of a worker shows.
+// Worker returns the evidence about a worker's release that its description w contains.
 func Worker(w *tasks.Worker) Peer {
 	return Peer{
 		Announced:         Number(w.Release),

@@ -1,15 +1,19 @@
-// Package release knows what differs between the releases of scagent. It is not part of the stable API.
+// Package release records which features each release of scagent supports, so that nodes of
+// different releases can work together.
 //
-// The table in features.go says which release has added a feature, and how a job, a spec or a request shows that it
-// uses the feature. [Of] returns the release of another node. No other package derives one feature of a node from
-// another.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
+//
+// The table in features.go says which release added each feature, and how to tell that a job, a
+// task's spec or a request uses it. [Of] returns the release of another node. No other package
+// infers one of a node's features from another.
 package release
 
 // Number is the number of a release in docs/reference/compatibility.md.
 type Number uint8
 
 const (
-	// Any stands for data that every release reads, or ignores without harm.
+	// Any marks data that every release can read, or can safely ignore.
 	Any Number = 0
 
 	Two    Number = 2  // 78c09cb, the oldest that shares a pool with later ones
@@ -27,19 +31,21 @@ const (
 	This = Five
 )
 
-// Current is the release of this program. It has no type, which keeps it out of the stable API.
+// Current is the release of this program. Its value grows with each release, and so is exempt from
+// the compatibility promise. It is an untyped constant, because the constants of type Number cannot
+// change.
 const Current = 11
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
 
-// Need is the oldest release that can run a job.
+// Need is the oldest release that can run a job, and the reason why.
 type Need struct {
 	Release Number
 	For     string // the part of the job that needs it, such as "-setup"
 }
 
-// Max returns the need for the newer release, or n if both need the same.
+// Max returns whichever of n and other needs the newer release, or n if both need the same.
 func (n Need) Max(other Need) Need {
 	if other.Release > n.Release {
 		return other

@@ -10,21 +10,23 @@ import (
 
 const (
 	headerBytes = 8
-	blockBytes  = 64 << 10 // the most plain bytes of a small compressed block, which every release reads
+	blockBytes  = 64 << 10 // the maximum uncompressed size of a small block, which every release can read
 	maxCodecs   = 4        // how many blocks the process compresses at once, and how many it decompresses
 )
 
 const (
-	largeBlockBytes = 1 << 20 // the most plain bytes of a large compressed block
+	largeBlockBytes = 1 << 20 // the maximum uncompressed size of a large block
 	maxLargeWrites  = 32      // how many large blocks the process sends at once; further ones are small
 )
 
-// buffer has room for a block with its header, also if compression has enlarged it.
+// buffer is large enough for a small block and its header, even if compression has enlarged the
+// block.
 type buffer [blockBytes + 1024]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
-// largeBuffers has the plain data of a large block, and room for the block that is sent.
+// largeBuffers contains one buffer for a large block's uncompressed data, and one for the block as
+// it is sent.
 type largeBuffers struct {
 	plain [largeBlockBytes]byte
 	block [largeBlockBytes + 1024]byte
@@ -32,10 +34,11 @@ type largeBuffers struct {
 
 var (
 	largeBufferPool = sync.Pool{New: func() any { return new(largeBuffers) }}
-	largeWrites     atomic.Int32 // the largeBuffers in use
+	largeWrites     atomic.Int32 // how many largeBuffers are in use
 )
 
-// takeLargeBuffers returns nil if too many are in use.
+// takeLargeBuffers returns buffers for a large block, or nil if too many are in use. The caller
+// must release them.
 func takeLargeBuffers() *largeBuffers {
 	if largeWrites.Add(1) > maxLargeWrites {
 		largeWrites.Add(-1)
@@ -49,7 +52,7 @@ func (b *largeBuffers) release() {
 	largeWrites.Add(-1)
 }
 
-// encoding has a token for each encoder in use.
+// encoding is a semaphore that limits the encoders in use to maxCodecs.
 var encoding = make(chan struct{}, maxCodecs)
 
 // The encoders are used as streams. EncodeAll would create a channel, which belongs to one synctest bubble.

@@ -3,12 +3,14 @@ package squeeze
 import "time"
 
 const (
-	// maxCredit bounds the credit in both directions. A pause of a fast link that is shorter starts no compression.
+	// maxCredit limits a Writer's credit in both directions. So a fast link that pauses for less
+	// than this doesn't trigger compression.
 	maxCredit = 100 * time.Millisecond
-	// firstCredit is for a link that nobody has measured. It lasts for about 4 MiB.
+	// firstCredit is the initial credit for a link that hasn't been measured. It lasts for about 4
+	// MiB.
 	firstCredit = 4 * time.Millisecond
-	// creditStretch is how much longer than its credit a Writer compresses. While it compresses, the link
-	// goes on sending, so its waits understate how slow the link is.
+	// creditStretch is how many times longer than its credit a Writer compresses. The link keeps
+	// sending while the Writer compresses, so the Writer's waits understate how slow the link is.
 	creditStretch = 4
 
 	// minByteCost is the least time that the compressor is assumed to take for a byte: 330 MB/s.
@@ -18,22 +20,25 @@ const (
 	minPackedBytes = 512
 	// maxSkipBytes bounds the data that is skipped after a block that did not shrink.
 	maxSkipBytes = 8 << 20
-	// longRunBytes is the size of a plain block while no compression is in sight.
+	// longRunBytes is the size of an uncompressed block when compression is unlikely to be needed
+	// soon.
 	longRunBytes = 2 << 20
 )
 
-// gauge decides which blocks a Writer compresses.
+// gauge decides which blocks a Writer compresses, by comparing the speed of the link with the speed
+// of the compressor.
 type gauge struct {
 	credit   time.Duration
-	byteCost time.Duration // of the compressor, a moving average
-	skip     int64         // bytes until the next try
-	backoff  int64         // the last value of skip; 0 while the data shrinks
+	byteCost time.Duration // the compressor's time per byte, as a moving average
+	skip     int64         // bytes to send uncompressed before trying to compress again
+	backoff  int64         // the value that skip was last set to; 0 while the data compresses well
 }
 
 // wantsCompression reports whether the next block should be compressed.
 func (g *gauge) wantsCompression() bool { return g.credit > 0 && g.skip <= 0 }
 
-// wantsLargeBlock reports whether the next block is likely to shrink. Data that has not shrunk is tried with small blocks.
+// wantsLargeBlock reports whether the next block should be a large compressed one. After data has
+// failed to shrink, compression is retried with small blocks.
 func (g *gauge) wantsLargeBlock() bool { return g.wantsCompression() && g.backoff == 0 }
 
 // plainRun returns how many bytes may be sent plain before the next decision.
@@ -44,7 +49,8 @@ func (g *gauge) plainRun() int64 {
 	return min(max(g.skip, 4*blockBytes), longRunBytes)
 }
 
-// compressed notes the work of the compressor, and reports whether the block has shrunk by a tenth.
+// compressed records that compressing plain bytes to packed bytes took the given time. It reports
+// whether the block shrank by at least a tenth.
 func (g *gauge) compressed(plain, packed int, took time.Duration) (shrunk bool) {
 	if packed > plain-plain/10 {
 		g.backoff = min(max(2*g.backoff, 4*blockBytes), maxSkipBytes)
@@ -52,7 +58,7 @@ func (g *gauge) compressed(plain, packed int, took time.Duration) (shrunk bool) 
 		return false
 	}
 
-	// One block counts little, because the scheduler may have interrupted it.
+	// Give a single block little weight, because the scheduler may have interrupted it.
 	cost := max(g.byteCost, minByteCost)
 	g.byteCost = (3*cost + min(took/time.Duration(plain), 3*cost) + 2) / 4
 	g.backoff = 0

@@ -11,9 +11,10 @@ import (
 const (
 	// maxLinks bounds the hosts that Links remembers. It forgets all when there are more.
 	maxLinks = 1024
-	// sampleBytes is about how many of the latest bytes describe a link.
+	// sampleBytes is roughly how many of the latest bytes are used to estimate a link's speed.
 	sampleBytes = 4 << 20
-	// minSampleBytes is the least data that describes a link. Less may arrive in one burst.
+	// minSampleBytes is the least data from which a link's speed is estimated. Less may have
+	// arrived in a single burst.
 	minSampleBytes = 128 << 10
 )
 
@@ -32,14 +33,16 @@ func (s *sample) add(bytes int64, took time.Duration) {
 	}
 }
 
-// Links has the speeds at which answers have arrived from other hosts. The zero value is ready to use,
-// also by several goroutines.
+// Links remembers how fast responses have arrived from each host, so that requests can tell the
+// server whether compression is likely to pay. The zero value is ready to use. It is safe for
+// concurrent use.
 type Links struct {
 	mu     sync.Mutex
 	byHost map[string]sample
 }
 
-// Accept allows a compressed answer to a request. The caller must call Unpack on the answer.
+// Accept sets the headers that allow a compressed response to req. The caller must call Unpack on
+// the response.
 func (l *Links) Accept(req *http.Request) {
 	req.Header.Set("Accept-Encoding", Encoding)
 	req.Header.Set(blocksHeader, largeBlocks)
@@ -57,9 +60,10 @@ func (l *Links) Accept(req *http.Request) {
 	}
 }
 
-// Unpack gives a compressed answer its plain Body and ContentLength. The Body is then a *Body, which fails with
-// ErrInvalid if it has more bytes than limit, or than the server has announced. Unpack leaves other answers
-// as they are, without a limit.
+// Unpack replaces the Body and ContentLength of a compressed response with their uncompressed
+// forms. The new Body is a *Body, which fails with ErrInvalid if the data exceeds limit or the
+// length that the server announced. Unpack leaves other responses as they are, and applies no limit
+// to them.
 func (l *Links) Unpack(resp *http.Response, limit int64) {
 	if resp.Header.Get("Content-Encoding") != Encoding {
 		return
@@ -93,10 +97,10 @@ func (l *Links) note(host string, arrived sample) {
 	l.byHost[host] = s
 }
 
-// Body is the plain body of a compressed answer.
+// Body reads the uncompressed data of a compressed response.
 type Body struct {
 	*Reader
-	Packed io.ReadCloser // the body as it arrives
+	Packed io.ReadCloser // the original, compressed body
 
 	links *Links
 	host  string

@@ -11,24 +11,38 @@ import (
 // ErrInvalid means that a body is not in the format of this package, or unpacks to more than was announced.
 var ErrInvalid = errors.New("invalid compressed data")
 
-// Reader reads the format of this package. It reads no byte ahead of the current block.
+// Reader decompresses a body that a Writer produced. It never reads beyond the current block.
+//
+// A body is a sequence of independent blocks. Each has this layout, with big-endian integers:
+//
+//	offset  size  field
+//	0       4     n, the number of plain (uncompressed) bytes; 0 ends the body
+//	4       4     m, the number of compressed bytes, less than n; 0 if the block is not compressed
+//	8       m     a zstd frame of n bytes, at most 1 MiB; or the n plain bytes
+//
+// HTTP ranges refer to the plain bytes.
+//
+// A compressed block of more than 64 KiB is called large. Large blocks exist since release 10, and
+// are only sent in response to a request with the header "Scagent-Blocks: large". They use zstd's
+// default level and a window of 1 MiB. Small blocks use its fastest level.
 type Reader struct {
 	r     io.Reader
-	left  int64 // plain bytes that further blocks may have
-	exact bool  // the body must have all of them
+	left  int64 // how many uncompressed bytes the remaining blocks may contain
+	exact bool  // the body must contain exactly that many
 	err   error
 
 	plain    int64   // unread bytes of the current block, if it is not compressed
-	unpacked []byte  // the same, if it is
-	buf      *buffer // of unpacked
+	unpacked []byte  // unread decompressed data of the current block, if it is compressed
+	buf      *buffer // the buffer that unpacked points into
 
-	large *largeBlock // nil unless the current block is large, and has more than unpacked
+	large *largeBlock // set while a large block still has data to decompress
 
-	arrived sample // the blocks without their headers, so without the time that the sender took between them
+	arrived sample // the time spent reading block data; waits for the next header don't count
 }
 
-// NewReader returns a Reader for a body of at most limit plain bytes. It rejects a block that exceeds the limit
-// before it unpacks it. Its errors are ErrInvalid, io.ErrUnexpectedEOF and those of r.
+// NewReader returns a Reader for a body of at most limit uncompressed bytes. It rejects a block
+// that exceeds the limit before decompressing it. Reading returns ErrInvalid, io.ErrUnexpectedEOF
+// or an error from r.
 func NewReader(r io.Reader, limit int64) *Reader { return &Reader{r: r, left: limit} }
 
 // Read implements io.Reader.
@@ -158,7 +172,7 @@ func (r *Reader) unpack(plain, packed int64) error {
 	return nil
 }
 
-// unexpected converts the end of the data within a body to an error.
+// unexpected converts io.EOF to io.ErrUnexpectedEOF, for reads in the middle of a body.
 func unexpected(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF

@@ -9,21 +9,25 @@ import (
 const Encoding = "scagent-zstd"
 
 const (
-	// lengthHeader replaces Content-Length in a compressed answer. It counts plain bytes.
+	// lengthHeader replaces Content-Length in a compressed response. It gives the uncompressed
+	// length.
 	lengthHeader = "Scagent-Plain-Length"
 
-	// linkHeader says how fast earlier answers have arrived, compared with the compressor.
+	// linkHeader tells the server whether earlier responses arrived more slowly or faster than the
+	// compressor works.
 	linkHeader = "Scagent-Link"
 	slowLink   = "slow"
 	fastLink   = "fast"
 
-	// blocksHeader says that the client reads large blocks. Older servers require that Accept-Encoding is exactly Encoding.
+	// blocksHeader says that the client can read large blocks. It is a separate header, because
+	// older servers require Accept-Encoding to be exactly Encoding.
 	blocksHeader = "Scagent-Blocks"
 	largeBlocks  = "large"
 )
 
-// Serve calls answer with a writer that compresses, if the request allows that, and else with w.
-// Only the bodies of the statuses 200 and 206 are compressed. If answer panics, the body has no end.
+// Serve calls answer to write the response to r. It passes a writer that compresses if the request
+// allows that, and w itself otherwise. Only responses with status 200 or 206 are compressed. If
+// answer panics, the body lacks its end marker, so the client sees it as broken.
 func Serve(w http.ResponseWriter, r *http.Request, answer func(w http.ResponseWriter)) {
 	if r.Header.Get("Accept-Encoding") != Encoding || r.Method == http.MethodHead {
 		answer(w)
@@ -42,7 +46,7 @@ type response struct {
 	http.ResponseWriter
 	request *http.Request
 
-	body   io.Writer // nil before the status
+	body   io.Writer // nil until the status is written
 	packed *Writer   // nil unless body compresses
 }
 
@@ -66,7 +70,7 @@ func (r *response) beginPacking() {
 		h.Del("Content-Length")
 	}
 	if r.request.Close {
-		h.Set("Transfer-Encoding", "identity") // the kernel cannot send a file in the chunks of HTTP
+		h.Set("Transfer-Encoding", "identity") // the kernel can't send a file with HTTP's chunked encoding
 	}
 
 	r.packed = NewWriter(r.ResponseWriter)

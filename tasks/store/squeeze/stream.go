@@ -23,7 +23,7 @@ var streamDecoders = sync.Pool{New: func() any {
 type largeBlock struct {
 	decoder *zstd.Decoder
 	frame   frameReader
-	left    int64 // plain bytes
+	left    int64 // uncompressed bytes that haven't been read yet
 }
 
 // frameReader reads the compressed bytes of one block.
@@ -31,7 +31,7 @@ type frameReader struct {
 	r       io.Reader
 	left    int64
 	arrived *sample
-	err     error // of r
+	err     error // the error from r
 }
 
 func (f *frameReader) Read(p []byte) (int, error) {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Writer writes the format of this package. It holds no data back: each Write ends a block, so short
-// writes compress badly. After an error, all calls fail.
+// Writer writes a body in this package's format, compressing blocks when that saves time. It
+// doesn't buffer: each Write ends a block, so short writes compress badly. After an error, all
+// calls fail.
 type Writer struct {
 	w     io.Writer
 	gauge gauge
@@ -42,7 +43,8 @@ func (w *Writer) writeNext(p []byte) int {
 	return w.write(p[:min(len(p), blockBytes)], buf[:])
 }
 
-// largeBuffers returns nil unless the next block may be large. The caller releases the result.
+// largeBuffers returns buffers for a large block if the next block may be large, and nil otherwise.
+// The caller must release them.
 func (w *Writer) largeBuffers() *largeBuffers {
 	if !w.allowsLarge || !w.gauge.wantsLargeBlock() {
 		return nil
@@ -50,7 +52,8 @@ func (w *Writer) largeBuffers() *largeBuffers {
 	return takeLargeBuffers()
 }
 
-// write is writeBlock that returns the bytes written, and leaves its error in w.err.
+// write writes plain as one block, which it builds in buf. It returns len(plain), or 0 after an
+// error, which it stores in w.err.
 func (w *Writer) write(plain, buf []byte) int {
 	if len(plain) == 0 {
 		return 0
@@ -87,8 +90,9 @@ func (w *Writer) writeBlock(plain, buf []byte) error {
 	return err
 }
 
-// ReadFrom implements io.ReaderFrom. It waits for whole blocks of r. If r is a file within an
-// io.LimitedReader, as from io.CopyN, the kernel can send the plain blocks; the file must then have all these bytes.
+// ReadFrom implements io.ReaderFrom. It waits until r has supplied a whole block before writing it.
+// If r is a file inside an io.LimitedReader, as io.CopyN passes it, the kernel can send the
+// uncompressed blocks directly. The file must then contain all the bytes up to the limit.
 func (w *Writer) ReadFrom(r io.Reader) (total int64, err error) {
 	part, isFile := r.(*io.LimitedReader)
 	if isFile {
@@ -166,8 +170,9 @@ func appendHeader(b []byte, plain, packed int) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(packed))
 }
 
-// Pack returns the data of r in the format of this package, for the body of a request. The caller
-// must close the result, as an http.Client does. A Read of r that has begun may outlast that. Pack does not close r.
+// Pack returns a reader that yields r's data in this package's format, for use as a request body.
+// The caller must close the result, as an http.Client does. A Read of r that is in progress may
+// continue after that. Pack does not close r.
 func Pack(r io.Reader) io.ReadCloser {
 	out, in := io.Pipe()
 	go func() {

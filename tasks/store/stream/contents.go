@@ -1,9 +1,11 @@
 package stream
 
-// headBytes is how much of a stream stays in memory. So the keys of a terminal, with their passwords, reach no disk.
+// headBytes is how much of a stream's beginning is kept in memory instead of in the file. That way
+// terminal input, which may include passwords, doesn't reach the disk.
 const headBytes = 1 << 20
 
-// fillHead appends the beginning of b to the head of the stream, and returns the part for the file.
+// fillHead appends as much of b as fits to the in-memory head of the stream, and returns the rest,
+// which goes into the file.
 func (w *writer) fillHead(b []byte) (rest []byte) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
@@ -13,7 +15,7 @@ func (w *writer) fillHead(b []byte) (rest []byte) {
 	return b[n:]
 }
 
-// store puts b after the end of the stream, without changing its size.
+// store writes b after the end of the stream. It leaves updating the stream's size to the caller.
 func (w *writer) store(b []byte) error {
 	rest := w.fillHead(b)
 	_, err := w.st.file.WriteAt(rest, max(0, w.st.size-headBytes))

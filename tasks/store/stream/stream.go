@@ -1,9 +1,11 @@
-// Package stream stores the standard input of a task that starts before the input is complete. It is no part of the
-// stable API.
+// Package stream stores the standard input of a task that starts before its input is complete.
 //
-// The writer of a stream chooses its name. Memory and a file keep the whole stream until no task needs it,
-// so that each attempt can read it from the beginning. The writer blocks while it is far ahead of
-// all readers.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
+//
+// The writer chooses a stream's name. The whole stream is kept, in memory and in a file, until no
+// task needs it, so that each attempt can read it from the beginning. The writer blocks while it is
+// far ahead of all readers.
 package stream
 
 import (
@@ -20,10 +22,10 @@ import (
 var ErrBroken = errors.New("standard input was interrupted")
 
 const (
-	// maxAhead is how far the writer may be ahead of the foremost reader.
+	// maxAhead is how many bytes the writer may be ahead of the reader that has read the most.
 	maxAhead = 16 << 20
 	// startTimeout is how long a reader waits for the writer to begin, and how long a stream is
-	// kept before a task names it.
+	// kept while no task holds it yet.
 	startTimeout = time.Minute
 	bufBytes     = 64 << 10
 )
@@ -44,14 +46,14 @@ type stream struct {
 	head    []byte     // the first headBytes; file has the rest
 	file    *os.File   // nil until the writer begins
 	size    int64      // bytes written; only the writer changes it
-	read    int64      // position of the foremost reader
+	read    int64      // the position of the reader that has read the most
 	ended   bool       // nothing more is written
 	err     error      // why the writer did not finish
-	tasks   int        // tasks that may read the stream
+	tasks   int        // the number of holds by tasks that may read the stream
 }
 
-// Open returns a Store in a directory of its own, which it removes first. Write makes the directory, so
-// that agents start on a full disk.
+// Open returns a Store that keeps its files in dir, and removes whatever is there. The directory is
+// created only by Write, so that an agent can start on a full disk.
 func Open(dir string) (*Store, error) {
 	return &Store{dir: dir, streams: map[string]*stream{}}, os.RemoveAll(dir)
 }
@@ -82,7 +84,8 @@ func (s *Store) getLocked(name string) (*stream, error) {
 	return st, nil
 }
 
-// expireLater drops a stream that no task names in time.
+// expireLater drops a new stream if no task holds it after startTimeout. It keeps waiting while the
+// stream is being written.
 func (s *Store) expireLater(name string, st *stream) {
 	time.AfterFunc(startTimeout, func() {
 		s.mu.Lock()

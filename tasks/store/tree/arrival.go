@@ -6,15 +6,17 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// FailedSuffix is the ending of the files of a task that did not succeed. They may be incomplete, and
-// must not replace good ones.
+// FailedSuffix is appended to the names of output files from a task that did not succeed. They may
+// be incomplete, and must not replace good files.
 const FailedSuffix = ".failed"
 
-// ArrivalName returns the name under which a file of a task arrives. name is its path in the work directory.
-// state and origin are those of the task's result; origin may be nil.
+// ArrivalName returns the name under which a task's output file is saved when it is downloaded.
+// name is its path in the work directory. state and origin come from the task's result, and origin
+// may be nil.
 //
-// A file keeps its name if the task is done, or if a pattern of OutputsAlways matches it. Other files get
-// FailedSuffix. If a pattern of Outputs has selected a directory above the file, that directory gets the suffix.
+// A file keeps its name if the task succeeded, or if a pattern in origin.OutputsAlways matches it.
+// Other files get FailedSuffix. If a pattern in origin.Outputs selected a directory above the file,
+// that directory gets the suffix instead.
 func ArrivalName(name string, state tasks.State, origin *tasks.Origin) string {
 	if origin == nil {
 		origin = &tasks.Origin{}

@@ -7,13 +7,14 @@ import (
 	"io"
 )
 
-// A tree of blobs carries many small contents in one answer. The name of each entry is the hash of its content.
+// A tree of blobs carries many small blobs in one response. Each entry's name is the hash of its
+// data.
 
 // MaxBlobBytes is the size of the largest content in a tree of blobs.
 const MaxBlobBytes = 1 << 20
 
-// ReadBlobs calls each with the contents in a tree of blobs, after it has compared them with their hashes. The data of an
-// entry that travels apart is nil.
+// ReadBlobs reads a tree of blobs, verifies each blob against its hash, and passes it to each. data
+// is nil for a blob that is sent separately (Entry.Apart).
 func ReadBlobs(from io.Reader, each func(hash string, data []byte) error) error {
 	r := NewReader(from)
 	for {

@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// WrittenSince reports whether an open file has another size or time of modification than before.
+// WrittenSince reports whether an open file's size or modification time differs from the values in
+// before.
 func WrittenSince(f *os.File, before fs.FileInfo) bool {
 	now, err := f.Stat()
 	return err == nil && (now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime()))
@@ -21,7 +22,7 @@ func ChangedText(file string) string {
 	return file + " changed while it was being read, so the task may get a mix of old and new contents; hint: upload a copy that nothing is writing to"
 }
 
-// StatBefore is os.Stat for a result that CheckInPlace will need later.
+// StatBefore returns os.Stat(name), in a form that can be passed to CheckInPlace later.
 func StatBefore(name string) (fs.FileInfo, error) {
 	st, err := os.Stat(name)
 	if err == nil && st.IsDir() {
@@ -47,7 +48,8 @@ func CheckInPlace(dir string, before fs.FileInfo) error {
 	return err
 }
 
-// tryListing fails for a working directory that was deleted, which os.Stat still finds.
+// tryListing tries to read an entry of dir. That fails for a deleted working directory, which
+// os.Stat still finds.
 func tryListing(dir string) error {
 	f, err := openDir(dir)
 	if err != nil {
@@ -72,7 +74,8 @@ func pin(dir string) (release func()) {
 	return func() {}
 }
 
-// openDir doesn't block if a named pipe has replaced the directory.
+// openDir opens a directory for reading. It doesn't block if a named pipe has replaced the
+// directory.
 func openDir(dir string) (*os.File, error) {
 	return os.OpenFile(dir, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }

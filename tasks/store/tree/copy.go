@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// CopyEntries adds the entries of r to w for which keep returns true. It does not close w. A hard link to a file that is
-// left out is an error, because the link has no content of its own.
+// CopyEntries copies the entries for which keep returns true from r to w. It does not close w. It
+// returns an error if a kept entry is a hard link to a file that is left out, because the link has
+// no content of its own.
 func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
 	for {
 		e, note, err := r.Next()

@@ -1,23 +1,29 @@
-// Package tree packs directories into one stream and unpacks them on another host. It is no part of the stable API.
+// Package tree packs directories into a single stream, called a tree, and unpacks them on another
+// host.
 //
-// A tree is such a stream. It keeps modes, modification times, empty directories, symbolic and
-// hard links, the holes of files, and names, which may have any bytes. It drops owners, extended
-// attributes, and the setuid, setgid and sticky bits. Entries from Windows, which has no permission bits, are marked.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// A tree is a list of entries, and a directory comes before its contents. An entry has three
-// parts: the length of its head as a uvarint, the head, and the data of a file. The head is the
-// struct head in msgpack. The length 0 ends the tree. This is smaller than a tar archive: with
-// times in nanoseconds, the headers of tar are several times as large as small files.
+// A tree preserves modes, modification times, empty directories, symbolic and hard links, holes in
+// sparse files, and names, which may contain any bytes. It drops owners, extended attributes, and
+// the setuid, setgid and sticky bits. Entries from Windows, which has no permission bits, are
+// marked as such.
 //
-// The content of a large file can travel apart from the tree, so that it can be cached, or
-// moved instead of copied. A note in place of an entry says which file was left out.
+// A tree is a list of entries, in which a directory comes before its contents. Each entry consists
+// of a header, called its head, and the data of a file. [ReadHead] describes the byte layout.
+// Writer and Reader handle single entries, while Packer and Unpacker handle directories on disk.
 //
-// In the outputs of a task, an entry also says whether it is an input that the task has not changed. The result
-// of a project has a Former for each entry that it replaces or removes.
+// The data of a large file can be sent separately from the tree (Entry.Apart), so that it can be
+// cached, or moved instead of copied. A note in place of an entry says that a file was left out.
 //
-// Sections tells package chunk where heads and contents end, so that files travel once whatever their names and times are.
+// In a task's outputs, each entry also says whether it is an input that the task has not changed. A
+// project's result includes a Former, which describes the earlier state, for each entry that it
+// replaces or removes.
 //
-// FromTar and TarWriter convert from and to tar archives, for clients in other languages.
+// The package also provides these helpers:
 //
-// Glob finds the files to pack by the patterns that users write.
+//   - Sections tells package chunk where heads and file data end, so that a file is sent only once
+//     whatever its name and time.
+//   - FromTar and TarWriter convert from and to tar archives, for clients in other languages.
+//   - Glob finds the files to pack from the patterns that users write.
 package tree

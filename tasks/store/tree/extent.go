@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Extent is the place of an entry in its tree, with its head and its data.
+// Extent is the byte range that an entry, including its head and its data, occupies in a tree.
 type Extent struct{ At, End int64 }
 
-// Extract returns a tree with some entries of another. The extents must be in ascending order. If from can seek, the other
-// entries are not read.
+// Extract returns a tree that consists of the entries at the given extents of the tree in from. The
+// extents must be in ascending order. If from can seek, the other entries are not read.
 func Extract(from io.Reader, extents []Extent) io.Reader {
 	const endOfTree = "\x00"
 	return io.MultiReader(&extractor{from: from, extents: extents}, strings.NewReader(endOfTree))
@@ -17,8 +17,8 @@ func Extract(from io.Reader, extents []Extent) io.Reader {
 
 type extractor struct {
 	from    io.Reader
-	at      int64    // in from
-	extents []Extent // those that are not complete
+	at      int64    // the current offset in from
+	extents []Extent // the extents that haven't been fully read
 }
 
 func (x *extractor) Read(p []byte) (int, error) {
@@ -29,7 +29,7 @@ func (x *extractor) Read(p []byte) (int, error) {
 		return 0, err
 	}
 
-	// One read serves neighbours.
+	// Read adjacent extents with a single call.
 	end := x.extents[0].End
 	for _, next := range x.extents[1:] {
 		if next.At != end || end-x.at >= int64(len(p)) {

@@ -10,16 +10,17 @@ import (
 	"syscall"
 )
 
-// Former is a sent entry that a task has replaced or removed, see package project. If a further input has covered a
-// file of the project, a second Former with the same name describes that file.
+// Former describes the earlier state of an uploaded entry that a task has replaced or removed (see
+// package project). If an extra input had covered a file of the project, a second Former with the
+// same name describes that file.
 type Former struct {
 	Name string
 	Mode fs.FileMode
 	Size int64
 	Sum  string // the SHA-256 of a file in hex, or the target of a link
 
-	Removed bool // also if a directory has replaced a file, or the reverse
-	Added   bool // it came from a further input, so the submitter's directory may never have had it
+	Removed bool // also true if a directory has replaced a file, or the reverse
+	Added   bool // it came from an extra input, so the submitter's directory may never have contained it
 }
 
 // The values of head.Change for a Former.
@@ -28,7 +29,9 @@ const (
 	formerRemoved  Change = 4
 )
 
-// nameOfFormer appears in the error with which readers up to release 6 reject the mode of a Former. They would replace edited files.
+// nameOfFormer is the name stored in a Former's head. Readers up to release 6 reject such a head
+// because of its mode, and print this name in their error. If they accepted the tree, they would
+// replace files that the user has edited.
 const nameOfFormer = "-project needs release 7"
 
 // Former adds the earlier state of an entry.
@@ -41,7 +44,7 @@ func (w *Writer) Former(f *Former) error {
 	return w.head(h)
 }
 
-// former returns the Former in a head, or nil.
+// former decodes the Former that h encodes, or returns nil if h is another kind of head.
 func (h *head) former() *Former {
 	if h.Change != formerReplaced && h.Change != formerRemoved {
 		return nil
@@ -57,7 +60,8 @@ func (h *head) former() *Former {
 	}
 }
 
-// SumAt returns Former.Sum for an existing entry with a mode.
+// SumAt computes the value of Former.Sum for the entry name in root, which has the given mode. That
+// is a file's hash, a symbolic link's target, or "" for anything else.
 func SumAt(root *os.Root, name string, mode fs.FileMode) (string, error) {
 	if mode.Type() == fs.ModeSymlink {
 		target, err := root.Readlink(name)
@@ -75,7 +79,7 @@ func SumAt(root *os.Root, name string, mode fs.FileMode) (string, error) {
 	return SumOf(f)
 }
 
-// SumOf returns Former.Sum for the contents of a file.
+// SumOf returns the hex SHA-256 of contents, as Former.Sum stores it for a file.
 func SumOf(contents io.Reader) (string, error) {
 	h := sha256.New()
 	_, err := io.Copy(h, contents)

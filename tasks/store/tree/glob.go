@@ -6,14 +6,16 @@ import (
 	"strings"
 )
 
-// Glob finds files by patterns. Each element of a pattern matches as in path.Match, but it matches a hidden
-// name only if it begins with a dot too. The element ** stands for any number of directories. Directories
-// are entered, symbolic links to them are not.
+// Glob finds files that match patterns. Each element of a pattern matches as in path.Match, except
+// that a hidden name matches only an element that also begins with a dot. The element ** stands for
+// any number of directories. Glob descends into directories, but doesn't follow symbolic links to
+// them.
 //
-// If a pattern matches nothing, its elements are also tried as names, such as "Talk [1].mp4".
+// If a pattern matches nothing, its elements are also tried as literal names, such as "Talk
+// [1].mp4".
 type Glob struct {
-	Stat  func(name string) (fs.FileInfo, error)    // does not follow links; after an error there is no such file
-	List  func(dir string) ([]fs.DirEntry, error)   // after an error the directory is empty
+	Stat  func(name string) (fs.FileInfo, error)    // must not follow links; an error means that there is no such file
+	List  func(dir string) ([]fs.DirEntry, error)   // after an error, the directory is treated as empty
 	Found func(name string, mode fs.FileMode) error // gets each match; an error ends Match
 }
 
@@ -42,10 +44,12 @@ type search struct {
 
 func elementsOf(pattern string) []string { return strings.Split(path.Clean(pattern), "/") }
 
-// spells reports whether an element of a pattern is a name, with or without its backslashes.
+// spells reports whether the pattern element elem is literally name, either as it is or with its
+// backslashes removed.
 func spells(elem, name string) bool { return elem == name || strings.ReplaceAll(elem, `\`, "") == name }
 
-// skipsHidden reports whether a name is hidden, and an element of a pattern does not ask for that.
+// skipsHidden reports whether the pattern element elem must skip name, because name begins with a
+// dot and elem doesn't.
 func skipsHidden(elem, name string) bool {
 	return strings.HasPrefix(name, ".") && !strings.HasPrefix(elem, ".")
 }
@@ -81,7 +85,8 @@ func (g *search) matchAny(dir string, elems []string) error {
 	return g.matchEntries(dir, "*", elems)
 }
 
-// matchEntries continues with rest at each entry of dir that matches elem.
+// matchEntries finds the entries of dir that match elem, and matches the remaining elements, rest,
+// below each of them.
 func (g *search) matchEntries(dir, elem string, rest []string) error {
 	entries, err := g.List(dir)
 	if err != nil {
@@ -107,7 +112,8 @@ func (g *search) matchEntries(dir, elem string, rest []string) error {
 	return nil
 }
 
-// matched continues with the rest of a pattern below name, or reports name if there is none.
+// matched handles a name that has matched the pattern so far. It calls Found if rest is empty, and
+// otherwise matches rest below name.
 func (g *search) matched(name string, rest []string) error {
 	st, err := g.Stat(name)
 	switch {
@@ -122,8 +128,9 @@ func (g *search) matched(name string, rest []string) error {
 	return nil
 }
 
-// Matched returns the length of the first part of a file's path that matches a pattern: a file, or a
-// directory above it. Without a match it returns the length of name.
+// Matched returns the length of the shortest prefix of the path name that one of the patterns
+// matches. That prefix is the file itself or a directory above it. If no pattern matches, it
+// returns len(name).
 func Matched(patterns []string, name string) int {
 	parts := strings.Split(name, "/")
 	for n := range parts {
@@ -161,8 +168,8 @@ func matchesElement(elem, name string) bool {
 	return ok || spells(elem, name)
 }
 
-// Selects reports whether a Glob can find a file by a pattern, or a directory above it. Unlike Matches, it obeys the
-// rule for hidden names.
+// Selects reports whether a Glob with the given pattern would find the file name, or a directory
+// above it. Unlike Matches, it obeys the rule that hidden names need an explicit dot.
 func Selects(pattern, name string) bool {
 	elems := elementsOf(pattern)
 	for len(elems) > 0 && elems[len(elems)-1] == "**" { // dir/** is all of dir

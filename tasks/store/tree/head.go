@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Head is the part of a tree that precedes the data of an entry. It describes an entry, a note or a Former.
+// Head is the decoded header that precedes an entry's data in a tree. It describes an entry, a note
+// or a Former.
 type Head struct {
 	Entry
 	Note   string
@@ -28,8 +29,13 @@ func badTree(format string, a ...any) error {
 	return fmt.Errorf("%w: %s", ErrBad, fmt.Sprintf(format, a...))
 }
 
-// ReadHead returns the bytes of the next head, with its length before them. It uses the room of buf. The error is io.EOF at the
-// end of the tree.
+// ReadHead returns the bytes of the next head, including its length prefix. It reuses buf if that
+// is large enough. It returns io.EOF at the end of the tree.
+//
+// Each entry of a tree has three parts: the length of its head as a uvarint, the head, and the data
+// of a file. The head is the struct head encoded with msgpack. A length of 0 ends the tree. This is
+// smaller than a tar archive, whose headers are several times as large as small files when they
+// carry times in nanoseconds.
 func ReadHead(r *bufio.Reader, buf []byte) ([]byte, error) {
 	n, err := binary.ReadUvarint(r)
 	switch {

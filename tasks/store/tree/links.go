@@ -16,7 +16,7 @@ func (u *Unpacker) Symlink(e *Entry) error {
 	if err != nil {
 		return err
 	}
-	defer u.leave() // the link may replace one on the way to this directory
+	defer u.leave() // the link may replace another link in the path of the open directory
 
 	target := filepath.FromSlash(e.Target)
 	if !u.Outside {
@@ -28,7 +28,7 @@ func (u *Unpacker) Symlink(e *Entry) error {
 
 	name := path.Base(e.Name)
 	if u.Replace {
-		d.root.Remove(name) // an error: Symlink fails too
+		d.root.Remove(name) // if this fails, Symlink fails too
 	}
 	if err := d.root.Symlink(target, name); err != nil {
 		return err
@@ -36,7 +36,8 @@ func (u *Unpacker) Symlink(e *Entry) error {
 	return d.setTime(name, e.ModTime)
 }
 
-// WithoutDetours shortens a target such as a/../b. If a is or becomes a link, that target leads elsewhere than its text says.
+// WithoutDetours simplifies a link target such as a/../b to b. If a is or becomes a symbolic link,
+// the original target would lead somewhere other than its text suggests.
 func WithoutDetours(target string) string {
 	clean := filepath.Clean(target)
 	if strings.Count(clean, "..") < strings.Count(target, "..") {
@@ -45,8 +46,8 @@ func WithoutDetours(target string) string {
 	return target
 }
 
-// resolvesInside reports whether the target of a link in d stays inside the root. The name of d may pass through
-// links, so d can be closer to the root than its name says.
+// resolvesInside reports whether the target of a symbolic link in d stays inside the root. d's path
+// may itself pass through links, so d can be closer to the root than its name suggests.
 func (u *Unpacker) resolvesInside(d *directory, target string) bool {
 	if filepath.IsLocal(target) {
 		return true
@@ -65,13 +66,14 @@ func (u *Unpacker) resolvesInside(d *directory, target string) bool {
 	return err == nil && filepath.IsLocal(filepath.Join(below, target))
 }
 
-// hardLink gives the file same a further name.
+// hardLink creates name as a hard link to the existing file same.
 func (u *Unpacker) hardLink(same, name string) error {
 	if u.Replace {
 		u.root.Remove(name)
 	}
 
-	// In another directory, the same target would lead elsewhere.
+	// A hard link to a symbolic link could put it in another directory, where its target would lead
+	// elsewhere.
 	if _, err := u.root.Readlink(same); err == nil && !u.Outside {
 		return errors.New("it is a hard link to a symbolic link")
 	}

@@ -8,9 +8,10 @@ import (
 // MaxListedNames is how many names a NameList shows.
 const MaxListedNames = 5
 
-// NameList names files in a message. It keeps the first names, and counts the others.
+// NameList builds a short list of file names for a message. It keeps the first MaxListedNames
+// names, and only counts the others.
 type NameList struct {
-	Count int // of all names
+	Count int // how many names were added in total
 	first []string
 }
 

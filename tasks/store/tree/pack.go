@@ -13,11 +13,12 @@ import (
 	"syscall"
 )
 
-// Links has, for each file with several names (hard links), the first of them.
+// Links detects hard links. It maps each file that has several names to the first name under which
+// it was seen.
 type Links map[inode]string
 
-// First returns the name under which an earlier call had the same file. If there was none,
-// it notes this name and returns "".
+// First returns the name under which the same file was passed to an earlier call. If this is the
+// first time, it remembers name and returns "".
 func (l Links) First(st fs.FileInfo, name string) string {
 	id := linked(st)
 	if id == (inode{}) {
@@ -30,7 +31,7 @@ func (l Links) First(st fs.FileInfo, name string) string {
 	return first
 }
 
-// Linked reports whether a file has several names.
+// Linked reports whether a file has more than one hard link.
 func Linked(st fs.FileInfo) bool { return linked(st) != inode{} }
 
 // Packer adds files and directories of this host to a tree.
@@ -38,18 +39,20 @@ type Packer struct {
 	// CopyOutside packs the target of a symbolic link in place of the link if the target
 	// is outside of the packed directory.
 	CopyOutside bool
-	// Exclude are patterns, as in path.Match, of files to leave out. A pattern with a slash
-	// inside matches a path below the packed directory, any other a name.
+	// Exclude lists patterns, as in path.Match, for files to leave out. A pattern that contains a
+	// slash, other than at its end, is matched against the path below the packed directory. Any
+	// other pattern is matched against the base name.
 	Exclude []string
-	// Note receives a line for each file that is left out because of its kind, or is not exactly
-	// the same in the tree.
+	// Note receives a one-line message for each file that is left out because of its type, or that
+	// couldn't be packed exactly as it is.
 	Note func(string)
-	// Apart, if not nil, reports whether the caller sends the content of a file apart from
-	// the tree.
+	// Apart, if not nil, reports whether the caller sends a file's content separately. The tree
+	// then contains only the file's metadata.
 	Apart func(path, name string, st fs.FileInfo) bool
 	// OutsideLink, if not nil, gets the path of each packed link that leads out of its directory.
 	OutsideLink func(path string)
-	// Skip, if not nil, reports whether the tree must not have a file. Skipped files get no note.
+	// Skip, if not nil, reports whether a file must be left out of the tree. Note isn't called for
+	// such files.
 	Skip func(path, name string) bool
 
 	w     *Writer
@@ -60,9 +63,10 @@ type Packer struct {
 // NewPacker returns a Packer that adds to w.
 func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
 
-// Add adds a file, or a directory with everything below it, under a name; "." is the top
-// of the tree. If file is a symbolic link, Add adds what the link leads to. It does not follow
-// links below file. Entries that are removed meanwhile are skipped, but the directory itself must stay.
+// Add adds a file, or a directory with everything below it, to the tree under name, where "." is
+// the top of the tree. If file is a symbolic link, Add adds its target. It does not follow links
+// below file. Entries that are removed meanwhile are skipped, but the directory itself must stay in
+// place.
 func (p *Packer) Add(file, name string) error {
 	st, err := StatBefore(file)
 	if err != nil {
@@ -113,8 +117,8 @@ var kinds = map[fs.FileMode]string{
 	fs.ModeDevice | fs.ModeCharDevice: "a device",
 }
 
-// add adds a file. Its path is below, relative to the packed directory, whose name in the tree is
-// top.
+// add adds file to the tree. below is its path relative to the packed directory, and top is that
+// directory's name in the tree.
 func (p *Packer) add(file, below, top string, st fs.FileInfo) error {
 	e := &Entry{
 		Name:    path.Join(top, below),
@@ -182,8 +186,8 @@ func wasRemoved(file string, st fs.FileInfo, err error) bool {
 	return errors.As(err, &failed) && failed.Path == file && errors.Is(failed, fs.ErrNotExist) && (st.IsDir() || !Linked(st))
 }
 
-// Excluded reports whether one of the patterns of Packer.Exclude matches a file. Its path is below,
-// relative to the packed directory.
+// Excluded reports whether one of the patterns excludes a file, by the rules of Packer.Exclude.
+// below is the file's path relative to the packed directory.
 func Excluded(patterns []string, below string) bool {
 	for _, x := range patterns {
 		what := path.Base(below)
@@ -223,7 +227,8 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 	return p.w.Add(e)
 }
 
-// isAbove reports whether a file is one of the directories above the current file. A copy of it would never end.
+// isAbove reports whether st is one of the directories above the current file. Copying such a
+// directory would recurse forever.
 func (p *Packer) isAbove(st fs.FileInfo) bool {
 	return slices.ContainsFunc(p.above, func(dir fs.FileInfo) bool { return os.SameFile(dir, st) })
 }

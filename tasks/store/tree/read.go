@@ -17,7 +17,8 @@ const (
 
 // Reader reads a tree.
 type Reader struct {
-	// EachFormer, if not nil, gets each Former that Next passes. Their names are not checked.
+	// EachFormer, if not nil, is called with each Former that Next skips over. Their names are not
+	// validated.
 	EachFormer func(*Former)
 
 	r     *bufio.Reader
@@ -25,13 +26,14 @@ type Reader struct {
 	left  int64  // bytes of the current entry's content that were not read yet
 	spans []span // the parts of the file that have data; nil if it has no holes
 
-	extent Extent // of the current entry
+	extent Extent // the current entry's position in the tree
 }
 
 // NewReader returns a Reader of the tree in r. It buffers r.
 func NewReader(r io.Reader) *Reader { return NewReaderOfSize(r, readAheadBytes) }
 
-// NewReaderOfSize is NewReader for a tree of a known size. A small one needs no large buffers.
+// NewReaderOfSize returns a Reader for a tree whose size is known, so that it can use small buffers
+// for a small tree.
 func NewReaderOfSize(r io.Reader, size int64) *Reader {
 	n := int(min(max(size, minBufBytes), readAheadBytes))
 	return &Reader{r: bufio.NewReaderSize(r, n), buf: make([]byte, min(n, bufBytes))}
@@ -90,7 +92,7 @@ func (r *Reader) next() (e Entry, note string, err error) {
 	return e, "", errFormer
 }
 
-// Extent returns the place of the entry that Next returned last.
+// Extent returns the byte range in the tree of the entry that Next returned last.
 func (r *Reader) Extent() Extent { return r.extent }
 
 // DataRanges returns the offset and length of each part of the current file that is not a hole.
@@ -119,8 +121,8 @@ func (r *Reader) File(e *Entry) io.Reader {
 	return io.MultiReader(parts...)
 }
 
-// spansOf returns the parts of a file that have data, and their total size n. data has their
-// offsets and lengths. If these do not fit the size of the file, n is -1.
+// spansOf converts data, a list of alternating offsets and lengths, to the parts of a sparse file
+// that contain data. n is their total size, or -1 if they are invalid for a file of the given size.
 func spansOf(data []int64, size int64) (spans []span, n int64) {
 	spans = make([]span, 0, len(data)/2)
 	for end := int64(0); len(data) > 1; data = data[2:] {

@@ -6,10 +6,12 @@ import (
 	"slices"
 )
 
-// Selection has the patterns of a fetch. An invalid one selects only its own text.
+// Selection is the list of patterns that choose which files a fetch downloads. An invalid pattern
+// selects only the name that equals it.
 type Selection []string
 
-// Has reports whether a pattern matches a name, its last element, or a directory above it. An empty selection has all names.
+// Has reports whether any pattern matches name, its last element, or a directory above it. An empty
+// Selection matches every name.
 func (s Selection) Has(name string) bool {
 	return len(s) == 0 || slices.ContainsFunc(s, func(pattern string) bool {
 		whole, _ := path.Match(pattern, name)
@@ -27,7 +29,8 @@ func matchesParent(pattern, name string) bool {
 	return false
 }
 
-// Copy writes all entries and notes of a tree, but only the contents that the selected entries need. Other files become Apart.
+// Copy copies a tree with all its entries and notes, but includes only the file data that the
+// selected entries need. The other files are marked as Entry.Apart.
 func (s Selection) Copy(to io.Writer, from io.ReadSeeker) error {
 	linked, err := s.linkedFiles(from)
 	if err != nil {

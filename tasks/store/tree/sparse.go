@@ -12,7 +12,8 @@ type openFile interface {
 	Stat() (os.FileInfo, error)
 }
 
-// unreadSpans returns the parts with data of an unread file, and its size. It returns nil unless r is a file with holes.
+// unreadSpans returns the parts of a sparse file that contain data, and the file's size. r must be
+// at its start, and is left there. If r is not a file with holes, spans is nil.
 func unreadSpans(r io.Reader) (spans []span, size int64) {
 	f, isFile := r.(openFile)
 	if !isFile {
@@ -27,7 +28,8 @@ func unreadSpans(r io.Reader) (spans []span, size int64) {
 	return dataSpans(f, st.Size()), st.Size()
 }
 
-// CopyBytes returns how many bytes CopySparse writes for an unread reader of the given size.
+// CopyBytes returns how many bytes CopySparse would write for from, which has the given size and
+// must be at its start. That is less than size if from is a file with holes.
 func CopyBytes(from io.Reader, size int64) (n int64) {
 	spans, _ := unreadSpans(from)
 	if spans == nil {
@@ -40,7 +42,8 @@ func CopyBytes(from io.Reader, size int64) (n int64) {
 	return n
 }
 
-// CopySparse is io.Copy from an unread reader to an empty file. It keeps the holes of a file.
+// CopySparse copies from, which must be at its start, to the empty file to. Unlike io.Copy, it
+// preserves the holes of a sparse file.
 func CopySparse(to *os.File, from io.Reader) (int64, error) {
 	spans, size := unreadSpans(from)
 	if spans == nil {

@@ -15,7 +15,7 @@ import (
 func (d *directory) setTime(name string, t time.Time) error {
 	ts, err := unix.TimeToTimespec(t)
 	if err != nil || t.IsZero() {
-		return nil // an error: files of this system cannot have that time
+		return nil // an error means that this system can't store that time
 	}
 	return unix.UtimesNanoAt(int(d.file.Fd()), name, []unix.Timespec{ts, ts}, unix.AT_SYMLINK_NOFOLLOW)
 }
@@ -23,7 +23,8 @@ func (d *directory) setTime(name string, t time.Time) error {
 // inode identifies a file. All hard links to a file have the same inode.
 type inode struct{ dev, ino uint64 }
 
-// linked returns the inode of a file that has several names; the zero inode for others.
+// linked returns the inode of a file that has several hard links, and the zero inode for any other
+// file.
 func linked(st fs.FileInfo) inode {
 	sys, ok := st.Sys().(*syscall.Stat_t)
 	if !ok || sys.Nlink < 2 || st.IsDir() {

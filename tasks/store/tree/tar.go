@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// FromTar writes the tree for a tar archive, which may be compressed with gzip. It rejects an archive that is incomplete, or
-// that has an entry which a worker could not unpack.
+// FromTar converts a tar archive, which may be compressed with gzip, to a tree. It rejects an
+// archive that is incomplete, or that has an entry that a worker could not unpack.
 func FromTar(to io.Writer, from io.Reader) error {
 	plain, err := decompress(from)
 	if err != nil {
@@ -30,7 +30,7 @@ func FromTar(to io.Writer, from io.Reader) error {
 		return explainTar(err)
 	}
 
-	// Reading the rest also checks the sum of gzip.
+	// Reading the rest also verifies the gzip checksum.
 	if _, err := io.Copy(padding{}, plain); err != nil {
 		return explainTar(err)
 	}
@@ -70,7 +70,7 @@ func (r endless) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// padding accepts only the zeros that may follow an archive.
+// padding is an io.Writer that accepts only the zeros that may follow an archive.
 type padding struct{}
 
 func (padding) Write(p []byte) (int, error) {
@@ -140,7 +140,8 @@ func entryOf(h *tar.Header) (*Entry, error) {
 	return e, nil
 }
 
-// entryTypes has the type of each entry so far, and of the directories above them, by their clean names.
+// entryTypes maps the cleaned name of each entry seen so far, and of each directory above one, to
+// its file type.
 type entryTypes map[string]fs.FileMode
 
 // add records an entry. It rejects one that is outside of the directory, or that contradicts an earlier one.
@@ -172,7 +173,8 @@ func (seen entryTypes) add(e *Entry) error {
 	return nil
 }
 
-// TarWriter writes entries as a tar archive. Workers choose the entries, so it rejects names and links that lead outside.
+// TarWriter writes entries as a tar archive. The entries come from workers, so it rejects names and
+// links that lead outside the directory.
 type TarWriter struct {
 	w    *tar.Writer
 	seen entryTypes

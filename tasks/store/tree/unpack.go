@@ -19,14 +19,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
-// ParentMode is the mode of directories that are made for the files in them.
+// ParentMode is the mode of directories that are created only because a file needs them as parents.
 const ParentMode = 0o755
 
-// Unpacker unpacks trees, and files that travel apart from them, below a directory. It
-// writes nothing outside of the directory, also not through symbolic links.
+// Unpacker unpacks trees, and files that are sent separately from them, below a directory. It never
+// writes outside that directory, not even through symbolic links.
 type Unpacker struct {
-	// Replace replaces existing files, each whole or not at all. Without it, only directories
-	// may exist.
+	// Replace allows existing files to be replaced, each completely or not at all. Without it, only
+	// directories may already exist.
 	Replace bool
 	// Outside allows symbolic links that lead out of the directory. Without it, such a link
 	// is an error.
@@ -35,10 +35,11 @@ type Unpacker struct {
 	Only func(*Entry) bool
 	// Each, if not nil, is called with each entry before it is unpacked, and may change its name.
 	Each func(*Entry)
-	// Skip, if not nil, is called with the error when a file cannot be written. If it returns true, the file
-	// and its hard links are left out, and the other files follow.
+	// Skip, if not nil, is called with the error when a file cannot be written. If it returns true,
+	// the file and its hard links are left out, and unpacking continues.
 	Skip func(error) bool
-	// Fill, if not nil, gives each new file of a tree its content. It calls write, unless it has a faster way.
+	// Fill, if not nil, is called to write the content of each new file in a tree. It should call
+	// write, unless it has a faster way.
 	Fill func(f *os.File, e *Entry, write func() error) error
 	// TimeOf, if not nil, returns the modification time that an entry gets in place of the one in the tree.
 	TimeOf func(name string, inTree time.Time) time.Time
@@ -47,7 +48,7 @@ type Unpacker struct {
 
 	root  *os.Root
 	at    *directory // the directory that enter returned last
-	later []Entry    // for Finish: hard links, and files that travel apart and need their times
+	later []Entry    // for Finish: hard links, and separately sent files that need their times
 	dirs  []Entry    // for Finish: directories that need their modes and times
 	notes []string
 }
@@ -69,7 +70,7 @@ func (d *directory) close() {
 // NewUnpacker returns an Unpacker for root, which the caller closes.
 func NewUnpacker(root *os.Root) *Unpacker { return &Unpacker{root: root} }
 
-// Notes returns the notes of the trees on files that were left out.
+// Notes returns the notes about omitted files that the unpacked trees contained.
 func (u *Unpacker) Notes() []string { return u.notes }
 
 // PathError is an error about one entry of a tree.
@@ -78,13 +79,14 @@ type PathError struct {
 	Err  error
 }
 
-// Error names the entry.
+// Error returns the entry's name followed by the cause.
 func (e *PathError) Error() string { return fmt.Sprintf("%.200q: %v", e.Name, e.Err) }
 
 // Unwrap returns the cause.
 func (e *PathError) Unwrap() error { return e.Err }
 
-// Unpack unpacks the tree of r below the directory sub; "." is the root. Finish must follow.
+// Unpack unpacks the tree in r below the directory sub, where "." is the root. The caller must call
+// Finish afterwards.
 func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 	for in := NewReader(r); ctx.Err() == nil; {
 		e, note, err := in.Next()
@@ -162,7 +164,8 @@ func (u *Unpacker) put(in *Reader, e *Entry) error {
 	})
 }
 
-// File writes a file of size bytes that travels apart from its tree.
+// File writes a file whose content was sent separately from its tree. from must supply exactly size
+// bytes.
 func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int64) error {
 	if err := tasks.CheckPath(name); err != nil {
 		return &PathError{name, err}
@@ -219,7 +222,7 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 		return err
 	}
 
-	// A file that replaces another is written under a temporary name, so that it arrives whole.
+	// Write a replacement under a temporary name, so that it appears only when it is complete.
 	name := path.Base(e.Name)
 	as := name
 	if u.Replace {
@@ -247,11 +250,13 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 	return d.setTime(name, e.ModTime)
 }
 
-// TemporaryPrefix begins the names of files and directories that exist only while results arrive.
+// TemporaryPrefix starts the names of files and directories that exist only while results are being
+// downloaded.
 const TemporaryPrefix = ".scagent-"
 
-// WithoutTemporary returns only the cause of an error of package os that names a temporary file, which the user has never
-// seen. The caller names the real file. Other errors stay as they are.
+// WithoutTemporary removes the name of a temporary file, which would mean nothing to the user, from
+// an error of package os, and returns only the cause. The caller should add the real file's name.
+// Other errors are returned unchanged.
 func WithoutTemporary(err error) error {
 	switch at := err.(type) {
 	case *fs.PathError:
@@ -347,8 +352,8 @@ func (u *Unpacker) Later(e Entry) {
 	}
 }
 
-// FinishFiles is the first part of Finish. The caller can then still rename files in directories
-// that will be read-only.
+// FinishFiles does the part of Finish that concerns files and hard links. Calling it first lets the
+// caller still rename files in directories that Finish will make read-only.
 func (u *Unpacker) FinishFiles() error {
 	defer u.leave()
 
@@ -370,15 +375,15 @@ func (u *Unpacker) leave() {
 	u.at = nil
 }
 
-// Finish does what must wait until all files exist: it sets the times of files that traveled
-// apart, makes hard links, and sets the modes and times of directories.
+// Finish does the work that must wait until all files exist. It sets the times of files that were
+// sent separately, creates hard links, and sets the modes and times of directories.
 func (u *Unpacker) Finish() error {
 	if err := u.FinishFiles(); err != nil {
 		return err
 	}
 	defer u.leave()
 
-	// A directory comes after the directories in it, because its mode may forbid access to them.
+	// Handle a directory after its subdirectories, because its mode may forbid access to them.
 	slices.SortStableFunc(u.dirs, func(a, b Entry) int { return strings.Compare(b.Name, a.Name) })
 	for _, e := range u.dirs {
 		if err := u.finish(&e); err != nil {

@@ -16,30 +16,31 @@ type Entry struct {
 	Name    string      // slash-separated, relative; any bytes but NUL
 	Mode    fs.FileMode // permissions, and the type of a directory or symbolic link
 	ModTime time.Time
-	Target  string // of a symbolic link
-	Same    string // of a hard link: the name of an earlier file
-	Size    int64  // of a file
-	Apart   bool   // the content of the file is not in the tree
-	Change  Change // of a file or link that a task returns
-	// Input is the state in which a Changed file was sent. It is nil in a project, and from workers up to release 7.
-	// Its Sum may be empty.
+	Target  string // the target of a symbolic link
+	Same    string // for a hard link, the name of an earlier file in the tree
+	Size    int64  // the size of a regular file
+	Apart   bool   // the file's content is sent separately, not in the tree
+	Change  Change // whether the task changed this file or link; only in a task's outputs
+	// Input describes a Changed file as it was when it was sent to the task. Its Sum may be empty.
+	// It is nil in a project's result, and in results from workers up to release 7.
 	Input *Former
 
-	// NoPermissions says that the entry comes from a system without permission bits, see ModeWith.
+	// NoPermissions says that the entry comes from a system without permission bits. ModeWith then
+	// applies the receiver's umask.
 	NoPermissions bool
 }
 
 // Change says whether a task has changed a file.
 type Change uint8
 
-// The changes. Trees carry these numbers.
+// The values of Change. They are stored in trees as these numbers.
 const (
 	ChangeUnknown Change = 0 // the worker has not compared the file, or is of an older version
 	Unchanged     Change = 1 // it is an input, with the content and mode that were sent
-	Changed       Change = 2 // the task has changed it, or may have made it
+	Changed       Change = 2 // the task has changed it, or may have created it
 
-	// Releases up to 7 lack the following ones.
-	Made    Change = 5 // the task has got no file with its name
+	// Releases up to 7 don't know the following values.
+	Made    Change = 5 // the task created it; no input had that name
 	Missing Change = 6 // comes with a note, and says that no file has matched the pattern in Entry.Name
 	Partial Change = 7 // comes with a note, and says that the tree lacks some changes of a failed task
 )
@@ -56,11 +57,12 @@ type head struct {
 	Apart              bool
 	Holes              bool    // the content is only the parts of the file that Data lists
 	Data               []int64 // offset and length of each part in turn
-	Note               string  // if not empty, this is no entry but a note on a file that was left out
+	Note               string  // if not empty, this head is a note about an omitted file, not an entry
 	Change             Change
 }
 
-// longHead is the head of an entry with an Input. Other entries keep the short form, and so their bytes.
+// longHead is the head of an entry that has an Input. Other entries keep the short form, so that
+// their encoding stays the same.
 type longHead struct {
 	_struct bool `codec:",toarray"` //lint:ignore U1000 msgpack reads the tag
 
@@ -123,19 +125,20 @@ func (w *Writer) headWith(h *head, input *Former) error {
 	return err
 }
 
-// Add adds an entry without content: a directory, a link, or a file whose content travels
-// apart.
+// Add adds an entry without content: a directory, a link, or a file whose content is sent
+// separately.
 func (w *Writer) Add(e *Entry) error { return w.headWith(e.head(), e.Input) }
 
 // Note adds a note on a file that was left out.
 func (w *Writer) Note(text string) error { return w.NoteOn(&Entry{}, text) }
 
-// NoteOn is Note with the Name and the Change of an entry, which Reader.Next returns beside the note.
+// NoteOn adds a note like Note, and attaches e's Name and Change to it. Reader.Next returns them
+// with the note.
 func (w *Writer) NoteOn(e *Entry, text string) error {
 	return w.head(&head{Note: text, Name: e.Name, Change: e.Change})
 }
 
-// Bytes adds a file with a content, which sets its size.
+// Bytes adds a file with the given content, and sets e.Size to its length.
 func (w *Writer) Bytes(e *Entry, content []byte) error {
 	e.Size = int64(len(content))
 	if err := w.Add(e); err != nil {
@@ -146,13 +149,14 @@ func (w *Writer) Bytes(e *Entry, content []byte) error {
 	return err
 }
 
-// NotePartial adds the note of Partial.
+// NotePartial adds a note, marked as Partial, which says that the tree lacks some of a failed
+// task's changes.
 func (w *Writer) NotePartial() error {
 	return w.NoteOn(&Entry{Change: Partial}, "only some of the task's changes were kept")
 }
 
-// File adds a file of e.Size bytes with the content of f. If f has more bytes by now, File
-// leaves out the rest. If f has fewer, File adds zeros and reports changed.
+// File adds a file of e.Size bytes with the content of f. If f has grown since, the extra bytes are
+// left out. If it has shrunk, File pads it with zeros and returns true for changed.
 func (w *Writer) File(e *Entry, f *os.File) (changed bool, err error) {
 	h := e.head()
 	spans := dataSpans(f, e.Size)

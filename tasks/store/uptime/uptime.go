@@ -1,8 +1,11 @@
-// Package uptime measures the age of stored records. It is no part of the stable API.
+// Package uptime provides a clock for measuring the age of stored records.
 //
-// A record that is kept for a day must not expire because NTP moves the wall clock, or because
-// the host boots in 1970. So its age counts only the time during which agents of its state
-// directory ran. Each agent measures that time with the monotonic clock, and adds it to the total
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
+//
+// A record that is kept for a day must not expire because NTP moves the wall clock, or because the
+// host boots in 1970. So its age counts only the time during which an agent was running on its
+// state directory. Each agent measures that time with the monotonic clock, and adds it to the total
 // that the previous agent saved.
 package uptime
 
@@ -18,17 +21,18 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Journal stores the total. *journal.Journal implements it.
+// Journal is where a Clock saves its total running time. *journal.Journal implements it.
 type Journal interface {
 	Try(done func(error), rs ...journal.Record)
 	Get(k journal.Kind, id tasks.ID) ([]byte, error)
 }
 
 const (
-	// kindTotal is the kind of the record with the total. In the journal of the agent, the
-	// master and the worker use the kinds below 32.
+	// kindTotal is the kind of the journal record that contains the total. The master and the
+	// worker use the kinds below 32 in the same journal.
 	kindTotal journal.Kind = 32
-	// version is the first byte of that record. The total in nanoseconds follows, 8 bytes.
+	// version is the first byte of the record. It is followed by the total in nanoseconds, as 8
+	// bytes.
 	version     = 1
 	recordBytes = 1 + 8
 	// saveInterval bounds the time that is lost when the agent is killed.
@@ -63,7 +67,8 @@ func Open(j Journal) (*Clock, error) {
 	case err != nil:
 		return nil, fmt.Errorf("journal: total uptime: %w", err)
 	case len(b) != recordBytes || b[0] != version:
-		// A later release has stored it. The times of the other records advance the clock.
+		// A later release wrote the record. Start at 0, and rely on Advance being called with the
+		// times of the other records.
 	default:
 		c.before.Store(int64(binary.BigEndian.Uint64(b[1:])))
 	}
@@ -75,11 +80,11 @@ func Open(j Journal) (*Clock, error) {
 	return c, nil
 }
 
-// Now returns the total.
+// Now returns how long this agent and its predecessors have run in total.
 func (c *Clock) Now() time.Duration { return time.Duration(c.before.Load()) + time.Since(c.start) }
 
-// Advance makes the clock show at least t, the time of a stored record. The record may be newer
-// than the saved total.
+// Advance moves the clock forward to t if it is behind. Call it with the time of a stored record,
+// which may be later than the last saved total.
 func (c *Clock) Advance(t time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
