@@ -276,8 +276,9 @@ func (s *Store) compareSum(e *entry, f *os.File, file fs.FileInfo) (bool, error)
 	return true, nil
 }
 
-// distrustIfDamaged checks the stored copy of a blob that has just been received again. If that
-// copy is damaged, it marks it as unverified, so that commit keeps the new file.
+// distrustIfDamaged verifies the checksum of the stored copy of a blob that has just been put or
+// received again. If that copy is damaged, it is marked as unverified, so that commit keeps the new
+// file.
 func (s *Store) distrustIfDamaged(hash string) {
 	s.mu.Lock()
 	e := s.blobs[hash]

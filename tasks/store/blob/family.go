@@ -52,14 +52,15 @@ type Kin struct {
 type kinKey struct{}
 
 // WithKin returns a context with which Fetch, Receive and Pull request the blob's listing (see
-// package listing) on any link, and download only the files that the store lacks.
+// package listing), and download only the files that the store lacks. They do so on any link,
+// except that Receive obeys k.OnlyOnSlowLink.
 //
 // The download copies files from the blobs of k.Family, or from k.Bases. For a large file with an
 // earlier version, it copies the unchanged chunks. The rest is fetched in one request.
 //
 // A family contains the versions and results of one project. Its members are not held, and a member
 // that a new blob supersedes is dropped from it. A store with KeepBases, as keepers have, uses all
-// its bases instead, and keeps each blob of a family as a base.
+// its bases in place of the family, and keeps each blob of a family as a base.
 func WithKin(ctx context.Context, k Kin) context.Context { return context.WithValue(ctx, kinKey{}, &k) }
 
 // kinOf returns the Kin that WithKin stored in ctx, or nil.

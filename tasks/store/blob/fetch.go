@@ -103,8 +103,8 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 }
 
-// heldIntact opens e like held, and also checks it for damage, because it was stored some time ago.
-// If it is damaged, heldIntact returns the error from noteDamage.
+// heldIntact opens e like held, and also verifies its checksum, because it was stored some time
+// ago. If it is damaged, heldIntact returns the error from noteDamage.
 func (s *Store) heldIntact(hash string, e *entry) (*Held, error) {
 	if err := s.reclaim(e); err != nil {
 		s.Release(hash)

@@ -9,9 +9,9 @@ import (
 )
 
 // SetRoom sets a function that frees disk space. When the disk is full, the Store calls it with the
-// number of bytes that the rest of the blob needs, and retries the write if it returns true. For a
-// blob of unknown size, that number is all that its size limit still allows. SetRoom must be called
-// before the Store is used.
+// number of bytes that the rest of the blob needs, and retries the write if it returns true. If the
+// Store can't find out where the blob ends, it asks for all that the size limit still allows.
+// SetRoom must be called before the Store is used.
 func (s *Store) SetRoom(makeRoom func(bytes int64) bool) { s.makeRoom = makeRoom }
 
 // roomFor asks the function of SetRoom to free n bytes, and reports whether it freed some space.

@@ -27,7 +27,7 @@ func (m Miss) IsValid() bool {
 
 const (
 	maxMissBytes   = 400
-	maxMissesBytes = 2 << 10 // the longest text that the connection between worker and master carries
+	maxMissesBytes = 2 << 10 // package wire cuts each text in a tasks.Cause to this length
 )
 
 // EncodeMisses returns the text for tasks.Cause.MissedPaths, and the number of misses that fit into

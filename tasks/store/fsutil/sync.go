@@ -65,8 +65,8 @@ func syncEach(paths []string, syncOne func(string) error) []error {
 // SyncWithParents calls SyncAll for paths and all their ancestor directories.
 func SyncWithParents(paths []string) error { return SyncAll(WithParents(paths, "")) }
 
-// WithParents returns paths and their ancestor directories, without duplicates. It includes no
-// directories above top, which may be empty for no limit.
+// WithParents returns paths and their ancestor directories, without duplicates. It stops going up
+// when it reaches top, which may be empty for no limit.
 func WithParents(paths []string, top string) []string {
 	all := map[string]bool{}
 	for _, path := range paths {

@@ -173,8 +173,8 @@ func (l *Listing) Encode() []byte {
 	return append(b, l.frame[rest.At:]...)
 }
 
-// Read parses a listing that Encode produced. Any number of zero bytes may precede it, as padding
-// while the sender is still hashing. The fields are:
+// Read parses a listing that Encode produced. The sender may put zero bytes before it while it is
+// still hashing, and maxPadding limits their number. The fields are:
 //
 //	size  the blob's size as a uvarint; above 0
 //	sum   the blob's SHA-256

@@ -106,7 +106,8 @@ func ForMaster(target *tasks.Target, options *tasks.Options) Need {
 		return need
 	}
 
-	// A release that skips a job that this one waits for would cancel this one.
+	// The master must also support the jobs that this one waits for. If it skipped one of them, it
+	// would cancel this job.
 	return need.Max(Need{Release: Number(slices.Max(options.Start.Releases)), For: "-after for a job with newer options"})
 }
 

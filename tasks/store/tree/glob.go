@@ -11,8 +11,8 @@ import (
 // any number of directories. Glob descends into directories, but doesn't follow symbolic links to
 // them.
 //
-// If a pattern matches nothing, its elements are also tried as literal names, such as "Talk
-// [1].mp4".
+// If a pattern matches nothing, its elements are also tried as literal names. That finds a file
+// such as "Talk [1].mp4".
 type Glob struct {
 	Stat  func(name string) (fs.FileInfo, error)    // must not follow links; an error means that there is no such file
 	List  func(dir string) ([]fs.DirEntry, error)   // after an error, the directory is treated as empty
