@@ -37,24 +37,26 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 	return &entry{layout: layout(hold.Dir()), hold: hold}, nil
 }
 
-// setupTimeout returns the time limit of the setup of an attempt. 0: none.
+// setupTimeout returns the time limit for an attempt's setup, or 0 if there is no limit.
 func setupTimeout(a *tasks.Attempt) time.Duration { return cmp.Or(a.SetupTimeout, a.Timeout) }
 
-// maySucceedAfter reports whether r deserves a build of its own after that of another attempt has failed.
+// maySucceedAfter reports whether r should try its own build after another attempt's build has
+// failed with err. starterLeft is true if the attempt that started that build has gone.
 func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
 	var built *buildError
 	if errors.As(err, &built) && !maps.Equal(built.secrets, r.attempt.Task.SecretEnv) {
-		return true // the token of the other attempt may have expired
+		return true // the other attempt's token may have expired
 	}
 
 	var failed *failure
 	if errors.As(err, &failed) {
 		return dircache.Outlasts(r.attempt.Timeout, failed.timeout)
 	}
-	return starterLeft // the inputs may have gone with the task that brought them
+	return starterLeft // the inputs may have disappeared with the task that supplied them
 }
 
-// explain returns the error of an attempt that has got no entry. The first such attempt receives the output of the build.
+// explain converts an error from acquiring an entry into the error that the attempt reports. If the
+// build failed, the first attempt to get here also receives the build's output.
 func explain(a *tasks.Attempt, err error) error {
 	var failed *buildError
 	switch {

@@ -12,10 +12,11 @@ var needsRoot = text.MustCompile(`(?i)superuser privilege|are you root\?|need to
 // managedPython matches the refusal of pip to install into the Python of a distribution (PEP 668).
 var managedPython = text.MustCompile(`error: externally-managed-environment`)
 
-// exitNotFound is the status of a shell that has not found a program.
+// exitNotFound is a shell's exit status for "command not found".
 const exitNotFound = 127
 
-// adviceFor returns advice for a setup that has failed in img, or "". img may be nil.
+// adviceFor returns a hint or note for a setup that failed with the given exit status and output,
+// or "" if there is none. img is nil if the setup ran on the host.
 func (img *image) adviceFor(exit int, output []byte) string {
 	switch {
 	case managedPython.Match(output):
@@ -30,10 +31,12 @@ func (img *image) adviceFor(exit int, output []byte) string {
 	return ""
 }
 
-// lacksProgram matches output that ends with the message of a shell about a program outside the work directory.
+// lacksProgram matches output that ends with a shell's "not found" message for a program outside
+// the work directory.
 var lacksProgram = text.MustCompile(`: (/\S+|[^\s/]+): (command )?not found\s*$`)
 
-// withAdvice appends advice, which may be empty. It shortens the line, because the master keeps only tasks.MaxLineBytes.
+// withAdvice appends advice, which may be empty, to a one-line message. It shortens the message to
+// make the advice fit, because the master keeps only tasks.MaxLineBytes.
 func withAdvice(line, advice string) string {
 	if advice == "" {
 		return line

@@ -21,16 +21,17 @@ import (
 
 const stepSetup = "is setting up"
 
-// build is one try at making an entry.
+// build is the state of one try at building an entry.
 type build struct {
 	entry   layout
 	recipe  *recipe
-	attempt tasks.Attempt // of the recipe, with the streams of the build
+	attempt tasks.Attempt // a copy of the recipe's attempt, with its output sent to streams
 	output  tail
 	streams *mask.Writer // writes to output and to the setupLog
 }
 
-// build makes the files of an entry.
+// build creates the files of a new entry by running the recipe's source and setup. It returns a
+// *buildError if that fails.
 func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) error {
 	log := shared.Shared().(*setupLog)
 	b := &build{entry: layout(shared.Dir()), recipe: r, attempt: r.attempt}
@@ -64,7 +65,7 @@ func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) er
 	return nil
 }
 
-// metFullDisk reports whether a build that has ended with err has lacked space.
+// metFullDisk reports whether a build that ended with err ran out of disk space. err may be nil.
 func (c *Cache) metFullDisk(ctx context.Context, err error) bool {
 	if err != nil && process.Failure(ctx, err).Cause.Is(tasks.CauseDiskFull) {
 		return true
@@ -74,20 +75,20 @@ func (c *Cache) metFullDisk(ctx context.Context, err error) bool {
 	return fitness.Room(&workdir.Config{Root: c.cfg.Root}, fitness.Fit) != fitness.Fit
 }
 
-// keepFiles puts the files of a setup that has succeeded aside.
+// keepFiles moves the files of a successful setup from the task directory to kept/files.
 func (l layout) keepFiles() error {
 	if st, err := os.Lstat(l.task()); err != nil || !st.IsDir() {
 		return &failure{text: "setup failed: it deleted its own directory"}
 	}
 
-	os.Chmod(l.task(), 0o700) // a read-only directory cannot move; an error: the next step fails
+	os.Chmod(l.task(), 0o700) // a read-only directory can't be moved; if this fails, so does Rename
 	if err := os.Rename(l.task(), l.files()); err != nil {
 		return fmt.Errorf("save the setup's files: %w", err)
 	}
 	return nil
 }
 
-// prepare runs the source and the setup.
+// prepare creates the source's files and then runs the setup, both within the setup's time limit.
 func (c *Cache) prepare(ctx context.Context, b *build) error {
 	timeout := b.attempt.Timeout
 	if timeout > 0 {
@@ -107,7 +108,7 @@ func (c *Cache) prepare(ctx context.Context, b *build) error {
 	return err
 }
 
-// fill lets the source make its files, if the recipe has one.
+// fill calls Source.Fill to create the source's files. It does nothing if the recipe has no source.
 func (c *Cache) fill(ctx context.Context, b *build) error {
 	source := &b.recipe.source
 	if source.Fill == nil {
@@ -133,7 +134,8 @@ func (c *Cache) fill(ctx context.Context, b *build) error {
 	})
 }
 
-// setUp lays the inputs of the setup over the files of the source, and runs the line.
+// setUp writes the setup's inputs on top of the source's files, and runs the setup command. It does
+// nothing if there is no command.
 func (c *Cache) setUp(ctx context.Context, b *build) error {
 	e := b.entry
 	t := b.attempt.Task
@@ -148,7 +150,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		if err := os.Rename(e.task(), e.files()); err != nil {
 			return fmt.Errorf("directory of the setup: %w", err)
 		}
-		defer workdir.RemoveAll(e.files()) // an error: keepFiles fails
+		defer workdir.RemoveAll(e.files()) // if this fails, so does keepFiles
 	}
 
 	img, release := b.recipe.image.forSetup(&b.attempt)
@@ -165,7 +167,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 			s.Box.Image.Upper = e.rootLayer()
 		}
 
-		s.Limits.Output = 0 // the build keeps only the end
+		s.Limits.Output = 0 // no limit, because the build keeps only the end of the output
 		run := img.running(ctx, &b.attempt, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome { return c.runProgram(ctx, b, s) })
 
 		return e.recordProducts(d, func() error {
@@ -178,7 +180,8 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 	})
 }
 
-// runStep calls do in a view, and returns its error, or that of the view.
+// runStep prepares the work directory that view describes and calls do in it. It returns do's
+// error, or an outcomeError if workdir.RunIn itself fails.
 func runStep(ctx context.Context, work *workdir.Config, a *tasks.Attempt, view workdir.View, do func(*workdir.Dir, *process.Spec) error) error {
 	var err error
 	out := workdir.RunIn(ctx, work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {

@@ -16,37 +16,40 @@ import (
 
 // Config configures a Cache.
 type Config struct {
-	// Root is the directory of the entries, an absolute path. It belongs to this Cache alone, and the user of
-	// the tasks must be able to reach it.
+	// Root is the absolute path of the directory that contains the entries. It must belong to this
+	// Cache alone, and the user that tasks run as must be able to reach it.
 	Root string
 	// Work says how setups and tasks run.
 	Work workdir.Config
-	// Budget removes unused entries. nil: they stay.
+	// Budget evicts unused entries. If it is nil, they are never evicted.
 	Budget *budget.Budget
-	// System returns the distribution of this host and its release, for each key without an image. nil: unknown.
+	// System returns this host's distribution and release, which are part of the key of every
+	// environment without an image. If it is nil, they are treated as unknown.
 	System func() string
-	// Temporary says that no later agent uses Root, so that entries need no sync.
+	// Temporary means that no later agent will use Root, so entries needn't be synced to disk.
 	Temporary bool
-	// Overlays reports whether this host has overlays. It is called once, for the first task. nil: it has none.
+	// Overlays reports whether this host supports overlay mounts. It is called once, for the first
+	// task. If it is nil, overlays aren't used.
 	Overlays func() bool
-	// Images unpacks the images of tasks. nil: such tasks are refused.
+	// Images unpacks the images of tasks. If it is nil, tasks with an image are refused.
 	Images *rootfs.Cache
-	// Mounts limits the directories of the host in images.
+	// Mounts limits which host directories a task may mount in its image.
 	Mounts MountRules
-	// RunProgram replaces process.Run for setups on a test network. nil: they are real processes.
+	// RunProgram replaces process.Run for setups on a test network. If it is nil, setups run as
+	// real processes.
 	RunProgram func(context.Context, *tasks.Attempt, *process.Spec) tasks.Outcome
 
-	Logger *slog.Logger // nil: none
+	Logger *slog.Logger // may be nil
 }
 
-// Cache has the environments of a worker. It may be used by any number of goroutines.
+// Cache stores a worker's environments. It is safe for concurrent use.
 type Cache struct {
 	cfg     Config // constant
 	dirs    *dircache.Cache
 	digests treeDigests
 }
 
-// New returns a Cache. It reads and makes nothing on disk.
+// New returns a Cache. It doesn't touch the disk.
 func New(cfg Config) *Cache {
 	if cfg.System == nil {
 		cfg.System = func() string { return "" }
@@ -74,10 +77,10 @@ func New(cfg Config) *Cache {
 // HasOverlays reports whether attempts get overlays instead of copies. The first call probes the host.
 func (c *Cache) HasOverlays() bool { return c.cfg.Overlays() }
 
-// Close waits for the removal of entries. No attempt may run any more.
+// Close waits until evicted entries have been removed. Call it only after all attempts have ended.
 func (c *Cache) Close() { c.dirs.Close() }
 
-// Clear removes what earlier agents have left half made, and applies the budget.
+// Clear removes the incomplete entries that earlier agents left behind, and applies the budget.
 func (c *Cache) Clear() { c.dirs.Sweep() }
 
 // Stats describes a Cache.

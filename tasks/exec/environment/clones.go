@@ -9,17 +9,18 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Clone describes a repository or submodule as Source.Fill has made it. The setup cannot change this record.
+// Clone describes a git repository or submodule as Source.Fill created it. The setup can't change
+// this record.
 type Clone struct {
-	Path   string `json:"path"` // below Source.Sub, with slashes
+	Path   string `json:"path"` // relative to Source.Sub, with slashes
 	URL    string `json:"url"`
 	Commit string `json:"commit"`
-	Refs   string `json:"refs"`             // a line "ID NAME" for each remote branch and tag
+	Refs   string `json:"refs"`             // one "ID NAME" line for each remote branch and tag
 	Branch string `json:"branch,omitempty"` // the local branch, if there is one
-	Note   string `json:"note,omitempty"`   // for the standard error of each task
+	Note   string `json:"note,omitempty"`   // a message to write to each task's standard error
 }
 
-// Kept is the part of a ready entry that a Source has made.
+// Kept gives Source.Update access to the source's files in a cached entry.
 type Kept struct {
 	Clones []Clone // shared by all attempts
 
@@ -27,7 +28,8 @@ type Kept struct {
 	sub   string
 }
 
-// IsUntouched reports whether the setup has neither changed nor removed a file below Source.Sub.
+// IsUntouched reports whether the named file is still as the source created it, that is, the setup
+// has neither changed nor removed it. name is relative to Source.Sub.
 func (k Kept) IsUntouched(name string) bool {
 	if _, changed := productAt(k.entry.facts().products(), name); changed {
 		return false
@@ -49,12 +51,12 @@ func (l layout) writeClones(clones []Clone) error {
 
 func (l layout) readClones() (clones []Clone) {
 	list, _ := os.ReadFile(l.cloneList())
-	json.Unmarshal(list, &clones) // an error: the entry has no source
+	json.Unmarshal(list, &clones) // fails if the entry has no source
 	return clones
 }
 
-// acquireUpdate returns a layer that brings the files of a source in e up to date, or nil if they are current.
-// The caller releases it.
+// acquireUpdate returns an entry to use as an extra layer that brings the source's files in e up to
+// date. It returns nil if they are already current. The caller must release the entry.
 func (c *Cache) acquireUpdate(ctx context.Context, a *tasks.Attempt, r recipe, source Source, e *entry) (*entry, error) {
 	if source.Update == nil {
 		return nil, nil
@@ -69,7 +71,8 @@ func (c *Cache) acquireUpdate(ctx context.Context, a *tasks.Attempt, r recipe, s
 	return c.acquire(ctx, a, r.takeSource())
 }
 
-// removeOwnRepository removes the .git of a setup on which a clone will lie. The refs of both would merge.
+// removeOwnRepository removes the .git directory from a setup's files. It is needed when a clone
+// will be layered on top of them, because the refs of the two repositories would be merged.
 func (l layout) removeOwnRepository(sub string) error {
 	root, err := os.OpenRoot(l.files())
 	if err != nil {

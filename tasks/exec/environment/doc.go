@@ -1,27 +1,37 @@
-// Package environment prepares the directories of tasks that have a setup or an image, and keeps them for later
-// tasks. It is no part of the stable API.
+// Package environment prepares the directories of tasks that have a setup (an install command) or a
+// container image, and caches them for later tasks. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 //
-// An environment is named by a key, which covers everything that its setup sees. Each has one or more entries in a
-// dircache.Cache, which shares their builds and removes them:
+// # Entries
+//
+// An environment is identified by a key, which is a hash of everything that its setup can see. Its
+// files are stored in one or more entries of a dircache.Cache, which lets concurrent attempts share
+// a build and evicts unused entries. An entry looks like this:
 //
 //	ROOT/KEY-N/task/        the path at which the setup ran, and at which tasks run
 //	ROOT/KEY-N/kept/files/  the files that the setup left
-//	ROOT/KEY-N/kept/inputs  the inputs that the setup began with, see workdir.View
-//	ROOT/KEY-N/kept/made    the names of the files that the setup made or changed
-//	ROOT/KEY-N/kept/root/   the changes of the setup to its image
+//	ROOT/KEY-N/kept/inputs  the inputs that the setup began with (workdir.View.InputList)
+//	ROOT/KEY-N/kept/made    the names of the files that the setup created or changed
+//	ROOT/KEY-N/kept/root/   the changes that the setup made to its image
 //
-// Two JSON files in kept record what can change while the key stays: "clones" has the refs of the source, and
-// "interpreters" the programs of the host that the files name. "shell-warning" exists if the setup has lacked bash,
-// and "not-found" names other programs that it has lacked.
+// Two JSON files in kept record things that can change without changing the key: "clones" lists the
+// git refs of the Source, and "interpreters" lists the host programs that the installed files refer
+// to. "shell-warning" exists if the setup needed bash and didn't get it, and "not-found" lists
+// other programs that the setup couldn't find.
 //
-// Programs record the path at which they were installed, so the files must always appear at that path. With
-// overlays, one entry serves all attempts at the same time. Without them, or with Setup.Copy, an entry serves one attempt at a time,
-// which gets a new or a repaired copy. An environment then has as many entries as attempts have used it at the same time.
+// # How tasks get the files
 //
-// A task with a project gets a copy, which is mounted at that path.
+// Programs record the path at which they were installed, so the files must always appear at that
+// path. If the host supports overlay mounts, one entry serves all attempts at the same time.
+// Otherwise, or with Setup.Copy, an entry serves one attempt at a time, and each attempt gets a new
+// or repaired copy of the files. The environment then has as many entries as it has had concurrent
+// attempts.
 //
-// A source that the setup does not see is an environment of its own. Its files are a second layer of the overlay or
-// of the copy.
+// A task with a project gets a copy, which is mounted at the setup's path.
 //
-// A failed task gets tasks.CauseOverlay if the last 4 KiB of its output have a message that is typical of an overlay.
+// A Source that the setup doesn't see (Setup.WithoutCommit) is cached as a separate environment.
+// Its files form a second layer of the overlay or copy.
+//
+// A failed task gets tasks.CauseOverlay if the last 4 KiB of its output contain an error message
+// that is typical of an overlay.
 package environment

@@ -12,7 +12,7 @@ import (
 
 const filesName = "files"
 
-// layout is the directory of an entry.
+// layout is the path of an entry's directory. Its methods return the paths inside it.
 type layout string
 
 func (l layout) task() string        { return filepath.Join(string(l), "task") }
@@ -22,13 +22,15 @@ func (l layout) rootLayer() string   { return filepath.Join(l.kept(), "root") }
 func (l layout) inputList() string   { return filepath.Join(l.kept(), "inputs") }
 func (l layout) productList() string { return filepath.Join(l.kept(), "made") }
 
-// entry is a prepared directory that an attempt holds.
+// entry is a prepared directory that an attempt is using. The cache won't evict it until it is
+// released.
 type entry struct {
 	layout
 	hold *dircache.Hold
 }
 
-// release ends the hold of an attempt. If the attempt has failed, deleted files may be the reason.
+// release ends an attempt's use of the entry. If the attempt failed, it marks the entry as suspect,
+// because files missing from it may be the cause.
 func (e *entry) release(out tasks.Outcome, remains *kept.Remains) {
 	if out.Code != tasks.OK {
 		e.hold.Suspect()
@@ -36,7 +38,8 @@ func (e *entry) release(out tasks.Outcome, remains *kept.Remains) {
 	remains.CleanUp(e.hold.Release)
 }
 
-// clearTask removes the copy of an attempt that was killed together with its agent.
+// clearTask removes the copy that an earlier attempt leaves behind if it is killed along with its
+// agent.
 func (e *entry) clearTask() error {
 	return errors.Join(workdir.RemoveAll(e.task()), workdir.RemoveAll(e.task()+".out"))
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// loginOf returns the user of an image whose home a task and its setup get, or "". See sandbox.Image.Login.
+// loginOf returns the value for sandbox.Image.Login: the user in the image whose home directory the
+// task and its setup get. It returns "" if they don't get the home of a user in the image.
 func loginOf(t *tasks.Task, v *tasks.ImageVariant) string {
 	if !t.HasOwnHome() || v.Snapshot { // a snapshot has the submitter's HOME
 		return ""
@@ -18,7 +19,8 @@ func loginOf(t *tasks.Task, v *tasks.ImageVariant) string {
 	return cmp.Or(v.User, "0")
 }
 
-// entrypointOf returns the ENTRYPOINT of an image. A Dockerfile removes that of its base with [""].
+// entrypointOf returns an image's ENTRYPOINT. It treats [""] as none, because that is how a
+// Dockerfile removes its base image's ENTRYPOINT.
 func entrypointOf(v *tasks.ImageVariant) []string {
 	if slices.Equal(v.Entrypoint, []string{""}) {
 		return nil
@@ -26,7 +28,7 @@ func entrypointOf(v *tasks.ImageVariant) []string {
 	return v.Entrypoint
 }
 
-// usesCmd reports whether a task leaves its command to the image.
+// usesCmd reports whether a task has no command of its own and runs the image's CMD.
 func usesCmd(t *tasks.Task) bool {
 	hasCommand := len(t.Argv) > 0 || t.Shell != ""
 	return t.Entrypoint && t.Kind == tasks.Command && !hasCommand
@@ -40,7 +42,8 @@ func checkCommand(t *tasks.Task, v *tasks.ImageVariant) error {
 	return nil
 }
 
-// startAsBuilt gives s the ENTRYPOINT, CMD and WORKDIR of the image. The runner of a file appends its command.
+// startAsBuilt applies the image's ENTRYPOINT, CMD and WORKDIR to s. A task with a project ignores
+// WORKDIR. For a File task, the runner appends the command later.
 func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
 	if usesCmd(t) {
 		s.Argv = img.variant.Cmd
@@ -55,8 +58,9 @@ func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
 	s.Box.Image.WorkDir = s.Dir
 }
 
-// advisingEntrypoint wraps the function that runs a task in an image. It names -entrypoint if a program is not found.
-// Only tasks with their own home bring the image's configuration, so the advice cannot depend on that.
+// advisingEntrypoint wraps do, which runs a task in an image, so that a "program not found" failure
+// gets a hint to try -entrypoint. The hint can't depend on whether the image has an ENTRYPOINT,
+// because only tasks with their own home directory include the image's configuration.
 func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
 	takesOption := t.Kind == tasks.Command || t.Kind == tasks.File
 	if t.Entrypoint || !takesOption || t.Image.IsSnapshot() {

@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// facts is the knowledge about a ready entry that its attempts share. Each part is read at its first use.
+// facts caches information about a ready entry for all the attempts that use it. Each item is read
+// from disk on first use.
 type facts struct {
 	products     func() map[string]productKind
 	interpreters func() interpreters
@@ -14,11 +15,12 @@ type facts struct {
 	shellWarning func() string
 	notFound     func() string
 
-	// differences is for the entry of a commit. It has the results of differingInputs, by the layout of the setup.
+	// differences caches the results of differingInputs, keyed by the layout of the setup's entry.
+	// It is used only for an entry that contains a git commit.
 	differences sync.Map
 
 	installerOnce sync.Once
-	installer     string // see installerWarning
+	installer     string // the result of installerWarning
 }
 
 func factsOf(hold *dircache.Hold) *facts {

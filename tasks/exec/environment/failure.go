@@ -15,13 +15,13 @@ import (
 // failure is the error of a setup that has failed.
 type failure struct {
 	text    string        // one line
-	timeout time.Duration // that the setup has exceeded, or 0
-	full    bool          // the setup has lacked space
+	timeout time.Duration // the time limit that the setup exceeded, or 0
+	full    bool          // the setup ran out of disk space
 }
 
 func (f *failure) Error() string { return f.text }
 
-// Is lets the cache make room for a setup that has lacked space.
+// Is matches dircache.ErrFull if the setup ran out of disk space, which makes the cache free some.
 func (f *failure) Is(target error) bool { return f.full && target == dircache.ErrFull }
 
 // Outcome returns the outcome of the attempts that waited for the setup.
@@ -36,7 +36,8 @@ func timedOut(after time.Duration, lastLine string) error {
 	return &failure{text: withAdvice(text, "hint: allow more time with -setup-timeout"), timeout: after}
 }
 
-// resultOf returns the error of a setup whose program had this outcome and the variables env, or nil. img is nil on the host.
+// resultOf converts the outcome of a setup's program into an error, or nil if it succeeded. env is
+// the program's environment, and img is nil if it ran on the host.
 func resultOf(out tasks.Outcome, output *tail, img *image, env []string) error {
 	switch {
 	case out.Code == tasks.OK:
@@ -58,7 +59,7 @@ func withLine(text, line string) string {
 	return text + ": " + line
 }
 
-// outcomeError is the outcome of a step that failed before the setup could run.
+// outcomeError wraps, as an error, the outcome of a step that failed before the setup could run.
 type outcomeError struct{ out tasks.Outcome }
 
 func (e outcomeError) Error() string { return e.out.Text }
@@ -69,7 +70,7 @@ func (e outcomeError) Outcome() tasks.Outcome { return e.out }
 // buildError is the error of a build, with the end of its output.
 type buildError struct {
 	error
-	secrets map[string]string // with which it has run
+	secrets map[string]string // the secret variables that the build ran with
 
 	output []byte
 	shown  atomic.Bool
@@ -77,10 +78,10 @@ type buildError struct {
 
 func (e *buildError) Unwrap() error { return e.error }
 
-// showOutput writes the output to the first attempt for which it is called.
+// showOutput writes the build's output to a's standard error. Only the first call does so.
 func (e *buildError) showOutput(a *tasks.Attempt) {
 	if wasShown := e.shown.Swap(true); !wasShown && a.Stderr != nil {
-		a.Stderr.Write(e.output) // an error: nobody reads the output
+		a.Stderr.Write(e.output) // fails only if nobody is reading the output
 	}
 }
 
@@ -116,8 +117,8 @@ func (t *tail) lastLine() string {
 	return tasks.Line(string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
 }
 
-// namesFullDisk reports whether a program has complained of a full disk. Installers remove their temporary files when
-// they fail, so the disk does not show it afterwards.
+// namesFullDisk reports whether the output contains a "disk full" message. Checking the disk isn't
+// enough, because installers remove their temporary files when they fail.
 func (t *tail) namesFullDisk() bool {
 	text := bytes.ToLower(t.bytes())
 	return bytes.Contains(text, []byte("no space left on device")) || bytes.Contains(text, []byte("disk quota exceeded"))

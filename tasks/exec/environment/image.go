@@ -23,13 +23,14 @@ type image struct {
 	key  string
 
 	variant *tasks.ImageVariant
-	login   string // see loginOf
+	login   string // the result of loginOf
 
 	hostDirs []sandbox.HostDir
-	private  []string // see MountRules
+	private  []string // from MountRules.Private
 }
 
-// release is as for an entry.
+// release ends an attempt's use of the image. If the attempt failed, it marks the image as suspect,
+// because files missing from it may be the cause.
 func (img *image) release(out tasks.Outcome, remains *kept.Remains) {
 	if out.Code != tasks.OK {
 		img.Suspect()
@@ -37,7 +38,8 @@ func (img *image) release(out tasks.Outcome, remains *kept.Remains) {
 	remains.CleanUp(img.Release)
 }
 
-// openImage returns the image of an attempt for this platform. The caller releases it.
+// openImage acquires the variant of an attempt's image that matches this platform. The caller must
+// release it.
 func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error) {
 	if c.cfg.Images == nil {
 		return nil, &process.Error{Code: tasks.Refused, Text: "this worker can't run images"}
@@ -72,16 +74,18 @@ func workInImage(host *workdir.Config) *workdir.Config {
 	work := *host
 	work.User = rootfs.Owner(host.User)
 	work.Shortcut = nil                           // TMPDIR is /tmp
-	if (work.User == nil) != (host.User == nil) { // their files belong to root
+	if (work.User == nil) != (host.User == nil) { // the files of these tasks belong to root
 		work.Layouts = nil
 	}
 	return &work
 }
 
-// imageDefaults replace the variables that name paths of the host.
+// imageDefaults are the values, inside an image, of variables that would otherwise contain host
+// paths.
 var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TMPDIR=/tmp"}
 
-// enter adds the image to s.Box, and its variables to s.Env. Those of the attempt stay.
+// enter makes s run inside the image: it adds the image to s.Box and the image's variables to
+// s.Env. Variables that the attempt sets take precedence.
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
 	s.Box.Image.HostDirs = img.hostDirs
@@ -114,7 +118,8 @@ func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	}
 }
 
-// isOwnVariable reports whether the task, its resources or scagent set a variable.
+// isOwnVariable reports whether the named variable is set by the task, by its resources or by
+// scagent.
 func isOwnVariable(a *tasks.Attempt, name string) bool {
 	_, ofTask := a.Task.Env[name]
 	_, ofResources := a.Env[name]

@@ -7,24 +7,27 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// A worker keeps only the directory of a setup. A later setup can replace files that lie elsewhere, and the first one
-// does not run again. This file recognizes the usual commands that install there. It reads only the line, not scripts.
+// A worker caches only the setup's own directory. If a setup installs files elsewhere, a later
+// setup can replace them, and the first setup won't run again. This file recognizes the common
+// commands that do so. It examines only the setup command itself, not the scripts that it runs.
 
 const (
 	venvRecipe = "use 'python3 -m venv .venv && .venv/bin/pip install …', and run .venv/bin/python"
 	pathRecipe = "use a path inside the setup's directory, such as $PWD/deps"
 )
 
-// installer describes a command that installs on the host.
+// installer describes a command that installs software outside the setup's directory.
 type installer struct {
 	name    string
-	command text.Regexp // matches a result of simpleCommands
-	// local matches an option, a variable or an earlier command that chooses another place. nil: none does.
+	command text.Regexp // matches one of the commands that simpleCommands returns
+	// local matches an option, a variable or an earlier command that redirects the installation, so
+	// that no warning is needed. It is nil if nothing can redirect it.
 	local  text.Regexp
 	recipe string
 }
 
-// hostProgram begins the pattern of a program that is in the PATH, or has an absolute path.
+// hostProgram matches the start of a command, up to the name of a program that is found in PATH or
+// given by an absolute path.
 const hostProgram = `^(\w+=\S* |sudo |env |exec |time |-\S+ )*(/\S*/)?`
 
 func hostCommand(pattern string) text.Regexp {
@@ -85,8 +88,9 @@ var installers = []installer{
 	},
 }
 
-// installerWarning returns a warning if a line with these variables installs outside its directory, or else "".
-// The warning quotes nothing of the line, which may contain credentials.
+// installerWarning returns a warning if the setup command, run with the variables env, installs
+// outside its directory. Otherwise it returns "". The warning never quotes the command, which may
+// contain credentials.
 func installerWarning(line string, env map[string]string) string {
 	var seen strings.Builder // a line for each variable, and for each command so far
 	for name, value := range env {
@@ -108,7 +112,8 @@ func (in *installer) installsOutside(command, seen string) bool {
 	return in.command.MatchString(command) && (in.local == nil || !in.local.MatchString(seen))
 }
 
-// simpleCommands splits a shell line. A space follows each word, and no word contains quotes or spaces.
+// simpleCommands splits a shell command line into its simple commands, normalized for matching:
+// each word is followed by a space, and contains no quotes or spaces.
 func simpleCommands(line string) (commands []string) {
 	unquote := strings.NewReplacer(`'`, "", `"`, "", " ", "_", "\n", "_")
 

@@ -14,23 +14,26 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// The files of a setup name programs of the host, such as the Python of a virtual environment. An upgrade can move
-// these, which the key does not show. So a build lists them, and each attempt checks the list.
+// A setup's files refer to programs on the host, such as the Python behind a virtual environment.
+// An upgrade can move those programs without changing the key. So a build records them in a list,
+// and each attempt checks that list.
 
-// maxInterpreters bounds the list, and so the cost for each attempt.
+// maxInterpreters limits the length of the list, which every attempt has to check.
 const maxInterpreters = 32
 
 var venvHome = text.MustCompile(`(?m)^home = ([^\r\n]+)`)
 
-// interpreters maps paths of the host to the files that they have led to, without links. "" stands for no file.
+// interpreters maps each host path to the file that it resolved to after following symbolic links,
+// or to "" if there was no such file.
 type interpreters map[string]string
 
 func (l layout) interpreterList() string { return filepath.Join(l.kept(), "interpreters") }
 
-// usesHost reports whether r has a setup that sees the programs of the host.
+// usesHost reports whether r has a setup that runs on the host, and not in an image.
 func (r *recipe) usesHost() bool { return r.image == nil && r.attempt.Task.Shell != "" }
 
-// hasLostInterpreter reports whether an interpreter of an entry has gone, or its path leads to another program.
+// hasLostInterpreter reports whether any interpreter that the entry recorded has disappeared, or
+// now resolves to a different file.
 func (r *recipe) hasLostInterpreter(hold *dircache.Hold) bool {
 	if !r.usesHost() {
 		return false
@@ -45,7 +48,8 @@ func (r *recipe) hasLostInterpreter(hold *dircache.Hold) bool {
 	return false
 }
 
-// recordInterpreters writes the list. It omits those that are missing already, because a new setup would not help.
+// recordInterpreters writes the list of interpreters that the entry's files refer to. It omits
+// interpreters that are already missing, because running the setup again wouldn't help.
 func (l layout) recordInterpreters() error {
 	found := l.findInterpreters()
 	maps.DeleteFunc(found, func(_, file string) bool { return file == "" })
@@ -65,7 +69,8 @@ func (l layout) readInterpreters() (listed interpreters) {
 	return listed
 }
 
-// findInterpreters searches the files of an entry. It omits those that it cannot read.
+// findInterpreters searches the entry's files for references to interpreters on the host. It skips
+// files that it can't read.
 func (l layout) findInterpreters() interpreters {
 	found := interpreters{}
 	filepath.WalkDir(l.files(), func(file string, d fs.DirEntry, err error) error {
@@ -97,15 +102,16 @@ func interpreterOf(file string, kind fs.FileMode) string {
 	case isProgram && kind.IsRegular():
 		return shebang.Read(file).Path()
 	case isProgram:
-		target, _ := os.Readlink(file) // an error: it is not a link
+		target, _ := os.Readlink(file) // fails if the file isn't a link
 		return target
 	}
 	return ""
 }
 
-// venvHomeIn returns the directory of the Python that a pyvenv.cfg names, or "".
+// venvHomeIn returns the "home" setting of a pyvenv.cfg, which is the directory of the base Python,
+// or "" if there is none.
 func venvHomeIn(file string) string {
-	head, _ := shebang.ReadHead(file) // nothing matches an unreadable file
+	head, _ := shebang.ReadHead(file) // an unreadable file just doesn't match
 	if match := venvHome.FindSubmatch(head); match != nil {
 		return string(match[1])
 	}

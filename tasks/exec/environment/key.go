@@ -23,21 +23,22 @@ import (
 )
 
 const (
-	// keyFormat changes when entries of earlier versions must not be used.
+	// keyFormat is part of every key. Change it when entries built by earlier versions must not be
+	// used.
 	keyFormat = 1
-	// keyChars is the length of a key: 128 bits of SHA-256, in hex. The path of an entry goes into #! lines,
-	// which are limited.
+	// keyChars is the length of a key: 128 bits of SHA-256, in hex. Keys are short because an
+	// entry's path appears in #! lines, whose length is limited.
 	keyChars = 32
 )
 
-// key returns the key of a recipe. The hash of a blob stands for its content, since a build gets only a content
-// that has this hash.
+// key returns the cache key of a recipe. It uses each blob's hash in place of its content, which is
+// safe because a build only gets content that matches the hash.
 func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	h := sha256.New()
 	t := r.attempt.Task
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
-	if programs.NeedsBash(t) { // releases up to 8 have kept what sh made of the line
+	if programs.NeedsBash(t) { // releases up to 8 cached the result of running such a command with sh
 		fmt.Fprintln(h, "bash")
 	}
 	if r.belowCommit {
@@ -100,7 +101,7 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	return hex.EncodeToString(h.Sum(nil))[:keyChars], nil
 }
 
-// hashOf returns the SHA-256 of a content, in hex.
+// hashOf returns the SHA-256 of c's data, in hex.
 func hashOf(c *tasks.Content) string {
 	if c.Blob != "" {
 		return c.Blob
@@ -111,7 +112,8 @@ func hashOf(c *tasks.Content) string {
 // maxDigests is the number of trees whose digests are remembered. All are forgotten when there are more.
 const maxDigests = 1024
 
-// treeDigests remembers the digests of trees. Unlike the hash of a tree, its digest does not cover times.
+// treeDigests caches the digests of packed input directories (trees). Unlike a tree's hash, its
+// digest doesn't depend on modification times.
 type treeDigests struct {
 	mu     sync.Mutex // guards byHash
 	byHash map[string]*treeDigest
@@ -120,15 +122,16 @@ type treeDigests struct {
 // treeSummary is the result of reading a tree.
 type treeSummary struct {
 	digest []byte
-	dirs   []string // that have an entry of their own
+	dirs   []string // the directories that have their own entry in the tree
 }
 
 type treeDigest struct {
-	turn chan struct{} // has a token while an attempt computes or reads sum
-	sum  *treeSummary  // nil: it is not known yet
+	turn chan struct{} // a lock: contains a token while an attempt computes or reads sum
+	sum  *treeSummary  // nil until it has been computed
 }
 
-// of returns the digest of a tree of an attempt. One attempt reads the tree, and the others wait for it.
+// of returns the summary, including the digest, of one of an attempt's trees. If several attempts
+// need the same tree, one reads it and the others wait.
 func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt, packed *tasks.Content) (*treeSummary, error) {
 	d := t.lookUp(hashOf(packed))
 	select {
@@ -216,7 +219,8 @@ func digestOf(ctx context.Context, from io.Reader) (*treeSummary, error) {
 	return nil, context.Cause(ctx)
 }
 
-// contextReader fails when its context has ended. The holes of a file can be of any size.
+// contextReader is a reader that fails once its context has ended. It keeps hashing cancellable,
+// since the holes in a sparse file can be of any size.
 type contextReader struct {
 	ctx  context.Context
 	from io.Reader

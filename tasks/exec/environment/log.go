@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// setupLog has the end of the output of a build, for all attempts that wait for it.
+// setupLog stores the end of a build's output for all the attempts that are waiting for the build.
 type setupLog struct {
 	mu  sync.Mutex // guards log
 	log tasks.SetupLog
@@ -18,7 +18,7 @@ func newSetupLog() *setupLog {
 	return &setupLog{log: tasks.SetupLog{ID: rand.Uint32(), State: tasks.SetupStateRunning}}
 }
 
-// Write only appends, so the results of read stay valid.
+// Write appends p to the log. It never overwrites bytes, so earlier results of read stay valid.
 func (l *setupLog) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -40,7 +40,7 @@ func (l *setupLog) setState(s tasks.SetupState) {
 	l.log.State = s
 }
 
-// showTo shows the log to the master of an attempt, until stop is called.
+// showTo makes the log available to the attempt's master until stop is called.
 func (l *setupLog) showTo(a *tasks.Attempt) (stop func()) {
 	if a.WatchSetup == nil {
 		return func() {}

@@ -9,15 +9,18 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// MountRules limit the directories of the host that tasks can see in their images.
+// MountRules limit which host directories tasks can mount in their images.
 type MountRules struct {
-	// Resolve returns the path of a directory without links, or an error if it is not allowed. nil: all are.
+	// Resolve returns a directory's path with symbolic links resolved, or an error if mounting it
+	// isn't allowed. If Resolve is nil, all directories are allowed.
 	Resolve func(dir string) (string, error)
-	// Private has the absolute paths of the files and directories that no mount may show.
+	// Private lists the absolute paths of files and directories that no mount may expose.
 	Private []string
 }
 
-// hostDirs checks the mounts of a task. Its error keeps the other tasks of the run from this worker.
+// hostDirs checks a task's mounts against the rules, and returns the directories to mount. Its
+// error comes from process.MountFailure, so it normally stops this worker from getting the run's
+// other tasks.
 func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
 	var dirs []sandbox.HostDir
 	for _, m := range t.Mounts {
@@ -32,23 +35,27 @@ func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
 	return dirs, nil
 }
 
-// sourceOf returns the path of a directory without links, if the rules allow it.
+// sourceOf resolves the symbolic links in a directory's path. It returns an error if the directory
+// can't be reached or the rules forbid mounting it.
 func (r *MountRules) sourceOf(dir string) (string, error) {
 	resolved, err := r.Resolve(dir)
 	if err != nil {
 		return "", sandbox.ExplainSource(err)
 	}
 
-	// The sandbox repeats these checks. Here they spare the worker the unpacking of the image.
+	// The sandbox repeats these checks, but failing here saves unpacking the image.
 	if _, err := os.Stat(resolved + "/."); err != nil {
 		return "", sandbox.ExplainSource(err)
 	}
 	return resolved, sandbox.CheckExposure(resolved, r.Private)
 }
 
-// MountMismatch returns why this worker cannot mount one of the directories, or the zero value. A shortage of files or
-// memory is not a reason, because it passes. MountMismatch may block as long as the file system does.
-// It checks with the agent's rights, so a directory that only the task's user cannot enter fails later, in the sandbox.
+// MountMismatch returns the reason why this worker can't mount one of the directories, or the zero
+// value if it can mount them all. It ignores shortages of file descriptors or memory, which are
+// temporary. It may block for as long as the file system does.
+//
+// It checks with the agent's permissions, so a directory that only the task's user can't enter
+// fails later, in the sandbox.
 func (c *Cache) MountMismatch(mounts []tasks.Mount) tasks.Mismatch {
 	for _, m := range mounts {
 		if _, err := c.cfg.Mounts.sourceOf(m.Dir); err != nil && !process.Exhausted(err) {

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A setup that has succeeded without one of its programs makes each of its tasks doubtful.
+// A setup can succeed even though one of its programs wasn't found. The entry records the names of
+// such programs, because the results of every task that uses it are then in doubt.
 
 func (l layout) notFoundFile() string { return filepath.Join(l.kept(), "not-found") }
 
@@ -23,7 +24,7 @@ func (l layout) readNotFound() string {
 	return string(names)
 }
 
-// withNotFound sets tasks.Cause.NotFound of a success.
+// withNotFound records names in the outcome's Cause.NotFound if the task succeeded.
 func withNotFound(out tasks.Outcome, names string) tasks.Outcome {
 	if names != "" && out.Code == tasks.OK {
 		cause := out.Cause.OrZero()

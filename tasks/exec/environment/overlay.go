@@ -10,8 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// An overlay changes what a program can do. Only the task sees the mount, and the agent of an ordinary user adds a user
-// namespace, which has no other user or group. The resulting errors do not mention an overlay, so the worker does.
+// Running in an overlay mount breaks some programs. Only the task can see the mount, and an agent
+// that isn't root also needs a user namespace, in which no other user or group exists. The
+// resulting errors don't mention the overlay, so the worker recognizes them with these patterns and
+// adds a note.
 var (
 	// lacksOtherUsers matches the messages of ssh, chgrp and set-id programs in a user namespace.
 	lacksOtherUsers = text.MustCompile(`(?i)bad owner or permissions on /(etc|usr)/|` +
@@ -19,10 +21,12 @@ var (
 		`owned by uid (0|65534)|effective uid is not 0|must be setuid|\bnew[ug]idmap\b|` +
 		`\b(setgroups|set(e|re|res)?[ug]id|fusermount3?|ping|crontabs?)\b.*(not permitted|permission denied|invalid argument)`)
 
-	// cannotRename matches the error for a directory of a lower layer, or for a file from TMPDIR.
+	// cannotRename matches the error from renaming a directory of a lower layer, or moving a file
+	// from TMPDIR.
 	cannotRename = text.MustCompile(`(?i)cross-device link`)
 
-	// callsService matches commands that give a path to a service of the host, which then misses the files.
+	// callsService matches commands that pass a path to a service on the host, which can't see the
+	// files in the overlay.
 	callsService = text.MustCompile(`\b(docker|podman|nerdctl)\b.*( -v| --volume| --mount|compose)|\bsystemd-run\b|bind source path`)
 	missesFile   = text.MustCompile(`(?i)no such file|not found|does not exist|(cannot|can't|could not) (find|open)|ENOENT`)
 )
@@ -42,10 +46,11 @@ func wantsCopy(t *tasks.Task) bool { return t.Setup != nil && t.Setup.Copy }
 
 // OverlayWatch explains the failure of a program that has run in an overlay on the host. A nil OverlayWatch does nothing.
 type OverlayWatch struct {
-	end process.Tail // of both streams
+	end process.Tail // the end of stdout and stderr together
 }
 
-// WatchOverlay returns a watch for one attempt with the spec s. It returns nil if a copy would change nothing.
+// WatchOverlay returns an OverlayWatch for one attempt that runs with the spec s. It returns nil if
+// running in a plain copy would make no difference.
 func WatchOverlay(s *process.Spec) *OverlayWatch {
 	if s.Box == nil || s.Box.Image != nil || s.Box.Project != nil {
 		return nil
@@ -53,7 +58,7 @@ func WatchOverlay(s *process.Spec) *OverlayWatch {
 	return &OverlayWatch{}
 }
 
-// Tee returns a writer for a stream of the program, which also writes to w.
+// Tee returns a writer that writes to stream and also records the output in w.
 func (w *OverlayWatch) Tee(stream io.Writer) io.Writer {
 	if w == nil || stream == nil {
 		return stream
@@ -61,7 +66,8 @@ func (w *OverlayWatch) Tee(stream io.Writer) io.Writer {
 	return io.MultiWriter(&w.end, stream)
 }
 
-// Explain returns the outcome of t, with advice if it looks like an effect of the overlay.
+// Explain returns out, the outcome of t, adding advice if the failure seems to be caused by the
+// overlay.
 func (w *OverlayWatch) Explain(t *tasks.Task, out tasks.Outcome) tasks.Outcome {
 	hasFailedItself := out.Code == tasks.Exit || out.Code == tasks.Failed
 	if w == nil || !hasFailedItself || out.Cause != nil {
@@ -74,7 +80,7 @@ func (w *OverlayWatch) Explain(t *tasks.Task, out tasks.Outcome) tasks.Outcome {
 	}
 
 	options := "-setup-copy"
-	if t.Setup == nil { // the tasks of a run share their clone
+	if t.Setup == nil { // without a setup, the overlay is on the clone that the job's tasks share
 		options = "-setup true -setup-copy"
 	}
 

@@ -11,14 +11,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// An input on top replaces a file of the setup. That is rarely meant if the setup has made the file: the input
-// is then usually the product of an old local build. So a build lists its products, and each attempt compares the
-// names of its inputs with the list.
+// A task's inputs are written on top of the setup's files. Replacing a file that the setup created
+// (a "product") is rarely intended: such an input usually comes from an old local build. So a build
+// records its products, and each attempt warns if one of its inputs replaces one.
 
-// maxProducts bounds the list of an entry, which stays in memory. Further products cause no warning.
+// maxProducts limits the length of an entry's product list, which is kept in memory. Replacing a
+// product beyond the limit causes no warning.
 const maxProducts = 10_000
 
-// productKind is the first byte of a record in the list. The name and a NUL follow.
+// productKind is the first byte of a record in the product list. The file name and a NUL byte
+// follow it.
 type productKind byte
 
 const (
@@ -42,7 +44,7 @@ func (l layout) recordProducts(d *workdir.Dir, setUp func() error) error {
 		return err
 	}
 
-	// A directory that cannot be read costs only the list.
+	// If the directory can't be read, the list stays empty, but the setup still succeeds.
 	var found []changes.Change
 	if recordErr == nil {
 		found, _ = before.Compare(root)
@@ -70,7 +72,7 @@ func kindOfProduct(d *workdir.Dir, root *os.Root, before *changes.Snapshot, chan
 		return newDir, !before.IsDir(change.Name)
 	case change.Kind == changes.Created:
 		return newFile, true
-	case info.Mode() == before.Mode(change.Name) && !before.IsWritten(root, change.Name): // as after chown -R, or a hard link
+	case info.Mode() == before.Mode(change.Name) && !before.IsWritten(root, change.Name): // only metadata changed, as after chown -R or a new hard link
 		return changedFile, d.HasOtherContents(change.Name)
 	}
 
@@ -80,7 +82,7 @@ func kindOfProduct(d *workdir.Dir, root *os.Root, before *changes.Snapshot, chan
 
 // readProducts returns the products of a ready entry, by name.
 func (l layout) readProducts() map[string]productKind {
-	list, _ := os.ReadFile(l.productList()) // an error: the entry had no setup
+	list, _ := os.ReadFile(l.productList()) // fails if the entry had no setup
 
 	products := map[string]productKind{}
 	for record := range strings.SplitSeq(string(list), "\x00") {
@@ -91,7 +93,8 @@ func (l layout) readProducts() map[string]productKind {
 	return products
 }
 
-// productAt returns the product that is the file called name, or a directory above it.
+// productAt looks up name in products. If name itself isn't a product, it returns the nearest
+// parent directory that is.
 func productAt(products map[string]productKind, name string) (product string, found bool) {
 	for products[name] == 0 {
 		slash := strings.LastIndexByte(name, '/')
@@ -140,7 +143,7 @@ func (e *entry) replacedWarning(sub string, inputs []string) string {
 	}
 
 	made := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return e.facts().products()[name] == changedFile })
-	if len(made) == 0 { // -exclude would take these files from the setup too
+	if len(made) == 0 { // -exclude would hide these files from the setup too
 		return describeReplaced(replaced, "changed", "of -in")
 	}
 	return describeReplaced(made, "created", "with -exclude")

@@ -22,45 +22,49 @@ type Source struct {
 	Key string
 	// Label describes these files to people. It has no hash and no credential.
 	Label string
-	// Sub is the name of the directory that Fill makes. The setup and the tasks run in it, and have their inputs
-	// and outputs there. HOME is the directory above it.
+	// Sub is the name of the directory that Fill creates. The setup and the tasks run in it, and
+	// their inputs and outputs are relative to it. HOME is its parent directory.
 	Sub string
 	// Step says what Fill does, for Attempt.Preparing: "clones the repository".
 	Step string
 
-	// Fill makes the directory Sub in d, which is empty, belongs to the task's user, and has the path at which
-	// the tasks run. It runs on the host, also for a task with an image.
+	// Fill creates the directory Sub in d. d is empty, belongs to the task's user, and is at the
+	// path where the tasks will run. Fill runs on the host, even if the task has an image.
 	//
-	// Fill may outlive the attempt that brought it, so it must use only the ctx and the attempt that it is given.
-	// All attempts that wait get process.Failure of its error.
+	// Fill may outlive the attempt that started it, so it must use only the ctx and the attempt
+	// that it is given. If it fails, every waiting attempt ends with the process.Failure for its
+	// error.
 	Fill func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]Clone, error)
 
-	// Update is called for each attempt, unless it is nil. It returns the source of a layer that brings the kept files
-	// up to date, or the zero Source if they are current.
+	// Update is optional, and is called for each attempt. It returns the Source of an extra layer
+	// that brings the cached files up to date, or the zero Source if they are current.
 	Update func(ctx context.Context, a *tasks.Attempt, kept Kept) Source
 }
 
 // recipe says how an environment is built.
 type recipe struct {
 	source Source
-	// belowCommit says that takeSource has removed the files of the source.
+	// belowCommit is true if takeSource has moved the source to a separate recipe, whose files are
+	// layered on top of this one's.
 	belowCommit bool
-	// attempt runs the setup. Its task has the line, the variables and the inputs of the setup.
+	// attempt runs the setup. Its task contains the setup's command, variables and inputs.
 	attempt tasks.Attempt
 
-	image  *image          // nil: the host
-	work   *workdir.Config // of the setup and the tasks
-	shared bool            // attempts use the entry through mounts, so any number at the same time
+	image  *image          // nil if the setup and tasks run on the host
+	work   *workdir.Config // used for both the setup and the tasks
+	shared bool            // attempts mount the entry, so any number of them can use it at once
 }
 
-// Run is workdir.Run for an attempt with a Setup or an Image. do may run any number of programs, one after
-// the other, with copies of the spec.
+// Run prepares the environment of an attempt that has a Setup or an Image, and calls do in it, as
+// workdir.Run does for other attempts. do may run any number of programs, one after another, using
+// copies of the spec.
 func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	return c.RunFrom(ctx, a, Source{}, do)
 }
 
-// RunFrom is Run in an environment that begins with the files of a source. The task needs no Setup.
-// With Setup.WithoutCommit, the files of the source are laid on top of those of the setup.
+// RunFrom is like Run, but the environment starts with the files of source, and the task needn't
+// have a Setup. With Setup.WithoutCommit, the source's files are instead layered on top of the
+// setup's files.
 func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if workdir.RunsInProject(a.Task) {
 		source.Sub = workdir.ProjectName
@@ -77,7 +81,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 			return process.Failure(ctx, err)
 		}
 		defer func() { img.release(out, remains) }()
-		if a.Task.Callee == nil { // each call reports its own
+		if a.Task.Callee == nil { // function calls report their missed paths individually
 			defer NoteMisses(img.View, a.Task, &out)
 		}
 
@@ -95,7 +99,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 	own.Entering(tasks.PhaseSetup)
 	var above []string
-	var cloned *entry // has the files of the source
+	var cloned *entry // the entry that contains the source's files
 	if s := a.Task.Setup; s != nil && s.WithoutCommit && source.Fill != nil {
 		top, err := c.acquire(ctx, own, r.takeSource())
 		if err != nil {
@@ -151,8 +155,8 @@ func (c *Cache) mountsFiles(t *tasks.Task) bool {
 	return c.cfg.Overlays() && !wantsCopy(t)
 }
 
-// takeSource removes the files of the source from r, and returns a recipe for these files alone. No program runs
-// in that entry, so it serves all attempts at the same time, also without overlays.
+// takeSource removes the source from r, and returns a separate recipe for just the source's files.
+// No program runs in that recipe's entry, so all attempts can share it, even without overlays.
 func (r *recipe) takeSource() *recipe {
 	alone := *r
 	alone.attempt.Task = &tasks.Task{Kind: tasks.Command, Grace: r.attempt.Task.Grace}
@@ -164,7 +168,8 @@ func (r *recipe) takeSource() *recipe {
 	return &alone
 }
 
-// runInImage runs an attempt that has an image, and no entry.
+// runInImage runs an attempt that has an image but no setup or source, and therefore needs no
+// entry.
 func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	a.Preparing("")
 	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir, Sub: r.source.Sub}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
@@ -178,8 +183,8 @@ func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workd
 	})
 }
 
-// runInCopy runs an attempt in a copy of an entry that it has for itself. layers are the directories
-// of the files, the lowest first.
+// runInCopy runs an attempt in a copy of the files of e, which the attempt uses exclusively. layers
+// lists the directories to copy, lowest layer first.
 func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := e.clearTask(); err != nil {
 		return process.Failure(ctx, err)
@@ -193,14 +198,16 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 	})
 }
 
-// useDirAsTask lets a directory appear at sandbox.TaskDir. A project has brought a Box already.
+// useDirAsTask makes dir appear at sandbox.TaskDir. It creates s.Box unless it exists already, as
+// it does for a task with a project.
 func useDirAsTask(s *process.Spec, dir string) {
 	s.Box = cmp.Or(s.Box, &sandbox.Box{})
 	s.Box.Dir = dir
 }
 
-// runInMountedCopy runs an attempt with a project in a copy of a shared entry. Unlike an overlay, a copy can serve the next
-// attempt, and lets every agent rename directories.
+// runInMountedCopy runs an attempt that has a project. It copies the files of the shared entry e
+// and mounts the copy. Unlike an overlay, a copy can be reused by the next attempt, and directories
+// in it can be renamed whatever user the agent runs as.
 func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := os.MkdirAll(e.task(), 0o700); err != nil {
 		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
@@ -231,7 +238,8 @@ func runInMountedCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry
 	})
 }
 
-// runInOverlay runs an attempt in an overlay on an entry, and in its image if it has one. layers is as in runInCopy.
+// runInOverlay runs an attempt in an overlay mount on the entry e, and inside its image if it has
+// one. layers lists the overlay's lower directories, lowest first.
 func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := os.MkdirAll(e.task(), 0o700); err != nil {
 		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
@@ -263,7 +271,8 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 	})
 }
 
-// split returns the attempt with only the inputs that are laid on top, and the recipe of its environment.
+// split separates a task from its setup. It returns a copy of the attempt that has only the task's
+// own inputs, and the recipe for building its environment.
 func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 	own := *a
 	if own.Entering == nil {

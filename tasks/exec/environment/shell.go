@@ -15,7 +15,9 @@ import (
 
 func (l layout) shellWarningFile() string { return filepath.Join(l.kept(), "shell-warning") }
 
-// chooseShell gives the line of a setup to bash if it needs that. Without a bash, the setup's output and each of its tasks get a warning.
+// chooseShell makes s run the setup command with bash if the command needs it. If no suitable bash
+// is available, it writes a warning to the setup's output, and saves the warning for every task
+// that uses the entry.
 func (b *build) chooseShell(ctx context.Context, s *process.Spec) error {
 	t := b.attempt.Task
 	misread := bashrun.Choose(ctx, t, s, programs.BashSyntax(t))

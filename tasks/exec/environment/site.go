@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// A setup downloads packages, so it gets the variables by which its worker reaches the network. They change
-// only the route of a download, and so they are not part of the key.
+// A setup downloads packages, so it inherits the worker's proxy and certificate variables. They
+// affect only how a download is made, so they aren't part of the key.
 var (
 	proxyVariables = []string{
 		"https_proxy", "http_proxy", "ftp_proxy", "all_proxy", "no_proxy",
@@ -26,7 +26,8 @@ var (
 	}
 )
 
-// networkVariables returns the agent's variables for proxies and certificates that any submitter may see.
+// networkVariables returns the agent's proxy and certificate variables, except for values that
+// submitters shouldn't see, such as a proxy address with credentials.
 func networkVariables() map[string]string {
 	env := map[string]string{}
 	for _, name := range proxyVariables {
@@ -43,11 +44,13 @@ func networkVariables() map[string]string {
 	return env
 }
 
-// hasLogin reports whether the address of a proxy has credentials. A user without a password may be a token.
-// Programs accept addresses that url.Parse rejects or misreads, such as user:password@host.
+// hasLogin reports whether a proxy address includes credentials. A user name without a password
+// counts too, since it may be a token. It avoids url.Parse, which rejects or misreads addresses
+// that programs accept, such as user:password@host.
 func hasLogin(proxy string) bool { return strings.Contains(proxy, "@") }
 
-// setupWork returns r.work with the variables for the network.
+// setupWork returns a copy of r.work that also includes the agent's proxy and certificate
+// variables.
 func (r *recipe) setupWork(ctx context.Context) *workdir.Config {
 	env := networkVariables()
 	if r.image != nil {
@@ -62,7 +65,9 @@ func (r *recipe) setupWork(ctx context.Context) *workdir.Config {
 	return &work
 }
 
-// usableVariables returns the variables of the worker without those that the image sets, and without paths that it lacks.
+// usableVariables filters the worker's variables for use inside the image. It drops variables that
+// the image sets itself, and variables whose value is a path that is neither in the image nor in
+// one of the mounts.
 func (img *image) usableVariables(ctx context.Context, ofWorker map[string]string, mounts []tasks.Mount) map[string]string {
 	if len(ofWorker) == 0 {
 		return ofWorker
@@ -121,7 +126,8 @@ func (img *image) hasPath(ctx context.Context, path string) bool {
 var lacksNetwork = text.MustCompile(`(?i)could(n't| not) (resolve|connect)|failed to (connect|establish)|name resolution|no such host|dns error|` +
 	`network is unreachable|connection (refused|reset|failed)|timed out|i/o timeout|ENOTFOUND|EAI_AGAIN|ETIMEDOUT|ECONNREFUSED|ENETUNREACH`)
 
-// proxyAdvice returns advice for a setup that has failed with the variables env, if it may have missed a proxy. Otherwise it returns "".
+// proxyAdvice returns advice if a setup, run with the variables env, seems to have failed because
+// the worker's proxy was withheld from it. Otherwise it returns "".
 func proxyAdvice(env []string, output []byte) string {
 	given := variablesByName(env)
 	for _, name := range proxyVariables {

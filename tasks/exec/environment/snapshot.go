@@ -22,9 +22,11 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// This file has what a snapshot needs beyond other images.
+// This file contains the extra handling for snapshots, which are images of the submitter's own
+// software (-image mine).
 
-// enterSnapshot completes enter. The files of a snapshot have the submitter's paths, which the mounts of a task may cover.
+// enterSnapshot does the part of enter that only snapshots need. A snapshot's files are at the same
+// paths as on the submitter's host, where the task's own mounts could hide them.
 func (img *image) enterSnapshot(d *workdir.Dir, box *sandbox.Image) {
 	box.KeepsTmp = true
 	box.HomeLinks = d.CachePlaces()
@@ -33,7 +35,9 @@ func (img *image) enterSnapshot(d *workdir.Dir, box *sandbox.Image) {
 	}
 }
 
-// running wraps the function that runs programs in the image, after enter. img may be nil.
+// running wraps do, which runs programs in the image after enter has been called. For a snapshot,
+// the wrapper mounts the installations inside the project and calls do through GuardReads. For any
+// other image, or a nil img, running returns do itself.
 func (img *image) running(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
 	if img == nil || img.Listing == nil {
 		return do
@@ -47,7 +51,8 @@ func (img *image) running(ctx context.Context, a *tasks.Attempt, do func(*workdi
 	}
 }
 
-// forSetup returns the image for a setup, which may outlast the attempt that has brought it. img may be nil.
+// forSetup returns a handle on the image that stays valid until release is called, because a setup
+// may outlive the attempt that started it. img may be nil.
 func (img *image) forSetup(a *tasks.Attempt) (_ *image, release func()) {
 	if img == nil || img.View == nil {
 		return img, func() {}
@@ -61,8 +66,9 @@ func (img *image) forSetup(a *tasks.Attempt) (_ *image, release func()) {
 	return &own, unpacked.View.Close
 }
 
-// GuardReads runs a program of s, or a call in it. If a file of its image did not arrive, the attempt is lost, whatever
-// the outcome of run.
+// GuardReads calls run, which runs the program of s or makes a function call in that program. If a
+// file of the image couldn't be downloaded meanwhile, GuardReads reports the attempt as lost,
+// whatever run returned. The exception is an attempt that failed after ctx had ended.
 func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	use := ViewOf(s)
 	if use == nil {
@@ -83,7 +89,9 @@ func GuardReads(ctx context.Context, a *tasks.Attempt, s *process.Spec, run func
 	return lost
 }
 
-// NoteMisses sets tasks.Cause.MissedPaths for a task whose program or setup has ended by itself or timed out. use may be nil.
+// NoteMisses records in out.Cause.MissedPaths the paths that a task looked for but didn't find in
+// its snapshot. It does so only if the program or setup ended by itself or timed out. use may be
+// nil.
 func NoteMisses(use *lazyfs.Use, t *tasks.Task, out *tasks.Outcome) {
 	ends := []tasks.Code{tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed, tasks.NotFound, tasks.NotExecutable, tasks.SetupFailed, tasks.Timeout}
 	if use == nil || !slices.Contains(ends, out.Code) {
@@ -97,7 +105,8 @@ func NoteMisses(use *lazyfs.Use, t *tasks.Task, out *tasks.Outcome) {
 	}
 }
 
-// ViewOf returns the files that a program of s fetches on demand, or nil.
+// ViewOf returns the view through which the program of s downloads its image's files on demand, or
+// nil if it has none.
 func ViewOf(s *process.Spec) *lazyfs.Use {
 	if s.Box == nil || s.Box.Image == nil {
 		return nil
@@ -124,14 +133,15 @@ func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
 	return out
 }
 
-// showInstallationsInProject lets the installations appear that lie in the project and have not travelled with it, such as .venv.
-// Their mount points exist only while the program runs, so they are no changes of the project.
+// showInstallationsInProject mounts the snapshot's installations, such as .venv, that are inside
+// the project directory but weren't uploaded with it. The mount points exist only while the program
+// runs, so that they aren't treated as changes to the project.
 func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (removeMountPoints func()) {
 	if box.Project == nil {
 		return func() {}
 	}
 	project, err := os.OpenRoot(filepath.Join(box.Dir, box.Project.Sub))
-	if err != nil { // the sandbox reports that
+	if err != nil { // the sandbox will report the error
 		return func() {}
 	}
 
@@ -148,13 +158,14 @@ func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (r
 
 	return func() {
 		for _, name := range slices.Backward(made) {
-			project.Remove(name) // an error: the task has put files there
+			project.Remove(name) // fails if the task has put files there
 		}
 		project.Close()
 	}
 }
 
-// nameInProject returns the relative name of a path below the project, or "".
+// nameInProject returns the path at relative to the project directory, or "" if it isn't inside the
+// project.
 func nameInProject(p *tasks.Project, at string) string {
 	for _, top := range p.Paths() {
 		if name, isBelow := strings.CutPrefix(at, top+"/"); isBelow && filepath.IsLocal(name) {
@@ -169,7 +180,8 @@ func isMissingOrEmpty(root *os.Root, name string) bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
 }
 
-// makeDirs returns the directories that it has made for a path, parents first. The sandbox reports a missing one.
+// makeDirs creates the directory name and its missing parents, and returns the directories that it
+// created, parents first. It ignores errors, because the sandbox reports a missing directory.
 func makeDirs(root *os.Root, name string) (made []string) {
 	if name == "." {
 		return nil

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxNamedFiles is how many files a warning names.
+	// maxNamedFiles is the most file names that a warning lists.
 	maxNamedFiles = 3
-	// maxNameChars bounds each of these names.
+	// maxNameChars limits the length of each file name in a warning.
 	maxNameChars = 30
 )
 
@@ -35,7 +35,8 @@ func (e *entry) warnBefore(r *recipe, differing []string, do func(*workdir.Dir, 
 	}
 }
 
-// differingInputs returns the names at which the inputs of a setup differ from a commit that the setup has not seen.
+// differingInputs returns the names of the setup's inputs that differ from the files in the commit.
+// It applies only if the setup ran without the commit, and otherwise returns nil.
 func (c *Cache) differingInputs(ctx context.Context, r *recipe, setup, commit *entry) ([]string, error) {
 	if commit == setup {
 		return nil, nil
@@ -64,7 +65,8 @@ func (c *Cache) differingInputs(ctx context.Context, r *recipe, setup, commit *e
 	return names, nil
 }
 
-// differenceWarning names the differing files, except those that an input of the task covers. It may return "".
+// differenceWarning returns a warning that lists the differing files, except for files that the
+// task's inputs replace. It returns "" if none are left.
 func differenceWarning(differing, inputs []string) string {
 	names := slices.DeleteFunc(slices.Clone(differing), func(name string) bool { return slices.Contains(inputs, name) })
 	if len(names) == 0 {

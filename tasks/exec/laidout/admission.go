@@ -11,21 +11,26 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// On a host with many slots, all tasks of a list ask for a copy of their files at the same moment. Admission lets each wait
-// until it can have an idle directory, or until the disk has room for a new one and few others are being filled.
+// On a host with many slots, all the tasks of a job ask for a copy of their files at the same
+// moment. Admission makes each of them wait until it can reuse an idle directory, or until the disk
+// has space for a new one and only a few others are being filled.
 
 const (
-	// minPacedWeight is the size of the smallest copy that waits for its turn. Smaller ones take a few milliseconds.
+	// minPacedWeight is the size of the smallest copy that has to wait for its turn to be filled.
+	// Smaller copies take only a few milliseconds.
 	minPacedWeight = 2 << 20
 
-	// maxTurnTime ends the turn of a fill that hangs, for example in the download of an input.
+	// maxTurnTime is how long a fill keeps its turn. It keeps a fill that hangs, for example while
+	// downloading an input, from blocking others.
 	maxTurnTime = 30 * time.Second
 
-	// Tasks that end sooner than a copy is made gain little from more copies than there are processors. Further copies for
-	// them are made one by one, with a pause of this multiple of a fill's duration.
+	// shortTaskPause slows down copying for tasks that take less time than making a copy, since
+	// they gain little from more copies than there are processors. Further copies for them are made
+	// one at a time, each after a pause of shortTaskPause times the duration of a fill.
 	shortTaskPause = 4
 
-	// reviewInterval is how often waiting attempts are looked at without an event, because other programs free space too.
+	// reviewInterval is how often waiting attempts are checked when nothing else prompts a check,
+	// because other programs free disk space too.
 	reviewInterval = 200 * time.Millisecond
 )
 
@@ -41,20 +46,22 @@ func maxFills() int { return min(max(2, runtime.NumCPU()/8), 8) }
 // Request describes the directory that an attempt needs.
 type Request struct {
 	Job   Job
-	Plan  *Plan // nil: the attempt writes its inputs into a directory of its own
-	Bytes int64 // of these inputs; only used without a Plan
+	Plan  *Plan // nil if the attempt writes its inputs into a directory of its own
+	Bytes int64 // size of the inputs; used only if Plan is nil
 
-	// Attempt is read until Admit returns.
+	// Attempt is the attempt that needs the directory. It is read only until Admit returns.
 	Attempt *tasks.Attempt
 
-	// These say what the attempt does if the disk lacks space. By default it waits in its slots.
-	MayPostpone bool // it gives up its slots through Attempt.Postpone, and Admit later returns ErrPostponed
-	IsOptional  bool // Admit returns ErrNoSpace
+	// These fields choose what happens if the disk lacks space. By default, the attempt waits and
+	// keeps its slots.
+	MayPostpone bool // give up the slots through Attempt.Postpone; Admit later returns ErrPostponed
+	IsOptional  bool // don't wait; Admit returns ErrNoSpace
 }
 
-// Pass is the permission to fill a directory.
+// Pass is an attempt's permission, granted by Admit, to fill a directory.
 type Pass struct {
-	// Dir is the best idle directory, without the entries that differ from the plan, or a new one. It is nil without a Plan.
+	// Dir is the idle directory that best matches the plan, with the entries that differ already
+	// removed, or else a new directory. It is nil if the request had no Plan.
 	Dir *Dir
 
 	gate  *gate
@@ -65,7 +72,7 @@ type Pass struct {
 
 	// guarded by gate.mu
 	reserved int64     // bytes that are still to be written
-	turn     time.Time // when its paced fill began; zero: it has none
+	turn     time.Time // when its turn to fill began, or zero if it didn't need a turn
 	filledAt time.Time
 }
 
@@ -74,7 +81,8 @@ type attemptID struct {
 	n    uint32
 }
 
-// gate has the attempts that wait for a directory, and those that use one. Its lock comes before Cache.mu.
+// gate decides when attempts get their directories. It tracks the attempts that are waiting for a
+// directory and the ones that are using one. Lock gate.mu before Cache.mu.
 type gate struct {
 	cache    *Cache
 	maxFills int
@@ -84,11 +92,11 @@ type gate struct {
 	filling  []*Pass
 	users    map[attemptID]*user // the running attempts
 	jobs     map[Job]*jobCopies
-	arrivals int         // see Pass.order
-	movedAt  time.Time   // see noteMoveLocked
+	arrivals int         // number of requests so far, for Pass.order
+	movedAt  time.Time   // when the queue last made progress (noteMoveLocked)
 	timer    *time.Timer // reviews the waiting attempts; nil if there are none
 
-	obsolete []*originals // unlock removes them
+	obsolete []*originals // no longer needed; unlock removes them
 }
 
 // user is a running attempt that has one or more passes.
@@ -110,12 +118,12 @@ func (g *gate) unlock() {
 
 // jobCopies describes the copies for the tasks of one job. It exists while any of them waits or runs.
 type jobCopies struct {
-	requests int // that wait, or have a pass
+	requests int // requests that are waiting or have a pass
 	running  int
 
-	fillTime time.Duration // of the last paced fill
+	fillTime time.Duration // how long the last paced fill took
 	filledAt time.Time
-	useTime  time.Duration // of the last task that has ended; 0: none has
+	useTime  time.Duration // how long the last finished task ran, or 0 if none has finished
 
 	originals *originals // nil until the first use
 }
@@ -126,17 +134,17 @@ type waiter struct {
 	pass     *Pass
 	admitted chan struct{} // also closed when a postponed attempt is called back
 
-	sharedWeight func() int64 // of the Plan, computed once
+	sharedWeight func() int64 // Plan.sharedWeight, computed once
 
 	// guarded by gate.mu
 	reason   string
-	lookedAt time.Time // for a similar idle directory
-	last     usage     // of the idle directory in pass.Dir
+	lookedAt time.Time // when it last searched for a similar idle directory
+	last     usage     // the previous use of pass.Dir, if that was an idle directory
 	evicted  []*Dir    // idle directories that the attempt removes to make space
 
-	timesPassed int       // by later attempts, while it lacked space
+	timesPassed int       // how many later attempts were admitted while it waited for space
 	isPostponed bool      // its attempt has given up its slots, and must call Admit again
-	calledAt    time.Time // when the postponed attempt was told to do that; zero: not yet
+	calledAt    time.Time // when the postponed attempt was told to call Admit again, or zero
 }
 
 func (r *Request) weight() int64 {
@@ -146,7 +154,9 @@ func (r *Request) weight() int64 {
 	return r.Bytes
 }
 
-// isPaced reports whether a new directory for w is mostly copied from local files. Downloads must not wait for each other.
+// isPaced reports whether w must wait for a turn to fill a new directory. That is the case if it
+// shares at least minPacedWeight of files with other tasks, since those are copied locally.
+// Downloads must not wait for each other.
 func (w *waiter) isPaced() bool { return w.Plan != nil && w.sharedWeight() >= minPacedWeight }
 
 func (g *gate) review() {
@@ -249,7 +259,8 @@ func (g *gate) claimIdleLocked(w *waiter, minBytes int64) bool {
 	return w.pass.Dir != nil
 }
 
-// hasOtherUserLocked reports whether an attempt runs that will give up a directory. One that waits here itself will not.
+// hasOtherUserLocked reports whether another running attempt will eventually give up a directory.
+// Attempts that are themselves waiting at the gate don't count.
 func (g *gate) hasOtherUserLocked(w *waiter) bool {
 	for id := range g.users {
 		if id != w.pass.owner && g.indexLocked(id) < 0 {
@@ -264,7 +275,7 @@ func (g *gate) indexLocked(id attemptID) int {
 	return slices.IndexFunc(g.waiting, func(w *waiter) bool { return w.pass.owner == id })
 }
 
-// hasTurnLocked reports whether a further large directory may be filled for a job.
+// hasTurnLocked reports whether a job may start filling another large directory now.
 func (g *gate) hasTurnLocked(job Job) bool {
 	turns, ofJob := 0, 0
 	for _, p := range g.filling {
@@ -291,14 +302,15 @@ func (g *gate) admitLocked(w *waiter, room space) {
 	// An idle directory may have lost files since its last task. w.last is zero for a new one.
 	p.reserved = max(0, w.weight()-w.last.weight)
 	if p.Dir == nil || p.reserved >= minPacedWeight {
-		w.evicted = g.cache.takeForSpace(room.shortfall(p.reserved)) // now, or the next attempt could claim them
+		w.evicted = g.cache.takeForSpace(room.shortfall(p.reserved)) // take them now, or the next attempt could claim them
 	}
 
 	switch {
 	case p.Dir == nil && w.isPaced():
 		p.turn = time.Now()
 	case p.Dir != nil && w.weight()-w.sharedWeight() >= minPacedWeight:
-		// The directory gets new inputs in place of the last task's, or is emptied if the disk is short. Nobody may take that space.
+		// The last task's inputs will be replaced by new ones, or the directory will be emptied if
+		// the disk is short of space. Reserve the whole size, so that nobody else takes that space.
 		p.reserved = w.weight()
 	}
 
@@ -328,7 +340,8 @@ func (g *gate) releaseLocked(job Job) {
 	}
 }
 
-// Filled says that the inputs are on the disk, or that no more will be written. p may be nil, and Filled may be called again.
+// Filled reports to the cache that the inputs have been written, or that no more will be. It may be
+// called more than once, and on a nil Pass.
 func (p *Pass) Filled() {
 	if p == nil {
 		return
@@ -393,8 +406,9 @@ func (g *gate) leaveLocked(id attemptID) {
 	}
 }
 
-// UseAgain notes that a later attempt runs in the directory of p, as a call does in a warm interpreter. Others then wait for its
-// end instead of trying their luck on a full disk. p may be nil.
+// UseAgain records that a later attempt is running in p's directory, as happens when an interpreter
+// stays running between function calls. Other attempts then wait for that attempt to end, instead
+// of being admitted to a full disk. p may be nil.
 func (p *Pass) UseAgain(ctx context.Context, a *tasks.Attempt) {
 	if p == nil {
 		return

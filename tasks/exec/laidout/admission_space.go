@@ -10,8 +10,9 @@ const (
 	// maxTimesPassed is how many later attempts may go ahead of a waiting one before it holds others back.
 	maxTimesPassed = 8
 
-	// maxStandstill is how long attempts wait for the whole reserve of the disk while no task ends. The running tasks may be
-	// waiting for them, so half of the reserve is then enough.
+	// maxStandstill is how long attempts insist on the disk's whole reserve while no task ends. The
+	// running tasks may be waiting for these attempts, so after this time half of the reserve is
+	// enough.
 	maxStandstill = time.Minute
 )
 
@@ -22,10 +23,11 @@ type space struct {
 	reserve  int64 // should stay free for the writes of running tasks
 }
 
-// fits reports whether so many bytes can be written once the caches have given way.
+// fits reports whether the given number of bytes can be written, evicting cache entries if
+// necessary.
 func (s space) fits(bytes int64) bool { return s.shortfall(bytes) <= s.freeable }
 
-// shortfall returns how much must be freed before so many bytes can be written.
+// shortfall returns how many bytes must be freed before the given number can be written.
 func (s space) shortfall(bytes int64) int64 { return max(0, bytes+s.reserve-s.free) }
 
 func (g *gate) measureLocked() (s space) {
@@ -51,8 +53,9 @@ func (g *gate) measureLocked() (s space) {
 	return s
 }
 
-// noteMoveLocked records that a pass has begun or ended, see maxStandstill. Attempts that have gone
-// ahead of the oldest waiting one don't count, because they bring it no closer to its start.
+// noteMoveLocked records that p has begun or ended, which restarts the wait of maxStandstill. It
+// ignores attempts that went ahead of the oldest waiting attempt, because they bring it no closer
+// to starting.
 func (g *gate) noteMoveLocked(p *Pass) {
 	if len(g.waiting) == 0 || p.order <= g.waiting[0].pass.order {
 		g.movedAt = time.Now()

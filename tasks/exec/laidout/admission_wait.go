@@ -34,10 +34,12 @@ var (
 	ErrNoSpace = errors.New("the directory does not fit on the disk")
 )
 
-// Admit waits until an attempt may have its directory. The caller calls Filled when it has written the inputs, and returns or
-// abandons Pass.Dir. The pass ends with the attempt of ctx. It is nil for small inputs, and if c is nil.
+// Admit waits until an attempt may have its directory, and returns a Pass that lasts until the
+// attempt of ctx ends. The caller must call Filled once it has written the inputs, and must return
+// or abandon Pass.Dir. The Pass is nil if the inputs are small or c is nil.
 //
-// The sizes are estimates, so they only delay an attempt. It is admitted anyway if no other has a pass, or if it takes no slot.
+// Sizes are only estimates, so they can delay an attempt but never reject it. An attempt is
+// admitted regardless of space if no other attempt has a pass, or if it uses no slot.
 func (c *Cache) Admit(ctx context.Context, r Request) (*Pass, error) {
 	if c == nil || r.weight() < minWeight {
 		return nil, nil
@@ -68,7 +70,8 @@ func (c *Cache) Admit(ctx context.Context, r Request) (*Pass, error) {
 	return w.pass, nil
 }
 
-// enter puts a request at the end of the line, or at the place that its attempt had before it was postponed.
+// enter adds a request to the end of the queue. An attempt that was postponed gets its earlier
+// place back.
 func (g *gate) enter(r Request) *waiter {
 	w := &waiter{Request: r, admitted: make(chan struct{})}
 	w.sharedWeight = sync.OnceValue(func() int64 { return r.Plan.sharedWeight() })
@@ -95,7 +98,8 @@ func (g *gate) enter(r Request) *waiter {
 	return w
 }
 
-// await returns nil when w is admitted. It tells the attempt's master about a longer wait.
+// await blocks until w is admitted, and then returns nil. If the wait is long, it reports the
+// reason to the attempt's master.
 func (w *waiter) await(ctx context.Context) error {
 	select {
 	case <-w.admitted: // the usual case needs no timer
@@ -141,7 +145,8 @@ func (w *waiter) check() (reason string, isPostponed bool) {
 	return w.reason, w.isPostponed
 }
 
-// awaitWithoutSlots returns ErrPostponed when the gate calls w back, or when ctx ends.
+// awaitWithoutSlots gives up the attempt's slots and waits until the gate calls w back or ctx ends.
+// It always returns ErrPostponed.
 func (w *waiter) awaitWithoutSlots(ctx context.Context) error {
 	w.Attempt.Postpone(&tasks.Postponement{
 		Step:     waitsForSpace,
@@ -157,7 +162,7 @@ func (w *waiter) awaitWithoutSlots(ctx context.Context) error {
 	return ErrPostponed
 }
 
-// withdraw takes w out of the line, and reports whether it was still there.
+// withdraw removes w from the queue, and reports whether it was still waiting.
 func (g *gate) withdraw(w *waiter) (wasWaiting bool) {
 	g.mu.Lock()
 	defer g.unlock()

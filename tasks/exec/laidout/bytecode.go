@@ -13,12 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// With Job.KeepsBytecode, the modules that Python has compiled in an environment stay for the next task. They are entries
-// that no plan has, and go with the directory above them.
+// With Job.KeepsBytecode, the modules that Python has compiled inside a virtual or conda
+// environment are kept for the next task. They aren't part of any plan, and are removed along with
+// their parent directory.
 //
-// Python usually accepts such a file if its source has the same size, and the same time in seconds. That misses some edits.
-// So each file that stays asks for a check of the source's hash (PEP 552). The first such check fails, because the header has
-// no hash yet. Python then compiles the module once more, and stores the hash.
+// Python usually accepts a compiled module if its source has the same size and the same time in
+// seconds, which misses some edits. So the header of each kept file is changed to ask for a check
+// of the source's hash (PEP 552). The first check fails, because the header contains no hash yet.
+// Python then compiles the module once more, and stores the hash.
 
 // The header of a compiled module has a magic number, flags, and eight bytes about the source.
 const (
@@ -31,7 +33,8 @@ const (
 
 var errNoBytecode = errors.New("not a compiled module that Python checks")
 
-// mayBeBytecode reports whether a change is a new __pycache__ in an environment, or a written module in one.
+// mayBeBytecode reports whether a change may be bytecode to keep: a new __pycache__ directory, or a
+// .pyc file written in one, inside a Python environment.
 func (e *editor) mayBeBytecode(c changes.Change) bool {
 	if !e.keepsBytecode || e.plan.entry(c.Name) != nil {
 		return false
@@ -47,7 +50,8 @@ func isModuleName(name string) bool {
 	return strings.HasSuffix(name, ".pyc") && isCacheName(parentOf(name))
 }
 
-// isInEnvironment reports whether a name is below a virtual environment, or one of conda.
+// isInEnvironment reports whether name is inside a Python virtual environment or a conda
+// environment.
 func (e *editor) isInEnvironment(name string) bool {
 	for dir := parentOf(name); dir != "."; dir = parentOf(dir) {
 		if !e.Lacks(dir+"/pyvenv.cfg") || !e.Lacks(dir+"/conda-meta") {
@@ -57,7 +61,8 @@ func (e *editor) isInEnvironment(name string) bool {
 	return false
 }
 
-// keepBytecode adopts or removes the entries of mayBeBytecode. It returns the files that need a new record.
+// keepBytecode keeps the valid bytecode among names, which mayBeBytecode selected, and removes the
+// rest. It returns the files whose state must be recorded again.
 func (e *editor) keepBytecode(names []string) (files []string, _ error) {
 	unwanted := map[string]bool{}
 
@@ -93,7 +98,7 @@ func (e *editor) keepBytecode(names []string) (files []string, _ error) {
 	return files, e.remove(unwanted, nil)
 }
 
-// adoptCache adopts a directory, and returns its entries.
+// adoptCache records a __pycache__ directory as one to keep, and returns the names inside it.
 func (e *editor) adoptCache(name string, info fs.FileInfo) (inside []string, _ error) {
 	e.adopt(&Entry{Name: name, Mode: fs.ModeDir | info.Mode().Perm() | 0o700, ModTime: info.ModTime()})
 	if err := e.openDir(name); err != nil {
@@ -113,7 +118,8 @@ func (e *editor) adoptCache(name string, info fs.FileInfo) (inside []string, _ e
 	return inside, err
 }
 
-// adoptModule rejects a file with further names, which the new header would change too.
+// adoptModule records a compiled module as one to keep, and makes Python check it by hash. It
+// rejects a file that has other hard links, because the new header would affect them too.
 func (e *editor) adoptModule(name string, info fs.FileInfo) error {
 	if !isModuleName(name) || !info.Mode().IsRegular() || changes.HasFurtherNames(info) {
 		return errNoBytecode
@@ -153,5 +159,5 @@ func requireHashCheck(f *os.File) error {
 		_, err := f.WriteAt([]byte{checksHash}, flagsOffset)
 		return err
 	}
-	return errNoBytecode // it is never checked, or older than Python 3.7
+	return errNoBytecode // Python never checks this module, or it predates Python 3.7
 }

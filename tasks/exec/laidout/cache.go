@@ -18,47 +18,52 @@ import (
 )
 
 const (
-	// minWeight is that of the smallest inputs that are kept. Writing fewer costs no more than checking them.
+	// minWeight is the size below which inputs aren't cached, because writing them again costs no
+	// more than checking them.
 	minWeight = 48 << 10
 
-	// A list stops taking directories when so many more of its tasks have found them useless than useful.
+	// A job stops reusing directories once its tasks have found them useless maxMisses times more
+	// often than useful. The counts are reset when there are more than maxTallies jobs.
 	maxMisses  = 4
 	maxTallies = 1024
 
-	// These limit the memory for the records of the directories that no list holds.
+	// These limit the memory used for the records of directories that no job is holding.
 	maxUnusedDirs    = 64
 	maxUnusedEntries = 500_000
 
-	// recheckTime is how long a scan holds for the next task of the same list.
+	// recheckTime is how long a scan of a directory stays valid for the next task of the same job.
 	recheckTime = time.Second
 
-	// A directory below MinWatchedEntries is watched for the rest of a list, once the tasks of that list have scanned
-	// maxScannedEntries. One below minLateWatchedEntries never is, because its scan is as cheap as its events.
+	// A directory with fewer than MinWatchedEntries entries is scanned at first, and watched for
+	// the rest of a job once that job's tasks have scanned maxScannedEntries entries. A directory
+	// with fewer than minLateWatchedEntries is never watched, because scanning it is as cheap as
+	// reading its events.
 	maxScannedEntries     = 1024
 	minLateWatchedEntries = 48
 )
 
-// MinWatchedEntries is the size of the smallest directory that the kernel watches from the start. Scanning fewer costs less than
-// ending a watch. Only tests change it.
+// MinWatchedEntries is the number of entries from which a directory is watched by the kernel right
+// away. Scanning a smaller directory costs less than ending a watch. Only tests change it.
 var MinWatchedEntries = 256
 
 // Config configures a Cache.
 type Config struct {
-	// Dir is made for the idle directories. It is on the disk of the work directories, and its owner removes it.
+	// Dir is where idle directories are stored. It must be on the same disk as the work
+	// directories. The Cache creates it, and the caller removes it.
 	Dir    string
-	User   *process.User  // of all tasks; nil: the agent's own
+	User   *process.User  // the user that all tasks run as, or nil for the agent's user
 	Budget *budget.Budget // may be nil
 
-	// Remove removes an entry with all below it, whatever their modes.
+	// Remove removes an entry and everything below it, regardless of their permissions.
 	Remove func(root *os.Root, name string) error
 }
 
-// Job says whom a directory serves.
+// Job identifies the tasks that may reuse a directory.
 type Job struct {
 	Master, Owner string
-	Setup         string // the path of a setup or a project, of which each slot has its own; may be empty
+	Setup         string // path of a setup or project, which differs for each slot; may be empty
 	Run           tasks.ID
-	KeepsBytecode bool // see bytecode.go; the task must return no __pycache__
+	KeepsBytecode bool // keep Python's compiled modules; the task must not return any __pycache__
 }
 
 func (j Job) differsOnlyInRun(other Job) bool {
@@ -66,7 +71,7 @@ func (j Job) differsOnlyInRun(other Job) bool {
 	return j == other
 }
 
-// Cache has the laid-out directories of a worker. It is safe for concurrent use.
+// Cache stores a worker's reusable work directories. It is safe for concurrent use.
 type Cache struct {
 	cfg         Config        // constant
 	trustsTimes func() bool   // constant
@@ -76,16 +81,16 @@ type Cache struct {
 	watchProcesses func(dir string) survivorSearch
 
 	gate        gate
-	cannotClone atomic.Bool // see originals
+	cannotClone atomic.Bool // set once the file system has refused to clone a file
 
 	lists shared[List]
 	bases shared[Plan]
 
 	// mu guards the fields below, and the idle directories. It is not held over I/O.
 	mu         sync.Mutex
-	dirs       []*Dir      // the last one that was returned comes last
-	holds      map[Job]int // a list keeps its directories in use between its tasks
-	misses     map[Job]int // see maxMisses
+	dirs       []*Dir      // the most recently returned directory is last
+	holds      map[Job]int // jobs that keep their directories from being evicted between tasks
+	misses     map[Job]int // compared with maxMisses
 	lastNumber int
 }
 
@@ -101,7 +106,7 @@ type usage struct {
 
 func (u *usage) isIdleWith(minBytes int64) bool { return u.isIdle && u.weight >= minBytes }
 
-// New returns a Cache under its budget. It makes nothing on disk.
+// New returns a Cache and registers it with cfg.Budget. It creates nothing on disk.
 func New(cfg Config) *Cache {
 	c := &Cache{cfg: cfg, holds: map[Job]int{}, misses: map[Job]int{}}
 	c.trustsTimes = sync.OnceValue(func() bool { return changes.TimesShowWrites(filepath.Dir(cfg.Dir)) })
@@ -156,7 +161,8 @@ func (c *Cache) prepare(d *Dir, last usage, job Job, plan *Plan) {
 		return
 	}
 
-	// The attempt fetches its own contents in any case. A disk without room for both needs the space of the directory for that.
+	// The attempt downloads its own inputs in any case. If the disk can't fit them next to the old
+	// files, empty the directory to make space.
 	if !c.cfg.Budget.CanFree(min(last.weight, plan.weight-plan.sharedWeight())) {
 		d.noteFallback(fallback.DirNoSpace, nil)
 		d.reset()
@@ -184,8 +190,9 @@ func newUsage(job Job, plan *Plan) usage {
 	return usage{job: job, label: plan.label(), weight: plan.weight, takenAt: time.Now()}
 }
 
-// claimIdle takes an idle directory for a plan, and also returns its last use. It returns nil if there is none. Directories of other
-// runs are compared with the plan only if they were returned since a time. Directories smaller than minBytes are ignored.
+// claimIdle takes an idle directory for a plan, and also returns its previous use. It returns nil
+// if there is none. It ignores directories smaller than minBytes, and directories of other runs
+// that were returned before since.
 func (c *Cache) claimIdle(job Job, plan *Plan, since time.Time, minBytes int64) (d *Dir, last usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -211,7 +218,8 @@ func (c *Cache) addDir(job Job, plan *Plan) *Dir {
 	return d
 }
 
-// takeForSpace takes idle directories with at least the given size out of use, the oldest first. The caller drops them.
+// takeForSpace claims idle directories, oldest first, until their total size reaches bytes. The
+// caller must drop them.
 func (c *Cache) takeForSpace(bytes int64) (taken []*Dir) {
 	if bytes <= 0 {
 		return nil
@@ -230,7 +238,8 @@ func (c *Cache) takeForSpace(bytes int64) (taken []*Dir) {
 	return taken
 }
 
-// heldIdleBytes returns the size of the idle directories that lists hold. They give way on a full disk, as unused ones do.
+// heldIdleBytes returns the total size of the idle directories that jobs are holding between tasks.
+// On a full disk, they are evicted just like unused ones.
 func (c *Cache) heldIdleBytes() (bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -252,8 +261,9 @@ func (c *Cache) ofRunLocked(job Job, minBytes int64) *Dir {
 	return nil
 }
 
-// similarLocked returns an idle directory of the same owner, of which the plan has at least half of the names by weight. That
-// is an earlier version of its inputs.
+// similarLocked returns an idle directory from another run of the same owner that seems to contain
+// an earlier version of the plan's inputs: at least half of its entries, by weight, have names that
+// are in the plan. It returns nil if there is none.
 func (c *Cache) similarLocked(job Job, plan *Plan, since time.Time, minBytes int64) *Dir {
 	for _, d := range slices.Backward(c.dirs) {
 		if !d.use.isIdleWith(minBytes) || !d.use.job.differsOnlyInRun(job) || d.use.returnedAt.Before(since) {
@@ -285,9 +295,11 @@ func (c *Cache) tallyLocked(job Job, isUseful bool) {
 	}
 }
 
-// addIdle makes a repaired directory available. ctx is that of its attempt.
+// addIdle makes a repaired directory available for reuse. ctx is the context of the attempt that
+// returned it.
 func (c *Cache) addIdle(ctx context.Context, d *Dir) {
-	// Under the lock of the gate, a waiting attempt sees the directory as one that it can use, before any sees it as free space.
+	// Hold the gate's lock, so that a waiting attempt gets the chance to reuse the directory before
+	// any attempt treats it as free space.
 	c.gate.mu.Lock()
 	job := c.markIdle(d)
 	c.gate.reviewLocked()
@@ -319,7 +331,8 @@ func (c *Cache) forgetLocked(d *Dir) {
 	c.dirs = slices.DeleteFunc(c.dirs, func(other *Dir) bool { return other == d })
 }
 
-// Close ends the watches of the idle directories. No attempt may run any more. c may be nil.
+// Close stops watching the idle directories. Call it only after all attempts have ended. c may be
+// nil.
 func (c *Cache) Close() {
 	if c == nil {
 		return

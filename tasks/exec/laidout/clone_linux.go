@@ -11,7 +11,7 @@ import (
 // cloneFile makes an empty file share the blocks of another. Only tests replace it.
 var cloneFile = func(to, from *os.File) error { return unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) }
 
-// cloneWritten is cloneFile for a source that is open only for writing.
+// cloneWritten clones a file that is open only for writing, by reopening it for reading.
 func cloneWritten(to, written *os.File) error {
 	from, err := os.Open(fmt.Sprint("/proc/self/fd/", written.Fd()))
 	if err != nil {

@@ -19,36 +19,38 @@ var (
 	errReplaced = errors.New("the task has replaced the directory")
 )
 
-// Dir is a laid-out directory. From Admit until Return or Abandon it belongs to one goroutine.
+// Dir is a reusable work directory, together with a record of its entries. From Admit until Return
+// or Abandon, only one goroutine may use it.
 type Dir struct {
 	cache *Cache // constant
-	name  string // constant; in the directory of the cache
+	name  string // constant; its name inside Config.Dir
 	use   usage  // guarded by Cache.mu
 
 	keepsBytecode  bool  // constant
-	bytecodeWeight int64 // the part of weight that no plan has
+	bytecodeWeight int64 // the part of weight that is kept bytecode, which no plan includes
 
-	path     string // where it is now; empty: it is not made yet
+	path     string // where it is now, or "" if it doesn't exist yet
 	plan     *Plan
 	has      map[string]*Entry  // the entries on the disk
-	weight   int64              // of has
-	pending  map[string]bool    // includes each name for which has and the plan differ
-	missing  map[*List][]*Entry // of Missing; nil until its first call after MoveTo
-	opened   map[string]bool    // the directories that lack their mode, time and owner
+	weight   int64              // total weight of the entries in has
+	pending  map[string]bool    // includes every name for which has and the plan differ
+	missing  map[*List][]*Entry // cached by Missing; nil until its first call after MoveTo
+	opened   map[string]bool    // directories whose mode, time and owner still have to be set
 	snapshot *changes.Snapshot
-	traces   []string // that repair has found
-	scanned  int      // entries, see maxScannedEntries
+	traces   []string // names that the task wrote, as found by repair
+	scanned  int      // entries scanned so far, compared with maxScannedEntries
 	isSealed bool
 
 	findSurvivors survivorSearch // set at the start of the task
 }
 
-// survivorSearch examines the processes that have started since a task did. isUsed means that one of
-// them uses the task's directory, which is now at dir. isUnknown means that one of them might.
+// survivorSearch examines the processes that have started since a task began. isUsed means that one
+// of them is using the task's directory, which is now at dir. isUnknown means that one of them
+// might be.
 type survivorSearch func(dir string, user *process.User) (isUsed, isUnknown bool)
 
-// MoveTo gives the directory the path of its attempt. If it reports false, the caller makes an empty directory there, and Lacks
-// is true for all entries.
+// MoveTo moves the directory to the path at which its attempt runs. If it returns false, the caller
+// must create an empty directory there, and Lacks is true for all entries.
 func (d *Dir) MoveTo(path string) (moved bool) {
 	if d.path == d.idlePath() {
 		err := os.Rename(d.path, path)
@@ -90,7 +92,7 @@ func (d *Dir) reset() {
 	}
 }
 
-// addPending notes those of some entries for which the disk and the plan differ.
+// addPending marks as pending each of the given entries for which the disk and the plan differ.
 func (d *Dir) addPending(entries iter.Seq[*Entry]) {
 	for e := range entries {
 		if d.has[e.Name] != d.plan.entry(e.Name) {
@@ -99,7 +101,7 @@ func (d *Dir) addPending(entries iter.Seq[*Entry]) {
 	}
 }
 
-// set records an entry on the disk, or its absence for nil.
+// set records that e is on the disk under name. A nil e records that the name is absent.
 func (d *Dir) set(name string, e *Entry) {
 	if had := d.has[name]; had != nil {
 		d.addWeight(had, -had.weight())
@@ -125,7 +127,8 @@ func (d *Dir) Lacks(name string) bool { return d.has[name] == nil }
 // HasFile reports whether a regular file was laid out under a name.
 func (d *Dir) HasFile(name string) bool { return !d.Lacks(name) && d.has[name].Mode.IsRegular() }
 
-// Missing returns the places and the size of the entries of a list that the caller must write.
+// Missing returns the entries of list that the caller must write, as their positions in the packed
+// tree, and their total size.
 func (d *Dir) Missing(list *List) (extents []tree.Extent, bytes int64) {
 	if d.missing == nil {
 		d.missing = map[*List][]*Entry{}
@@ -147,14 +150,15 @@ func (d *Dir) Missing(list *List) (extents []tree.Extent, bytes int64) {
 // HasTimesAfter reports whether an entry of the plan was modified after t.
 func (d *Dir) HasTimesAfter(t time.Time) bool { return d.plan.newest.After(t) }
 
-// Seal completes the directory when the caller has written the missing entries. No program may run in it before.
+// Seal finishes the directory and records its state. Call it after writing the missing entries, and
+// before any program runs in the directory.
 func (d *Dir) Seal() error {
 	if d.snapshot.Len() == 0 && len(d.pending) >= MinWatchedEntries {
 		d.snapshot.Watch(d.path)
 	}
 
 	err := d.edit(func(e *editor) error { return e.complete() })
-	if errors.Is(err, errUnrecorded) { // it still serves this attempt
+	if errors.Is(err, errUnrecorded) { // the directory can't be reused, but this attempt can still run in it
 		return nil
 	}
 
@@ -163,7 +167,8 @@ func (d *Dir) Seal() error {
 	return err
 }
 
-// Snapshot returns the state at Seal, for comparisons before Return. It is nil unless it has all entries.
+// Snapshot returns the state that Seal recorded, so that the caller can look for changes before
+// calling Return. It returns nil if the record doesn't cover all entries.
 func (d *Dir) Snapshot() *changes.Snapshot {
 	if !d.isSealed || d.snapshot.Len() < len(d.has) {
 		return nil
@@ -171,8 +176,9 @@ func (d *Dir) Snapshot() *changes.Snapshot {
 	return d.snapshot
 }
 
-// Return takes the directory from its attempt, whose programs have ended. Afterwards the caller removes whatever is at its path.
-// It returns the sorted names of the files and new directories that the programs have written.
+// Return gives the directory back to the cache once the attempt's programs have ended. Afterwards,
+// the caller must remove whatever is left at the attempt's path. It returns the sorted names of the
+// files and new directories that the programs wrote.
 func (d *Dir) Return(ctx context.Context) (traces []string) {
 	d.traces = nil
 	err := d.reclaim()
@@ -189,7 +195,7 @@ func (d *Dir) Return(ctx context.Context) (traces []string) {
 	return traces
 }
 
-// reclaim moves the directory to the cache, and removes the traces of its task.
+// reclaim moves the directory into the cache, and removes what its task changed.
 func (d *Dir) reclaim() error {
 	if !d.isSealed {
 		return errUnrecorded
@@ -222,7 +228,8 @@ func (d *Dir) moveToCache() error {
 	return nil
 }
 
-// Abandon leaves the directory to its attempt.
+// Abandon removes the directory from the cache's records. Its files stay where they are, for the
+// attempt to remove.
 func (d *Dir) Abandon() { d.drop(fallback.DirAbandoned, nil) }
 
 func (d *Dir) drop(why fallback.Reason, err error) {
@@ -233,7 +240,8 @@ func (d *Dir) drop(why fallback.Reason, err error) {
 	d.cache.forget(d)
 }
 
-// isUsefulFor reports whether the entries that would serve a plan have minWeight.
+// isUsefulFor reports whether at least minWeight of the directory's entries could be reused for the
+// plan p.
 func (d *Dir) isUsefulFor(p *Plan) bool {
 	var weight int64
 	for name, e := range d.has {

@@ -1,44 +1,56 @@
-// Package laidout keeps work directories with their inputs, so that the next task needs only the difference. It is not part of the
-// stable API.
+// Package laidout caches work directories with their inputs in place ("laid out"), so that the next
+// task only has to write what differs. It is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 //
-// A Plan lists what an attempt must find. This package removes what does not belong there, and the caller writes what is missing:
+// A Plan lists the entries that an attempt expects to find in its directory. This package removes
+// whatever doesn't belong there, and the caller writes what is missing. In outline:
 //
-//	pass, err := cache.Admit(ctx, request) // waits for an idle directory, or for room for a new one
-//	d := pass.Dir              // without the entries that differ from the plan
-//	d.MoveTo(path)             // the attempt has a path of its own
-//	d.Lacks(name)              // the caller writes these entries
-//	d.Seal()                   // sets the modes, times and owners of directories, and records the state
-//	d.Return(ctx)              // after the task: removes what package changes finds
+//	// Wait for an idle directory, or for disk space for a new one.
+//	pass, err := cache.Admit(ctx, request)
+//	d := pass.Dir  // entries that differ from the plan have been removed
+//	d.MoveTo(path) // moves the directory to the attempt's own path
+//	d.Lacks(name)  // tells the caller which entries to write
+//	d.Seal()       // sets the modes, times and owners of directories, and records the state
+//	d.Return(ctx)  // after the task: removes what the task changed
 //
-// So the same steps repair a directory after a task, and bring it to the next version of its inputs. Only the compiled
-// modules of a Python environment can stay, see bytecode.go.
+// The same steps repair a directory after a task and update it to the next version of its inputs.
+// Of the files that a task creates, only the compiled modules of a Python environment can stay
+// (bytecode.go).
 //
-// A task pays for what it touches. The entries that tasks share are planned once (Plan.SetBase), and each step visits only the
-// names that differ (Dir.pending). On Linux, the kernel reports what a task has touched, see package changes.
+// The cost of a task depends on what it touches. Entries that tasks share are planned once
+// (Plan.SetBase), and each step visits only the names that differ (Dir.pending). On Linux, the
+// kernel reports what a task has touched, through package changes.
 //
-// A directory serves one owner. After any doubt it is removed, such as after an error, or if a process may still use it. The
-// records are only in memory, and the directories lie among the other work directories. So no later agent uses them.
+// A directory serves only one job owner. It is removed whenever its state is in doubt, for example
+// after an error or if a process may still be using it. The records are kept only in memory, and
+// the directories are stored among the other work directories, so a restarted agent never reuses
+// them.
 //
 // # Many slots
 //
-// Each running task needs its own copy of its files. A task waits for one (admission*.go) rather than fill the disk, and only a few
-// large copies are made at a time. So the first task starts early, and later ones mostly get the directory of a task that has just
-// ended. Where the file system can clone files, the copies share their blocks (originals.go).
+// Each running task needs its own copy of its files. A task waits for a copy (admission*.go) rather
+// than fill the disk, and only a few large copies are made at a time. So the first task starts
+// early, and later ones mostly get the directory of a task that has just ended. Where the file
+// system can clone files, the copies share their blocks (originals.go).
 //
 // # When inputs are written again
 //
-// A directory is reused only through the same master, and while the disk has space for another copy. It is removed after a
-// task that was stopped or killed. Inputs are written for each task if they lie on top of an overlay or a new clone, and on
-// the BSDs. An interpreter that stays running between calls keeps its own directory.
+// A directory is reused only for tasks from the same master, and only while the disk has space for
+// another copy. It is removed after a task that was stopped or killed. Inputs are written afresh
+// for each task if they go on top of an overlay or a new clone, and on the BSDs. An interpreter
+// that keeps running between calls keeps its own directory.
 //
-// After each task, the worker examines the processes that have started meanwhile. To renew a directory, it moves all files
-// to new directories, which cuts such a process off.
+// After each task, the worker examines the processes that started while the task ran, and may
+// remove or renew the directory. Renewing moves all the files into new directories, so that such a
+// process can no longer reach them.
 //
-//   - On Linux, the directory is removed if a new process uses it. A process of another running task is examined only if it
-//     was working in the directory when a search first met it. So busy slots add no cost, see package proctable.
-//   - It is renewed if a new process does not show its open files, and has the task's user, descends from a process of that
-//     user, or has detached itself, like a daemon that sudo has started.
-//   - With hidepid, it is also renewed if the worker cannot tell which process ids are new. That happens with subset=pid,
-//     and if the host has used half of kernel.pid_max during the task.
-//   - On macOS, it is removed if a new child of process 1 has the task's user.
+//   - On Linux, the directory is removed if a new process is using it. A process of another running
+//     task is examined only if it was working in the directory when a search first encountered it,
+//     so busy slots add no cost (package proctable).
+//   - The directory is renewed if the open files of a new process can't be inspected, and that
+//     process runs as the task's user, descends from a process of that user, or has detached
+//     itself, like a daemon started by sudo.
+//   - With hidepid, it is also renewed if the worker can't tell which process ids are new. That
+//     happens with subset=pid, or if the host used half of kernel.pid_max during the task.
+//   - On macOS, it is removed if a new child of process 1 runs as the task's user.
 package laidout

@@ -19,7 +19,7 @@ var (
 	errUnrecorded = errors.New("the state of the directory cannot be recorded")
 )
 
-// editor changes the files of a Dir, and keeps its records true.
+// editor changes the files of a Dir, and keeps the Dir's records up to date.
 type editor struct {
 	*Dir
 	root *os.Root
@@ -35,14 +35,15 @@ func (d *Dir) edit(do func(*editor) error) error {
 	return do(&editor{d, root})
 }
 
-// repair removes all that differs from the records, except for the bytecode that stays.
+// repair removes every entry that differs from the records, except for bytecode that is kept.
 func (e *editor) repair() error {
 	found, err := e.snapshot.Compare(e.root)
 	if err != nil {
 		return err
 	}
 
-	// Only names from the disk are removed. If it ignores case, an absent name may lead to another entry.
+	// Remove only names that were found on the disk. On a case-insensitive file system, an absent
+	// name may refer to another entry.
 	present, absent := map[string]bool{}, map[string]bool{}
 	var bytecode []string
 	for _, c := range found {
@@ -81,7 +82,8 @@ func (e *editor) repair() error {
 	return e.closeDirs(kept)
 }
 
-// watchIfScannedOften spares the further tasks of a long list the scans of a small directory. A task in a project needs two.
+// watchIfScannedOften starts watching a small directory once the tasks of one job have scanned it
+// often, which saves the job's remaining tasks the scans. A task in a project needs two scans.
 func (e *editor) watchIfScannedOften(isSameList bool) {
 	entries := e.snapshot.Len()
 	if !isSameList || entries < minLateWatchedEntries || entries >= MinWatchedEntries {
@@ -96,7 +98,7 @@ func (e *editor) watchIfScannedOften(isSameList bool) {
 	}
 }
 
-// noteTrace adds a change to the traces if it is more than one of the mode or the links.
+// noteTrace adds a changed name to e.traces, unless only its mode or its hard links have changed.
 func (e *editor) noteTrace(c changes.Change) {
 	had := e.has[c.Name]
 	isWritten := had == nil || c.Kind == changes.Changed && had.Mode.IsRegular() && e.snapshot.IsWritten(e.root, c.Name)
@@ -105,7 +107,8 @@ func (e *editor) noteTrace(c changes.Change) {
 	}
 }
 
-// prepare removes the entries that do not serve the plan, and opens the directories of the missing ones.
+// prepare removes the entries that can't be reused for the plan, and makes the parent directories
+// of missing entries writable.
 func (e *editor) prepare(previous *Plan) error {
 	if previous.base == e.plan.base {
 		e.addPending(maps.Values(previous.entries))
@@ -131,7 +134,7 @@ func (e *editor) prepare(previous *Plan) error {
 	return e.openDir(".")
 }
 
-// unwanted returns the entries that do not serve the plan.
+// unwanted returns the names of the entries that can't be reused for the plan.
 func (e *editor) unwanted() map[string]bool {
 	unwanted := map[string]bool{}
 	needsLinked := false
@@ -154,7 +157,8 @@ func (e *editor) unwanted() map[string]bool {
 	return unwanted
 }
 
-// addLinked adds all files with several names. The names of a file can only be written together.
+// addLinked adds every hard-linked file to names, because all the names of such a file have to be
+// written together.
 func (e *editor) addLinked(names map[string]bool) {
 	for name, entry := range e.has {
 		if entry.Linked {
@@ -163,7 +167,8 @@ func (e *editor) addLinked(names map[string]bool) {
 	}
 }
 
-// remove removes the present entries with all below them. It forgets these and the absent ones.
+// remove deletes the entries in present from the disk, with everything below them. It drops the
+// entries in both present and absent from the records.
 func (e *editor) remove(present, absent map[string]bool) error {
 	if len(present)+len(absent) == 0 {
 		return nil
@@ -212,7 +217,7 @@ func (e *editor) forget(name string) {
 	e.snapshot.Forget(name)
 }
 
-// isWithin reports whether a set has a name, or a directory above it.
+// isWithin reports whether set contains name or one of its parent directories.
 func isWithin(name string, set map[string]bool) bool {
 	for ; name != "."; name = parentOf(name) {
 		if set[name] {
@@ -237,14 +242,15 @@ func (e *editor) openDir(name string) error {
 	return e.root.Chmod(name, 0o700)
 }
 
-// complete adopts the entries that the caller has written, and gives the others the times and modes of the plan.
+// complete records the entries that the caller has written, and gives the reused entries the times
+// and modes of the plan.
 func (e *editor) complete() error {
 	now, err := changes.Now(e.root)
 	if err != nil {
 		return err
 	}
 
-	var files []string // that need a new record
+	var files []string // files whose state must be recorded again
 	var written []string
 	for name := range e.pending {
 		had, wanted := e.has[name], e.plan.entry(name)
@@ -278,7 +284,8 @@ func (e *editor) complete() error {
 	return e.closeDirs(files)
 }
 
-// closeDirs gives the opened directories their modes, times and owner. Then it records them and some files.
+// closeDirs restores the modes, times and owner of the directories that openDir opened. It then
+// records the state of those directories and of the given files.
 func (e *editor) closeDirs(files []string) error {
 	if len(e.opened)+len(files) == 0 {
 		return nil
@@ -288,7 +295,8 @@ func (e *editor) closeDirs(files []string) error {
 		return err
 	}
 
-	// A directory comes after those in it, so the task's user gets it when all below is complete.
+	// Deepest first, so that the task's user gets a directory only when everything below it is
+	// complete.
 	dirs := slices.SortedFunc(maps.Keys(e.opened), func(a, b string) int { return depthOf(b) - depthOf(a) })
 	clear(e.opened)
 	for _, name := range dirs {
@@ -302,7 +310,7 @@ func (e *editor) closeDirs(files []string) error {
 		return errUnrecorded
 	}
 	for _, name := range files {
-		if e.snapshot.IsLinked(name) && !e.has[name].Linked { // a full store has only lent it
+		if e.snapshot.IsLinked(name) && !e.has[name].Linked { // a full store has lent the file as a hard link, so it can't be kept
 			e.snapshot.Forget(name)
 		}
 	}

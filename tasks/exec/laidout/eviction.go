@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// release ends one hold of a list. After the last one, its directories must fit into the limits.
+// release ends one of a job's holds on its directories. After the last one, the directories become
+// unused, and any that exceed the cache's limits are removed.
 func (c *Cache) release(job Job) {
 	c.mu.Lock()
 	c.holds[job]--
@@ -31,7 +32,9 @@ func (c *Cache) release(job Job) {
 	c.cfg.Budget.Trim()
 }
 
-// detachSmallLocked ends the watches that only a list has justified, because a worker can watch few directories.
+// detachSmallLocked stops watching a job's small directories, which were worth watching only while
+// the job ran, because a worker can watch only a few directories. The caller must call the returned
+// functions.
 func (c *Cache) detachSmallLocked(job Job) (releases []func()) {
 	for _, d := range c.dirs {
 		if d.use.isIdle && d.use.job == job && len(d.has) < MinWatchedEntries {
@@ -41,7 +44,8 @@ func (c *Cache) detachSmallLocked(job Job) (releases []func()) {
 	return releases
 }
 
-// surplusLocked names the unused directories that are of no use, and the oldest ones beyond the limits.
+// surplusLocked returns the names of the unused directories to remove: the ones that aren't worth
+// keeping, and the oldest ones beyond the limits.
 func (c *Cache) surplusLocked() (names []string) {
 	dirs, entries := 0, 0
 	for _, d := range slices.Backward(c.dirs) {
@@ -65,8 +69,8 @@ func (c *Cache) isUselessLocked(d *Dir) bool {
 
 func (c *Cache) isUnusedLocked(d *Dir) bool { return d.use.isIdle && c.holds[d.use.job] == 0 }
 
-// Entries implements budget.Cache. The last use of a directory is the start of its attempt. So it gives way before the contents
-// from which it can be made again.
+// Entries implements budget.Cache. It reports the start of a directory's last attempt as its last
+// use, so that the directory is evicted before the contents from which it can be rebuilt.
 func (c *Cache) Entries() (entries []budget.Entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,7 +81,7 @@ func (c *Cache) Entries() (entries []budget.Entry) {
 			Key:     d.name,
 			Label:   d.use.label,
 			Bytes:   d.use.weight,
-			LastUse: d.use.takenAt.Add(-time.Nanosecond), // also if the clock has not ticked since
+			LastUse: d.use.takenAt.Add(-time.Nanosecond), // earlier even if the clock hasn't ticked since
 			InUse:   !c.isUnusedLocked(d),
 		})
 	}
@@ -118,7 +122,8 @@ func (c *Cache) Remove(name string) (freed int64) {
 	return d.use.weight
 }
 
-// removeFiles ignores errors, because the rest is removed with Config.Dir.
+// removeFiles deletes an idle directory from the disk. It ignores errors, because anything left is
+// removed along with Config.Dir.
 func (c *Cache) removeFiles(d *Dir) {
 	root, err := os.OpenRoot(c.cfg.Dir)
 	if err != nil {

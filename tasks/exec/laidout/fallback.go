@@ -2,7 +2,8 @@ package laidout
 
 import "github.com/scagent/scagent/tasks/observe/fallback"
 
-// SetFallbacks makes the cache say why inputs are written again. It must be called before the cache is used.
+// SetFallbacks sets the log in which the cache records why inputs had to be written again. It must
+// be called before the cache is used.
 func (c *Cache) SetFallbacks(l *fallback.Log) { c.fallbacks = l }
 
 // NoteNoPlan reports that a task gets a new directory, because its inputs could not be planned.
@@ -10,7 +11,8 @@ func (c *Cache) NoteNoPlan(job Job, err error) {
 	c.fallbacks.Note(fallback.DirNoPlan, err, "run", job.Run)
 }
 
-// noteFallback needs no lock, because only the owner of a directory changes its use.
+// noteFallback logs why a directory couldn't be reused. It needs no lock, because only the
+// goroutine that owns a directory changes d.use.
 func (d *Dir) noteFallback(why fallback.Reason, err error) {
 	d.cache.fallbacks.Note(why, err, "run", d.use.job.Run, "bytes", d.use.weight)
 }

@@ -15,16 +15,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// List has the entries of a tree or of a prepared directory. It is constant, so plans share it.
+// List contains the entries of a packed tree or of a prepared directory. It never changes, so plans
+// can share it.
 type List struct {
 	Entries []Entry
-	Apart   []Entry // files of a tree whose contents are not in it
+	Apart   []Entry // files that the tree lists without including their contents
 }
 
 // seed is secret, so nobody can make different contents with the same sum.
 var seed = maphash.MakeSeed()
 
-// ContentOf returns Entry.Content for the content of a task.
+// ContentOf returns the Entry.Content value for a file with the content c.
 func ContentOf(c *tasks.Content) uint64 {
 	if c.Blob == "" {
 		return maphash.Bytes(seed, c.Inline)
@@ -34,10 +35,11 @@ func ContentOf(c *tasks.Content) uint64 {
 
 func sumOf(parts ...any) uint64 { return maphash.String(seed, fmt.Sprintf("%#v", parts)) }
 
-// ListTree reads a tree that is unpacked below sub. source identifies the tree.
+// ListTree reads a packed tree and lists its entries as if it were unpacked below sub. source
+// identifies the tree.
 func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub string) (*List, error) {
 	list := &List{}
-	links := map[string][]string{} // the further names of files
+	links := map[string][]string{} // the other names of each hard-linked file
 	linkExtents := map[string]tree.Extent{}
 	buffer := make([]byte, min(source.Len()+1, 64<<10))
 
@@ -84,7 +86,7 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 	return nil, context.Cause(ctx)
 }
 
-// addLinks adds the further names of files.
+// addLinks adds an entry for each additional name of a hard-linked file.
 func (l *List) addLinks(links map[string][]string, extents map[string]tree.Extent) error {
 	var further []Entry
 	for _, entries := range [][]Entry{l.Entries, l.Apart} {
@@ -115,7 +117,9 @@ func (l *List) addLinks(links map[string][]string, extents map[string]tree.Exten
 	return nil
 }
 
-// ListDir lists prepared files without reading them. version must change with their contents. isCopied selects the files.
+// ListDir lists the prepared files in dir without reading their contents. version must change
+// whenever those contents do. Directories and symbolic links are always listed, and other files
+// only if isCopied accepts them.
 func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo) bool) (*List, error) {
 	list := &List{}
 	firstNames := tree.Links{}
@@ -151,7 +155,8 @@ func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo
 	return list, err
 }
 
-// Extents returns the places of some entries in the tree of l, in ascending order. The list and the names must be sorted by compare.
+// Extents returns the positions of the named entries in l's packed tree, in ascending order. Both
+// l.Entries and names must be sorted by compare.
 func (l *List) Extents(names []string, compare func(a, b string) int) (extents []tree.Extent) {
 	if len(l.Entries) == 0 {
 		return nil

@@ -13,17 +13,19 @@ import (
 // arrive packed, and a task may change its own copy at any time, so neither can be the source of a clone. The first copy of a
 // large file is therefore cloned into a directory that no task sees, and later copies are cloned from there.
 
-// minCloneBytes is the size of the smallest file that is cloned. A smaller one is written as fast.
+// minCloneBytes is the size of the smallest file that is cloned. Smaller files are just as fast to
+// write.
 const minCloneBytes = 64 << 10
 
-// originals has the unchanged large files of one job. It is safe for concurrent use.
+// originals stores unmodified copies of one job's large files, from which further copies are
+// cloned. It is safe for concurrent use.
 type originals struct {
 	dir          string
-	cannotClone  *atomic.Bool // of the Cache: the file system has refused
+	cannotClone  *atomic.Bool // points to Cache.cannotClone
 	makeDir      sync.Once
 	mayHaveFiles atomic.Bool
 
-	files sync.Map // by Entry.Content: the path of a complete file
+	files sync.Map // maps Entry.Content to the path of a complete file
 }
 
 // originalsOf returns the originals for the job of p, or nil if the pass has ended.
@@ -90,7 +92,7 @@ func (o *originals) add(f *os.File, e *Entry) {
 
 	path := filepath.Join(o.dir, strconv.FormatUint(e.Content, 16))
 	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil { // another fill may be ahead
+	if err != nil { // another fill may have added it first
 		return
 	}
 	defer to.Close()
@@ -106,6 +108,6 @@ func (o *originals) add(f *os.File, e *Entry) {
 // remove deletes the files. o may be nil.
 func (o *originals) remove() {
 	if o != nil && o.mayHaveFiles.Load() {
-		os.RemoveAll(o.dir) // the rest goes with Config.Dir
+		os.RemoveAll(o.dir) // anything left is removed along with Config.Dir
 	}
 }

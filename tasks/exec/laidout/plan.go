@@ -17,21 +17,22 @@ import (
 type Entry struct {
 	Name    string // clean, with slashes
 	Mode    fs.FileMode
-	ModTime time.Time // zero: the start of the attempt
+	ModTime time.Time // zero means the time at which the attempt starts
 	Bytes   int64
-	Content uint64 // equal only for equal contents or link targets, whatever the name; 0: the entry is made again for each attempt
-	Linked  bool   // a file with several names; Content covers these names
+	Content uint64 // hash of the contents or link target, whatever the name; if 0, the entry is never reused
+	Linked  bool   // the file has several hard links, and Content covers their names too
 
-	list   *List       // nil if it is in none
-	extent tree.Extent // in the tree of that list, if there is one
+	list   *List       // the List that contains the entry, or nil
+	extent tree.Extent // position in that list's packed tree, if it has one
 
-	isBytecode bool // a task has made it, see bytecode.go
+	isBytecode bool // compiled by Python during a task, and kept (bytecode.go)
 }
 
 // weight estimates both the space of an entry and the work of making it.
 func (e *Entry) weight() int64 { return budget.OnDisk(max(1, e.Bytes)) }
 
-// serves reports whether e can become wanted, which may be nil, without a write.
+// serves reports whether the existing entry e can be reused as wanted without rewriting it. wanted
+// may be nil.
 func (e *Entry) serves(wanted *Entry) bool {
 	switch {
 	case wanted == nil:
@@ -46,22 +47,25 @@ func (e *Entry) serves(wanted *Entry) bool {
 
 func (e *Entry) takesNewTime() bool { return e.Mode.Type() != fs.ModeSymlink && !e.Linked }
 
-// ErrAmbiguous is the error for entries whose result may depend on their order, on the system or on the rights of the agent.
+// ErrAmbiguous means that entries can't be planned, because the result of writing them may depend
+// on their order, the operating system or the agent's permissions.
 var ErrAmbiguous = errors.New("the entries are ambiguous")
 
-// Plan has the entries of a work directory. It keeps the pointers that it gets, and does not change their entries.
+// Plan lists the entries that a work directory must contain. It keeps the pointers that are passed
+// to it, and never modifies the entries.
 //
-// The tasks of a list share most entries. These are in a base, so that a task costs only as much as its own ones.
+// The tasks of a job share most of their entries. The shared entries go in a base plan (SetBase),
+// so that planning a task costs only as much as its own entries.
 type Plan struct {
-	entries map[string]*Entry // they cover those of the base
+	entries map[string]*Entry // these override the entries of the base
 	base    *Plan             // may be nil
-	lists   []*List           // see Cache.List
+	lists   []*List           // keeps the lists alive for Cache.List
 
-	merged map[string]bool // the directories of Merge
+	merged map[string]bool // the directories that were added with Merge
 	totals
 }
 
-// totals describes the entries of a plan with those of its base.
+// totals summarizes the entries of a plan, including its base.
 type totals struct {
 	weight    int64
 	files     int
@@ -84,7 +88,8 @@ func (t *totals) add(e *Entry) {
 	}
 }
 
-// NewPlan returns the plan of an empty directory, which will get the entries of some lists.
+// NewPlan returns a plan for an empty directory. lists are the lists whose entries the caller is
+// going to add.
 func NewPlan(lists []*List) *Plan {
 	room := 0
 	for _, l := range lists {
@@ -104,7 +109,8 @@ func (p *Plan) put(e *Entry) {
 	p.totals.add(e)
 }
 
-// sharedWeight returns the weight of the entries that come from trees and prepared directories, which are on the worker by now.
+// sharedWeight returns the weight of the entries that come from trees and prepared directories.
+// Their contents are already on the worker.
 func (p *Plan) sharedWeight() (weight int64) {
 	if p.base != nil {
 		weight = p.base.weight
@@ -118,7 +124,7 @@ func (p *Plan) sharedWeight() (weight int64) {
 	return weight
 }
 
-// entry returns nil for a name that the plan lacks.
+// entry returns the entry with the given name from the plan or its base, or nil if there is none.
 func (p *Plan) entry(name string) *Entry {
 	if e := p.entries[name]; e != nil || p.base == nil {
 		return e
@@ -144,8 +150,9 @@ func (p *Plan) all(yield func(*Entry) bool) {
 	}
 }
 
-// SetBase completes p as if the entries of base were added now, by the same methods. It reports false and changes nothing if one
-// plan has a directory where the other has a file. base must have no base, and must not change afterwards.
+// SetBase extends p with the entries of base, with the same result as adding them now through the
+// methods that built base. If one plan has a directory where the other has a file, it returns false
+// and changes nothing. base must not have a base itself, and must not change afterwards.
 func (p *Plan) SetBase(base *Plan) bool {
 	for name, own := range p.entries {
 		if below := base.entries[name]; below != nil && below.Mode.IsDir() != own.Mode.IsDir() {
@@ -177,7 +184,8 @@ func mergeDirs(earlier, later *Entry) *Entry {
 	return &Entry{Name: later.Name, Mode: later.Mode, ModTime: cmp.Or(later.ModTime, earlier.ModTime)}
 }
 
-// Add adds an entry and the directories above it. Only a directory may occur twice, and the later one counts.
+// Add adds an entry and its missing parent directories. Only a directory may be added twice, and
+// the later entry wins. Conflicting entries cause ErrAmbiguous.
 func (p *Plan) Add(e *Entry) error {
 	hasUsualTime := e.ModTime.IsZero() || time.Unix(0, e.ModTime.UnixNano()).Equal(e.ModTime)
 	isClosedDir := e.Mode.IsDir() && e.Mode&0o500 != 0o500
@@ -202,7 +210,8 @@ func (p *Plan) Add(e *Entry) error {
 	return nil
 }
 
-// AddBelow adds an entry unless an earlier one covers it. Its directory must come first.
+// AddBelow adds an entry from a lower layer: it does nothing if an earlier entry has the same name
+// or replaces one of its parent directories. The entry's directory must have been added first.
 func (p *Plan) AddBelow(e *Entry) error {
 	if p.entries[e.Name] != nil {
 		return nil
@@ -222,7 +231,8 @@ func (p *Plan) AddBelow(e *Entry) error {
 	return p.Add(e)
 }
 
-// Merge is AddBelow, but a directory sets the mode and the time of an earlier one.
+// Merge adds an entry as AddBelow does, except that a directory updates the mode and time of an
+// earlier directory with the same name.
 func (p *Plan) Merge(e *Entry) error {
 	if !e.Mode.IsDir() {
 		return p.AddBelow(e)
@@ -248,7 +258,7 @@ func parentOf(name string) string {
 	return "."
 }
 
-// label describes the plan to people, by its first name.
+// label describes the plan to people, using the alphabetically first file name.
 func (p *Plan) label() string {
 	first := tasks.Shorten(tasks.Line(p.firstFile), 60)
 	if p.files > 1 {

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// renew cuts off the processes that may be in a repaired directory. Its files move to new directories, except those that are open
-// for writing. Such a process is then left with removed entries, as if the whole directory were removed.
+// renew makes a repaired directory unreachable for processes that may still be in it. It moves the
+// files into new directories, and drops any that are open for writing. Such processes are left with
+// deleted entries, as if the whole directory had been removed.
 func (d *Dir) renew() error {
 	all, err := os.OpenRoot(d.cache.cfg.Dir)
 	if err != nil {
@@ -45,7 +46,8 @@ func (d *Dir) renew() error {
 	})
 }
 
-// moveFiles makes the directories of d again, and moves the other entries into them.
+// moveFiles recreates the directories of d, and moves all other entries into them from the
+// directory old.
 func (d *Dir) moveFiles(all *os.Root, old string) (files []string, _ error) {
 	for name, entry := range d.has {
 		if !entry.Mode.IsDir() {

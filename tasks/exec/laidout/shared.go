@@ -6,20 +6,24 @@ import (
 	"weak"
 )
 
-// List returns the list of a source. It calls read unless a plan still has that list.
+// List returns the List for a source. It reuses a List that some plan still refers to, and
+// otherwise calls read.
 func (c *Cache) List(job Job, source string, read func() (*List, error)) (*List, error) {
 	return c.lists.get(sharedKey{job.Master, source}, read)
 }
 
-// Base returns the base for the plans of some sources, see Plan.SetBase. It calls build unless a plan still has that base.
+// Base returns the base plan for a set of sources, to pass to Plan.SetBase. It reuses a base that
+// some plan still refers to, and otherwise calls build.
 func (c *Cache) Base(job Job, sources string, build func() (*Plan, error)) (*Plan, error) {
 	return c.bases.get(sharedKey{job.Master, sources}, build)
 }
 
-// sharedKey names a list or a base. Masters share none, because a worker does not check each hash that a master names.
+// sharedKey identifies a list or a base. It includes the master, because a worker doesn't verify
+// every hash that a master sends, so masters must not share them.
 type sharedKey struct{ master, source string }
 
-// shared has constant values for as long as others use them. Its zero value is empty.
+// shared is a cache of immutable values, each of which lasts as long as something else refers to
+// it. The zero value is an empty cache.
 type shared[T any] struct {
 	mu     sync.Mutex
 	values map[sharedKey]weak.Pointer[T]
@@ -41,7 +45,8 @@ func (s *shared[T]) get(key sharedKey, compute func() (*T, error)) (*T, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// Directories are compared by pointers, so all slots must use the same value.
+	// Directories and plans are compared by their entry pointers, so all slots must use the same
+	// value.
 	if earlier := s.values[key].Value(); earlier != nil {
 		return earlier, nil
 	}

@@ -11,7 +11,8 @@ import (
 // A process that leaves its group survives its task. It, or one of its ancestors, is then a child of process 1.
 const isSupported = true
 
-// processList has the children of process 1, with their real, effective and saved users. It is nil if they cannot be listed.
+// processList maps the id of each child of process 1 to its real, effective and saved user ids. It
+// is nil if processes can't be listed.
 type processList map[int32][]uint32
 
 func listProcesses(string) processList {
@@ -29,8 +30,9 @@ func listProcesses(string) processList {
 	return list
 }
 
-// findSurvivors assumes that a new child of process 1 uses the directory if it has the task's user. This system does not show its
-// open files. A nil user is the agent's own.
+// findSurvivors reports the directory as in use if a new child of process 1 runs as the task's
+// user. It has to assume so, because macOS doesn't reveal the process's open files. A nil user
+// means the agent's user.
 func (before processList) findSurvivors(_ string, user *process.User) (isUsed, isUnknown bool) {
 	now := listProcesses("")
 	for pid, users := range now {

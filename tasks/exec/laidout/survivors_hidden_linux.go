@@ -55,7 +55,8 @@ func (before *pidCounter) mayHaveHiddenSurvivor(ofOtherTasks map[int]bool) bool 
 	return false
 }
 
-// delimitsNewIDs reports whether all new ids lie between two counters. After many forks, the ids may have gone full circle.
+// delimitsNewIDs reports whether all new process ids lie between the two counters. That isn't
+// certain after many forks, because the ids may have wrapped all the way around.
 func (before *pidCounter) delimitsNewIDs(now *pidCounter) bool {
 	if before.limit == 0 || before.limit != now.limit {
 		return false

@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// Package process kills all processes of a task that it can find. Others may survive, such as one that a service has started for
-// the task. With an open file or directory, it could reach the next task.
+// Package process kills all of a task's processes that it can find. Others may survive, such as a
+// process that a service started for the task. If a survivor has a file or directory open, it could
+// interfere with the next task.
 const isSupported = true
 
 // outsideNamespace is the id that /proc shows for a parent or a group in another namespace.
@@ -24,11 +25,11 @@ const outsideNamespace = "0"
 // processList knows which processes ran before a task.
 type processList struct {
 	start   proctable.Moment
-	dir     string      // of the task, without links; empty: unknown
+	dir     string      // the task's directory with symbolic links resolved, or "" if unknown
 	counter *pidCounter // nil unless /proc hides processes
 }
 
-// listProcesses precedes a task that runs in dir.
+// listProcesses notes which processes are running. Call it before starting a task in dir.
 func listProcesses(dir string) processList {
 	var list processList
 	if _, isShown := readStat("1"); !isShown {
@@ -46,8 +47,9 @@ func (before processList) has(pid string) bool {
 	return err == nil && proctable.IsOlder(id, before.start)
 }
 
-// findSurvivors examines the processes that have started since the list. isUsed: one of them uses the directory, which is now at
-// dir. isUnknown: one of them may come from the task, and does not show what it uses. A nil user is the agent's own.
+// findSurvivors examines the processes that have started since listProcesses. isUsed means that one
+// of them is using the task's directory, which is now at dir. isUnknown means that one of them may
+// come from the task, and its open files can't be inspected. A nil user means the agent's user.
 func (before processList) findSurvivors(dir string, user *process.User) (isUsed, isUnknown bool) {
 	newer, isComplete := proctable.Since(before.start)
 	dir, err := filepath.EvalSymlinks(dir)
@@ -78,8 +80,10 @@ func (before processList) findSurvivors(dir string, user *process.User) (isUsed,
 	return false, isUnknown
 }
 
-// worksForOtherTask reports whether a process belongs to a task that still runs, and was not working in the directory when a
-// search first met it. A server of another task, such as that of a compiler cache, may have started it for this one.
+// worksForOtherTask reports whether a process belongs to a task that is still running, and wasn't
+// working in this task's directory when a search first encountered it. The second check matters
+// because another task's server, such as a compiler cache, may have started the process on behalf
+// of this task.
 func (before processList) worksForOtherTask(p *proctable.Process, dir string) bool {
 	if !p.IsOfRunningProgram() {
 		return false
@@ -89,10 +93,12 @@ func (before processList) worksForOtherTask(p *proctable.Process, dir string) bo
 	return !strings.HasPrefix(first, before.dir+"/") && !strings.HasPrefix(first, dir+"/")
 }
 
-// mayComeFromTask reports whether a new process may have got into the directory of a task that ran as uid.
+// mayComeFromTask reports whether a new process could have access to the directory of a task that
+// ran as uid.
 //
-// The mode of the directory admits only that user. A process of another user must have inherited its way in, as from sudo. So
-// it descends from a process of the task's user, or process 1 has adopted it.
+// The directory's mode admits only that user, so another user's process must have inherited its
+// access, for example through sudo. Such a process either descends from a process of the task's
+// user, or has been adopted by process 1.
 func (before processList) mayComeFromTask(pid string, uid uint32) bool {
 	if !isStranger(pid) {
 		return false
@@ -107,7 +113,7 @@ func (before processList) mayComeFromTask(pid string, uid uint32) bool {
 		}
 
 		stat, exists := readStat(at)
-		if !exists { // the end of an ancestor has just made it an orphan
+		if !exists { // an ancestor has just exited, leaving it an orphan
 			return at != pid
 		}
 		if stat.parent == "1" && before.lacksGroup(stat.group) {
@@ -118,7 +124,8 @@ func (before processList) mayComeFromTask(pid string, uid uint32) bool {
 	return false
 }
 
-// lacksGroup reports whether a process group may be newer than the list, as all groups of the task are.
+// lacksGroup reports whether a process group may have been created after the list was made, as all
+// of the task's groups were.
 func (before processList) lacksGroup(group string) bool {
 	return group != outsideNamespace && !before.has(group)
 }
@@ -139,8 +146,8 @@ func fieldsAfter(label, file string) []string {
 	return nil
 }
 
-// isOwnFork reports whether this process has started another one that has not yet executed its program. Until then, that has the
-// name and the open files of this one.
+// isOwnFork reports whether pid is a child that this process has forked and that hasn't called exec
+// yet. Until it does, the child has this process's name and open files.
 func isOwnFork(pid string) bool {
 	stat, _ := readStat(pid)
 	if stat.parent != strconv.Itoa(os.Getpid()) {
@@ -175,7 +182,8 @@ func readStat(pid string) (_ processStat, exists bool) {
 	}, true
 }
 
-// isStranger reports whether a process runs, and descends neither from this one nor from a thread of the kernel.
+// isStranger reports whether a process exists, and descends neither from this process nor from a
+// kernel thread.
 func isStranger(pid string) bool {
 	for at := pid; at != strconv.Itoa(os.Getpid()); {
 		stat, exists := readStat(at)
@@ -190,7 +198,8 @@ func isStranger(pid string) bool {
 	return false
 }
 
-// uses ignores errors, which say that the process has ended.
+// uses reports whether the process at proc has its working directory, an open file or a mapped file
+// below prefix. It ignores errors, which mean that the process has ended.
 func uses(proc, prefix string) bool {
 	leadsInside := func(link string) bool {
 		target, _ := os.Readlink(proc + link)

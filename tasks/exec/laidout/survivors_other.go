@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// On Windows no process leaves the job of its task, and a directory with open files cannot move. Other systems keep no directories.
+// Windows needs no search for survivors: no process can leave its task's job object, and a
+// directory with open files can't be moved. On the remaining systems, directories aren't reused.
 const isSupported = runtime.GOOS == "windows"
 
 type processList struct{}

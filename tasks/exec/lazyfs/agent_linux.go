@@ -23,10 +23,12 @@ import (
 
 const devicePath = "/dev/fuse"
 
-// killCheck is the time between two looks at a process that waits.
+// killCheck is how often the agent checks whether a thread that is blocked on the file system has
+// been killed.
 const killCheck = 50 * time.Millisecond
 
-// checkDevice spares most hosts without FUSE the start of a server.
+// checkDevice checks that /dev/fuse can be opened, so that most hosts without FUSE needn't start a
+// server to find out.
 func checkDevice() error {
 	f, err := os.OpenFile(devicePath, os.O_RDWR, 0)
 	if err == nil {
@@ -38,7 +40,8 @@ func checkDevice() error {
 	return err
 }
 
-// isLasting tells a host without FUSE from one that is short of something.
+// isLasting reports whether err means that the host lacks FUSE, as opposed to a temporary shortage
+// of resources.
 func isLasting(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) ||
 		errors.Is(err, unix.ENODEV) || errors.Is(err, unix.ENXIO) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS)
@@ -67,7 +70,7 @@ func startServer(v *view, o *order) (_ server, err error) {
 		return nil, err
 	}
 
-	encoded, _ := json.Marshal(o) // the type causes no error
+	encoded, _ := json.Marshal(o) // can't fail for this type
 	s.cmd.Stdin = bytes.NewReader(encoded)
 	s.cmd.ExtraFiles = []*os.File{theirs}
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // ^C in the agent's terminal must not reach it
@@ -98,7 +101,7 @@ func startServer(v *view, o *order) (_ server, err error) {
 
 func (s *serverProcess) cloneMount() (*os.File, error) {
 	answer, err := s.link.call(message{Kind: askMount})
-	if err == nil && answer.file == nil { // the kernel has dropped it
+	if err == nil && answer.file == nil { // the kernel dropped the descriptor
 		return nil, os.NewSyscallError("recvmsg", unix.EMFILE)
 	}
 	return answer.file, err
@@ -150,10 +153,11 @@ func answerWith(path string, err error) message {
 	return message{Path: path}
 }
 
-// supply answers a thread that waits for a content.
+// supply downloads a content for a thread that is waiting for it, and returns the answer for the
+// server.
 func (v *view) supply(thread int, c catalog.Packed) message {
 	u, isOfTask := v.useOf(thread)
-	if !isOfTask { // the agent must not wait, and a task has read all that it looks for
+	if !isOfTask { // the agent itself must not block, and tasks have already read what it needs
 		return message{Failure: "only tasks fetch files"}
 	}
 
@@ -172,7 +176,8 @@ func (v *view) supply(thread int, c catalog.Packed) message {
 	return answerWith(path, err)
 }
 
-// refuse kills the task of a thread, and returns when the thread can no longer act on an error.
+// refuse handles a file that can't be supplied. It kills the task that the thread belongs to, and
+// returns the error only once the thread can no longer act on it.
 func (v *view) refuse(thread int, err error) message {
 	u, isOfTask := v.useOf(thread)
 	switch {
@@ -211,7 +216,8 @@ func whileAlive(ctx context.Context, thread int) (_ context.Context, stop func()
 	return ctx, cancel
 }
 
-// useOf returns the use to which a thread belongs. It returns nil and true if that cannot be told.
+// useOf returns the Use that a thread belongs to. It returns nil and false if the thread belongs to
+// no task, and nil and true if that can't be determined.
 func (v *view) useOf(thread int) (u *Use, isOfTask bool) {
 	child, err := agentsChildAbove(thread)
 	if err != nil {

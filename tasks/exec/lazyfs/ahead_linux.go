@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// maxAhead is the number of contents in one message.
+	// maxAhead is the most contents that one askAhead message lists.
 	maxAhead = 200
 
-	// When a task opens the third file with one ending in a directory, such as a module or a header, the small ones follow.
+	// Once tasks have opened openedNeighbours files with the same extension in one directory, such
+	// as modules or headers, the other small files with that extension are fetched ahead.
 	openedNeighbours  = 3
-	maxNeighbourBytes = 64 << 10 // compressed, as the next limit is
+	maxNeighbourBytes = 64 << 10 // compressed size, like allNeighbourBytes
 	allNeighbourBytes = 1 << 20
 )
 
-// multiarch has the directories in which Debian keeps the libraries of a platform.
+// multiarch maps each GOARCH to the directory in which Debian keeps its libraries.
 var multiarch = map[string]string{
 	"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu", "arm": "arm-linux-gnueabihf", "386": "i386-linux-gnu", "riscv64": "riscv64-linux-gnu",
 }
@@ -34,13 +35,13 @@ var libraryDirs = []string{"/usr/local/lib", "/usr/lib/" + multiarch[runtime.GOA
 type lookahead struct {
 	files *fileSystem
 
-	opened, examined sync.Map // by *catalog.Node
+	opened, examined sync.Map // sets of *catalog.Node
 
 	mu     sync.Mutex
-	counts map[fileGroup]int // of opened files
+	counts map[fileGroup]int // how many files of each group have been opened
 }
 
-// fileGroup is the files of a directory with one ending.
+// fileGroup identifies the files in one directory that have the same extension.
 type fileGroup struct {
 	dir    *catalog.Node
 	ending string
@@ -51,7 +52,8 @@ func groupOf(n *catalog.Node) fileGroup {
 	return fileGroup{n.Parent, ending}
 }
 
-// noteOpen reports whether a task opens a file for the first time.
+// noteOpen records that a task is opening n, and reports whether it is the first time. It may start
+// fetching similar files from the same directory.
 func (l *lookahead) noteOpen(n *catalog.Node) (isFirst bool) {
 	if _, wasOpened := l.opened.LoadOrStore(n, true); wasOpened {
 		return false
@@ -99,7 +101,7 @@ func (l *lookahead) announce(files []*catalog.Node) {
 	}
 }
 
-// fetchLibraries fetches the libraries that a file names, and theirs.
+// fetchLibraries fetches the shared libraries that an ELF file links to, directly or indirectly.
 func (l *lookahead) fetchLibraries(n *catalog.Node) {
 	if _, wasExamined := l.examined.LoadOrStore(n, true); wasExamined || n.Content.Size == 0 {
 		return
@@ -145,7 +147,8 @@ func librariesOf(file io.ReaderAt) (names, dirs []string) {
 	return names, dirs
 }
 
-// fromOrigin makes a directory of a search path relative to that of its file.
+// fromOrigin replaces $ORIGIN in a library search path with ".", which makes the path relative to
+// the file's directory.
 var fromOrigin = strings.NewReplacer("$ORIGIN", ".", "${ORIGIN}", ".")
 
 func (l *lookahead) findLibrary(origin *catalog.Node, name string, dirs []string) *catalog.Node {

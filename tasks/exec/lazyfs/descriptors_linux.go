@@ -6,9 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// descriptors has one descriptor for each open content, however many processes use it. It is safe for concurrent use.
+// descriptors keeps one file descriptor for each open content, however many processes use it. It is
+// safe for concurrent use.
 type descriptors struct {
-	mu     sync.Mutex // it is not held while a content arrives
+	mu     sync.Mutex // not held while a content is being downloaded
 	byHash map[string]*descriptor
 }
 

@@ -22,22 +22,23 @@ const (
 	blockBytes   = 4096
 )
 
-// fileSystem answers the kernel. It ignores interrupts, because few programs repeat an open after EINTR.
+// fileSystem handles the kernel's FUSE requests. It ignores interrupts, because few programs retry
+// an open after EINTR.
 type fileSystem struct {
-	fuse.RawFileSystem // refuses all else
+	fuse.RawFileSystem // rejects all other operations
 
 	agent  *link
 	owner  fuse.Owner
 	ahead  *lookahead
 	server *fuse.Server // set before the first request
 
-	paths sync.Map // of the contents that the agent has supplied, by hash
+	paths sync.Map // maps a content's hash to the path that the agent supplied
 	open  descriptors
 
 	mu      sync.Mutex
 	nodes   []*catalog.Node // by inode number
 	inodes  map[*catalog.Node]uint64
-	missing map[missingEntry]bool // see reportMiss
+	missing map[missingEntry]bool // the misses that reportMiss has reported
 }
 
 func newFileSystem(agent *link, root *catalog.Node, o *order) *fileSystem {
@@ -73,8 +74,9 @@ func (f *fileSystem) inodeOf(n *catalog.Node) uint64 {
 // errRefused means that the agent has answered with an error, so the thread is dying or belongs to no task.
 var errRefused = errors.New("the agent has refused the file")
 
-// openContent returns the descriptor of a content for a thread, which may be 0. It asks the agent again if a user has
-// deleted the file.
+// openContent opens the file that stores a content, asking the agent to download it if necessary.
+// thread is the thread that is waiting for it, or 0. If someone has deleted the file, it asks the
+// agent again.
 func (f *fileSystem) openContent(c catalog.Packed, thread uint32) (fd int, err error) {
 	const tries = 3
 
@@ -127,13 +129,14 @@ func (f *fileSystem) loader(thread uint32) catalog.Load {
 	}
 }
 
-// failed returns the status of a request that has failed, once its thread cannot act on that.
+// failed handles a request that failed with err. It returns EIO only once the requesting thread can
+// no longer act on the error.
 func (f *fileSystem) failed(thread uint32, err error) fuse.Status {
 	if !errors.Is(err, errRefused) {
 		f.agent.call(message{Kind: askKill, Thread: int(thread), Failure: err.Error()})
 	}
 
-	// Without the agent, the programs end with this process.
+	// If the agent has gone, exit. The tasks' programs end along with this process.
 	select {
 	case <-f.agent.done:
 		os.Exit(1)
@@ -142,7 +145,8 @@ func (f *fileSystem) failed(thread uint32, err error) fuse.Status {
 	return fuse.EIO
 }
 
-// modeOf gives the owner the rights that all files of images have.
+// modeOf returns the Unix mode of n. As in all images, the owner can always read files and has full
+// access to directories.
 func modeOf(n *catalog.Node) uint32 {
 	switch permissions := uint32(n.Mode.Perm()); {
 	case n.Mode.IsDir():
@@ -167,7 +171,8 @@ func (f *fileSystem) attributesOf(n *catalog.Node) fuse.Attr {
 	return a
 }
 
-// describe fills the answer for an entry. For nil, the kernel remembers that it is missing.
+// describe fills out with the attributes of n. If n is nil, the answer makes the kernel remember
+// that the entry is missing.
 func (f *fileSystem) describe(n *catalog.Node, out *fuse.EntryOut) {
 	*out = fuse.EntryOut{}
 	out.SetEntryTimeout(cacheTime)
@@ -203,7 +208,7 @@ func (f *fileSystem) Readlink(_ <-chan struct{}, in *fuse.InHeader) ([]byte, fus
 	return []byte(f.nodeOf(in.NodeId).Target), fuse.OK
 }
 
-// Open makes the descriptor of the content the handle. An empty file has none.
+// Open uses the content's file descriptor as the FUSE handle. An empty file gets no handle.
 func (f *fileSystem) Open(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	out.OpenFlags = fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
 
@@ -245,10 +250,11 @@ func (f *fileSystem) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
 	}
 }
 
-// Flush tells kernels without FOPEN_NOFLUSH to ask no more.
+// Flush returns ENOSYS, which tells kernels without FOPEN_NOFLUSH to stop sending flush requests.
 func (f *fileSystem) Flush(<-chan struct{}, *fuse.FlushIn) fuse.Status { return fuse.ENOSYS }
 
-// OpenDir makes the kernel open directories by itself, and cache their entries.
+// OpenDir returns ENOSYS, which makes the kernel open directories by itself and cache their
+// entries.
 func (f *fileSystem) OpenDir(<-chan struct{}, *fuse.OpenIn, *fuse.OpenOut) fuse.Status {
 	return fuse.ENOSYS
 }

@@ -12,33 +12,33 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// maxMessageBytes has room for maxAhead contents.
+// maxMessageBytes is large enough for a message that lists maxAhead contents.
 const maxMessageBytes = 64 << 10
 
 type requestKind string
 
 // The agent makes the first three requests, and the server the others.
 const (
-	askMount  requestKind = "mount" // the answer has the file
+	askMount  requestKind = "mount" // the answer carries a copy of the mount
 	askPing   requestKind = "ping"
-	askForget requestKind = "forget" // the missing entries
+	askForget requestKind = "forget" // make the kernel forget the missing entries
 
-	askContent requestKind = "content" // the answer has the Path; it is an error only for a process that is dying
+	askContent requestKind = "content" // the answer contains the Path; only a dying process gets an error
 	askAhead   requestKind = "ahead"
-	askMissed  requestKind = "missed" // the Thread has looked for the Path in vain
-	askKill    requestKind = "kill"   // a read has failed in the server; the answer comes when its process is dying
+	askMissed  requestKind = "missed" // Thread looked for Path and didn't find it
+	askKill    requestKind = "kill"   // a read failed in the server; answered once the reading process is dying
 )
 
-// message is a request, or without a kind the answer to one.
+// message is a request, or the answer to one if Kind is empty.
 type message struct {
 	ID   uint64
 	Kind requestKind `json:",omitempty"`
 
-	Thread   int              `json:",omitempty"` // that waits; 0: none
+	Thread   int              `json:",omitempty"` // the thread that is waiting, or 0
 	Contents []catalog.Packed `json:",omitempty"`
 	Path     string           `json:",omitempty"`
 	Failure  string           `json:",omitempty"`
-	NoFUSE   bool             `json:",omitempty"` // explains the Failure of a mount
+	NoFUSE   bool             `json:",omitempty"` // the mount failed because the host lacks FUSE
 	AskAgain bool             `json:",omitempty"` // the kernel must not remember a missing entry
 
 	file *os.File
@@ -54,7 +54,7 @@ type link struct {
 	waiting map[uint64]chan *message
 }
 
-// newLink takes over a socket.
+// newLink returns a link on socket, and takes ownership of the socket.
 func newLink(socket *os.File) (*link, error) {
 	defer socket.Close()
 
@@ -87,7 +87,7 @@ func (l *link) serve(answer func(*message) message) {
 		go func() {
 			reply := answer(m)
 			reply.ID = m.ID
-			l.send(&reply) // after an error the link ends
+			l.send(&reply) // an error ends the link
 		}()
 	}
 }
@@ -102,7 +102,7 @@ func (l *link) deliver(answer *message) {
 	}
 }
 
-// send closes the file of the message.
+// send writes m to the socket, together with its file, if any. It closes that file.
 func (l *link) send(m *message) error {
 	body, err := json.Marshal(m)
 	if err != nil {

@@ -16,11 +16,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// socketFile is the server's end of the link.
+// socketFile is the file descriptor of the server's end of the link.
 const socketFile = 3
 
-// mountPoint returns a directory of the kernel, which no user removes. Only the server's namespace has the mount. The server would
-// wait for itself if it read a file there, and with cgo, a new thread may read /sys/devices/system/cpu/online.
+// mountPoint returns the directory on which the server mounts the view, in its own namespace. It is
+// a directory provided by the kernel, so no user can remove it. The server would deadlock if it
+// read a file below the mount point, which rules out /sys itself: with cgo, a new thread may read
+// /sys/devices/system/cpu/online.
 var mountPoint = sync.OnceValue(func() string {
 	if _, err := os.Stat("/sys/fs"); err == nil {
 		return "/sys/fs"
@@ -28,10 +30,10 @@ var mountPoint = sync.OnceValue(func() string {
 	return "/proc/fs"
 })
 
-// Main is the server. It ends with its link.
+// Main runs the server process, and returns its exit status once the link to the agent has closed.
 func Main() int {
-	signal.Ignore(unix.SIGTERM, unix.SIGINT, unix.SIGHUP)      // tasks read files while their agent stops
-	os.WriteFile("/proc/self/comm", []byte("scagent-view"), 0) // an error: ps shows exe
+	signal.Ignore(unix.SIGTERM, unix.SIGINT, unix.SIGHUP)      // tasks still read files while their agent is stopping
+	os.WriteFile("/proc/self/comm", []byte("scagent-view"), 0) // if this fails, ps shows "exe"
 
 	agent, err := newLink(os.NewFile(socketFile, "view"))
 	if err != nil {
@@ -93,7 +95,7 @@ func mountAndServe(agent *link) (*fileSystem, error) {
 	return files, nil
 }
 
-// mount returns the descriptor of the device.
+// mount mounts the FUSE file system at mountPoint, and returns the descriptor of /dev/fuse.
 func mount() (device int, err error) {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return 0, os.NewSyscallError("mount", err)
@@ -102,7 +104,9 @@ func mount() (device int, err error) {
 		return 0, os.NewSyscallError("open "+devicePath, err)
 	}
 
-	// The tasks of root run as another user. In a user namespace, allow_other would keep out the tasks, which have their own.
+	// An agent that is root runs its tasks as another user, so it needs allow_other. In a user
+	// namespace, allow_other would instead lock out the tasks, which have user namespaces of their
+	// own.
 	options := fmt.Sprintf("fd=%d,rootmode=40000,user_id=%d,group_id=%d,max_read=%d", device, os.Geteuid(), os.Getegid(), maxReadBytes)
 	if os.Geteuid() == 0 {
 		options += ",allow_other"

@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	maxMisses     = 2000 // of one run
+	maxMisses     = 2000 // per run
 	maxMissedRuns = 64
 )
 
-// runMisses has the failed lookups of the tasks of one run. They share the kernel's cache, so each task causes only some.
+// runMisses collects the failed lookups of all the tasks of one run. The tasks share the kernel's
+// cache of failed lookups, so each task reveals only some of them.
 type runMisses struct {
 	known   map[catalog.Miss]bool
 	pending []catalog.Miss // not reported yet
@@ -41,7 +42,8 @@ func (u *Use) addMiss(m catalog.Miss) {
 	}
 }
 
-// sharesView reports whether another run uses the view. Otherwise the next such run begins with forgetMisses.
+// sharesView reports whether another run is using the view too. If not, it records u's run as the
+// latest, so that the next different run begins by calling forgetMisses.
 func (u *Use) sharesView() bool {
 	v := u.view
 	v.mu.Lock()
@@ -64,8 +66,9 @@ func (v *view) dropMissesOfIdleRunsLocked() {
 	v.misses = active
 }
 
-// ReportMisses returns the text for tasks.Cause.MissedPaths, or "". Only a success uses the misses up, because a further
-// attempt may replace a failure.
+// ReportMisses returns the run's unreported misses as the text for tasks.Cause.MissedPaths, or ""
+// if there are none. They are marked as reported only if the task succeeded, because a later
+// attempt may replace a failed result.
 func (u *Use) ReportMisses(digest string, hasSucceeded bool) string {
 	v := u.view
 	v.mu.Lock()
@@ -84,8 +87,9 @@ func (u *Use) ReportMisses(digest string, hasSucceeded bool) string {
 	return text
 }
 
-// depthInPart is 0 outside the parts of the snapshot, where all has stayed at home. Deep in a part, a file that is missing
-// here is most likely missing there too.
+// depthInPart returns how deep file is inside one of the snapshot's parts, or 0 if it is outside
+// them all, where no files were uploaded. A file that is missing deep inside a part is most likely
+// missing on the submitter's host too.
 func (v *view) depthInPart(file string) int {
 	for dir := path.Dir(file); dir != "/"; dir = path.Dir(dir) {
 		if v.parts[dir] {

@@ -16,16 +16,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// wholeDirs travel whole, apart from what only root may read. Compilers and loaders look there for thousands of missing files.
+// wholeDirs are the directories that a snapshot includes in full, except for files that only root
+// can read. Misses in them aren't reported, since compilers and loaders look there for thousands of
+// files that don't exist.
 var wholeDirs = []string{"/usr/", "/bin/", "/sbin/", "/lib/", "/lib32/", "/lib64/", "/nix/store/", "/gnu/store/"}
 
-// missingEntry is an answer that the kernel remembers.
+// missingEntry identifies a failed lookup or a directory listing that the kernel has cached.
 type missingEntry struct {
 	parent uint64
-	name   string // empty: the list of the parent's entries
+	name   string // empty for a listing of the parent directory
 }
 
-// reportMiss runs in the server. The thread waits meanwhile, so the agent can look at it. Without a name, it reports a listing.
+// reportMiss tells the agent that a lookup of name failed or, if name is empty, that a directory
+// was listed. It returns whether the kernel may cache the answer. It runs in the server while the
+// requesting thread is blocked, so the agent can inspect that thread.
 func (f *fileSystem) reportMiss(in *fuse.InHeader, name string) (mayRemember bool) {
 	file := "/" + name
 	for n := f.nodeOf(in.NodeId); n.Parent != n; n = n.Parent {
@@ -37,7 +41,7 @@ func (f *fileSystem) reportMiss(in *fuse.InHeader, name string) (mayRemember boo
 		return true
 	}
 
-	answer, _ := f.agent.call(message{Kind: askMissed, Thread: int(in.Pid), Path: file}) // after an error the server ends
+	answer, _ := f.agent.call(message{Kind: askMissed, Thread: int(in.Pid), Path: file}) // an error ends the server
 	return !answer.AskAgain
 }
 
@@ -62,7 +66,7 @@ func (f *fileSystem) forgetMisses() {
 	f.missing = nil
 	f.mu.Unlock()
 
-	for e := range missing { // an error: the kernel has dropped it
+	for e := range missing { // notifying fails only if the kernel has already dropped the entry
 		if e.name == "" {
 			f.server.InodeNotify(e.parent, 0, 0)
 		} else {
@@ -71,7 +75,9 @@ func (f *fileSystem) forgetMisses() {
 	}
 }
 
-// noteMiss runs in the agent. It reports whether another run must be able to cause the same lookup.
+// noteMiss records a failed lookup or a directory listing that the server has reported. It runs in
+// the agent. askAgain is true if the kernel must not cache the answer, so that another run can
+// trigger the same lookup.
 func (v *view) noteMiss(thread int, file string) (askAgain bool) {
 	dir, isListing := strings.CutSuffix(file, "/")
 	if isListing && v.depthInPart(file) > 0 {
@@ -79,7 +85,7 @@ func (v *view) noteMiss(thread int, file string) (askAgain bool) {
 	}
 
 	s, err := statusOf(thread)
-	if isOfSandbox := err != nil || int(s.number("PPid", 10)) == os.Getpid(); isOfSandbox { // which makes mount points
+	if isOfSandbox := err != nil || int(s.number("PPid", 10)) == os.Getpid(); isOfSandbox { // the sandbox looks up paths to create mount points
 		return false
 	}
 
@@ -95,18 +101,20 @@ func (v *view) noteMiss(thread int, file string) (askAgain bool) {
 	return u.sharesView()
 }
 
-// restOfLookup returns what follows a name in the path that a thread has given to its current system call, or "". The kernel
-// asks only for the first missing directory, which may be as wide as ~/src.
+// restOfLookup returns the part that follows name in the path that a thread has passed to its
+// current system call, or "". This is needed because the kernel asks only for the first missing
+// directory, which may be as general as ~/src.
 func restOfLookup(thread int, name string) string {
 	memory, err := os.Open(fmt.Sprintf("/proc/%d/mem", thread))
-	if err != nil { // as for another user in a container
+	if err != nil { // for example, if it runs as another user in a container
 		return ""
 	}
 	defer memory.Close()
 
 	text := make([]byte, unix.PathMax)
 	for _, address := range firstArguments(thread) {
-		// The kernel has just read this page. The next one could be a file of the view that has not arrived.
+		// The kernel has just read this page, so it is safe. The next page could be mapped from a
+		// file of the view that hasn't been downloaded yet.
 		inPage := int64(os.Getpagesize()) - address%int64(os.Getpagesize())
 		n, _ := memory.ReadAt(text[:min(inPage, unix.PathMax)], address)
 		if n > 0 && !bytes.Contains(text[:n], []byte{0}) {
@@ -122,7 +130,8 @@ func restOfLookup(thread int, name string) string {
 	return ""
 }
 
-// firstArguments returns those that may be a path: the first of open, and the second of openat.
+// firstArguments returns the arguments of a thread's current system call that may point to a path:
+// the first, as for open, and the second, as for openat.
 func firstArguments(thread int) (addresses []int64) {
 	const tries = 10 // the thread may not be asleep yet
 

@@ -2,7 +2,8 @@
 
 package lazyfs
 
-// Main is the helper process, which only Linux has.
+// Main is the entry point of the helper process. It always fails here, because the helper needs
+// Linux.
 func Main() int { return 1 }
 
 func checkDevice() error { return ErrNoFUSE }

@@ -26,7 +26,8 @@ func (s status) number(field string, base int) uint64 {
 	return n
 }
 
-// isDying reports whether a thread runs no further instruction. The kernel turns each fatal signal into SIGKILL.
+// isDying reports whether a thread has exited or will never run another instruction. Checking for a
+// pending SIGKILL is enough, because the kernel turns every fatal signal into one.
 func isDying(thread int) bool {
 	s, err := statusOf(thread)
 	if err != nil {

@@ -14,16 +14,17 @@ import (
 
 var errServerEnded = errors.New("the process that serves the image's files has exited")
 
-// Use is the use of a view by the programs of one task, setup or warm interpreter. It is safe for concurrent use.
+// Use is a handle on a mounted snapshot for the programs of one task, setup or long-running
+// interpreter. It records whether any of their reads failed. It is safe for concurrent use.
 type Use struct {
 	view    *view
 	closing sync.Once
 
 	// view.mu guards these.
 	run     tasks.ID
-	master  string        // its name
-	helpers []*os.Process // of the sandbox; all programs descend from them
-	blocked int           // reads that wait
+	master  string        // the master's name
+	helpers []*os.Process // the sandbox's helper processes, from which all programs descend
+	blocked int           // number of reads that are waiting for a download
 	failure error
 }
 
@@ -36,7 +37,7 @@ func (v *view) newUse() *Use {
 	return u
 }
 
-// WorkFor names the attempt for which the programs read from now on.
+// WorkFor sets the attempt on whose behalf the programs read files from now on.
 func (u *Use) WorkFor(a *tasks.Attempt) {
 	u.view.mu.Lock()
 	u.run = a.Run
@@ -53,7 +54,8 @@ func (u *Use) WorkFor(a *tasks.Attempt) {
 	}
 }
 
-// waitReason is not empty while a read waits for a master that is away.
+// waitReason returns a message for the user while a read is waiting for an unreachable master, and
+// otherwise "".
 func (u *Use) waitReason() string {
 	u.view.mu.Lock()
 	isBlocked, master := u.blocked > 0, u.master
@@ -65,7 +67,8 @@ func (u *Use) waitReason() string {
 	return fmt.Sprintf("it needs a file of -image mine from %s, which is unreachable", master)
 }
 
-// Another returns a further use of the view, for programs that may outlast those of u. That may be closed.
+// Another returns a second Use of the same view, for programs that may outlive u's programs. u may
+// already be closed.
 func (u *Use) Another(a *tasks.Attempt) *Use {
 	v := u.view
 	v.views.mu.Lock()
@@ -99,7 +102,8 @@ func (u *Use) Attach(helper int) (*os.File, error) {
 	return mount, err
 }
 
-// Failure returns why the programs so far may have missed a file, or nil. Their result counts only after that call.
+// Failure returns an error if the programs may have failed to get a file, or nil. Check it before
+// trusting their result.
 func (u *Use) Failure() error {
 	v := u.view
 	if v.server != nil && v.server.ping() != nil {
@@ -117,17 +121,19 @@ func (u *Use) fail(err error) {
 	u.failLocked(err)
 }
 
-// failLocked kills the programs. All processes of an image die with its first helper.
+// failLocked records the failure and kills the programs. Killing the helpers is enough, because all
+// processes in an image die with its first helper.
 func (u *Use) failLocked(err error) {
 	if u.failure == nil {
 		u.failure = err
 	}
 	for _, p := range u.helpers {
-		p.Kill() // an error: it has ended
+		p.Kill() // fails if it has already ended
 	}
 }
 
-// fetch returns the path of a content that a program needs. If the source gives up, the use has failed.
+// fetch downloads a content that a program needs, and returns its path. If the source gives up,
+// fetch marks u as failed and kills its programs.
 func (u *Use) fetch(ctx context.Context, c catalog.Packed) (string, error) {
 	v := u.view
 	v.mu.Lock()
@@ -169,11 +175,12 @@ func (u *Use) resolve(ctx context.Context, path string) (*catalog.Node, error) {
 
 // Has reports whether the snapshot has a path.
 func (u *Use) Has(ctx context.Context, path string) bool {
-	n, _ := u.resolve(ctx, path) // Failure has the error
+	n, _ := u.resolve(ctx, path) // Failure reports the error
 	return n != nil
 }
 
-// ReadFile reads a file without the mount, with the same waits and failures.
+// ReadFile reads a file of the snapshot without going through the mount. It blocks and fails just
+// as a program's read would.
 func (u *Use) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	n, err := u.resolve(ctx, path)
 	switch {
@@ -185,7 +192,7 @@ func (u *Use) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return u.read(ctx, n.Data())
 }
 
-// Close ends the use. Its programs have ended.
+// Close releases the view. Call it only after the programs have ended.
 func (u *Use) Close() {
 	u.closing.Do(func() {
 		v := u.view

@@ -24,30 +24,33 @@ var ErrNoFUSE = errors.New("has no FUSE")
 
 // Source fetches the contents of one snapshot from one master. It is safe for concurrent use.
 type Source interface {
-	// Path returns the path of a file with a content, which stays until Close. It waits through an outage.
+	// Path downloads a content if necessary, and returns the path of a file that contains it. The
+	// file stays valid until Close. Path keeps waiting while the master is unreachable.
 	Path(ctx context.Context, run tasks.ID, c catalog.Packed) (string, error)
-	// FetchAhead does not block.
+	// FetchAhead starts downloading contents that tasks are likely to need. It doesn't block.
 	FetchAhead(run tasks.ID, contents []catalog.Packed)
-	// IsAway reports whether the pool misses the master.
+	// IsAway reports whether the master is currently missing from the pool.
 	IsAway() bool
 	Close()
 }
 
 // Config configures Views.
 type Config struct {
-	// Open returns the source of a snapshot, which the hash of its listing names. nil: there are no views.
+	// Open returns the Source of a snapshot, which is identified by the hash of its listing. If
+	// Open is nil, Views.Use returns ErrNoFUSE.
 	Open func(master, listing string) Source
 	// UID and GID own all files.
 	UID, GID int
 	// Budget ends idle views when the disk is full.
 	Budget *budget.Budget
-	// Fallbacks learns why a snapshot is needed whole, or is mounted again. It may be nil.
+	// Fallbacks records why a snapshot has to be downloaded in full or mounted again. It may be
+	// nil.
 	Fallbacks *fallback.Log
 	// Unmounted is for a test network. Views then have no server, and their programs call Use.ReadFile.
 	Unmounted bool
 }
 
-// Views are the views of a worker. They are safe for concurrent use.
+// Views manages a worker's mounted snapshots, called views. It is safe for concurrent use.
 type Views struct {
 	cfg Config
 
@@ -61,7 +64,9 @@ type viewKey struct{ master, listing string }
 // New returns Views. It starts nothing.
 func New(cfg Config) *Views { return &Views{cfg: cfg, open: map[viewKey]*view{}} }
 
-// Use returns a use of the snapshot of an attempt. hash is that of the listing.
+// Use returns a handle on an attempt's snapshot, and mounts the snapshot if necessary. hash is the
+// hash of the listing l. The error wraps ErrNoFUSE if this host can't mount it. The caller must
+// close the Use.
 func (vs *Views) Use(a *tasks.Attempt, hash string, l *catalog.Listing) (*Use, error) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
@@ -131,7 +136,7 @@ func (vs *Views) startLocked(key viewKey, l *catalog.Listing) (*view, error) {
 	return v, err
 }
 
-// release ends one hold of a view, and with the last one the view.
+// release ends one hold on a view, and closes the view if it was the last.
 func (vs *Views) release(v *view) {
 	vs.mu.Lock()
 	v.holds--
@@ -146,7 +151,7 @@ func (vs *Views) release(v *view) {
 	}
 }
 
-// Close ends all views. No task may run any more.
+// Close closes all views. Call it only after all tasks have ended.
 func (vs *Views) Close() {
 	vs.mu.Lock()
 	open := vs.open
@@ -158,7 +163,7 @@ func (vs *Views) Close() {
 	}
 }
 
-// order is the standard input of the server.
+// order is the configuration that the server reads from its standard input, as JSON.
 type order struct {
 	Listing  []byte
 	UID, GID int
@@ -170,18 +175,19 @@ type server interface {
 	cloneMount() (*os.File, error)
 	// ping returns an error unless the server still answers.
 	ping() error
-	// forgetMisses lets the next tasks cause the failed lookups again.
+	// forgetMisses makes the kernel forget the failed lookups, so that later tasks trigger them
+	// again.
 	forgetMisses()
 	// close ends the process, and waits for that.
 	close()
 }
 
-// view is one snapshot of one master.
+// view is a mount of one snapshot from one master, shared by all tasks that use it.
 type view struct {
 	views  *Views
 	key    viewKey
 	root   *catalog.Node
-	parts  map[string]bool // their paths
+	parts  map[string]bool // the paths of the snapshot's parts
 	source Source
 	server server // nil with Config.Unmounted
 	ctx    context.Context
@@ -190,10 +196,10 @@ type view struct {
 	holds   int // guarded by Views.mu
 	closing sync.Once
 
-	mu      sync.Mutex // guards the fields below, and those of each Use
+	mu      sync.Mutex // guards the fields below, and the mutable fields of each Use
 	uses    map[*Use]bool
-	failure error    // the server has ended
-	lastRun tasks.ID // of the latest attempt
+	failure error    // set once the server has ended
+	lastRun tasks.ID // the run of the latest attempt
 	misses  map[tasks.ID]*runMisses
 }
 
@@ -203,7 +209,8 @@ func (v *view) isBroken() bool {
 	return v.failure != nil
 }
 
-// failAll records a failure that may have reached any task.
+// failAll fails every Use of the view, after an error that may have affected any task. With
+// isFinal, the view itself becomes unusable too.
 func (v *view) failAll(err error, isFinal bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -25,7 +25,7 @@ var (
 	zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
 )
 
-// layerError is a fault of the layer, not of the worker.
+// layerError is an error caused by the layer's contents, as opposed to a problem on the worker.
 type layerError struct {
 	problem problem
 	detail  string
@@ -97,7 +97,7 @@ func readArchive(t *tree, layer *bufio.Reader) error {
 }
 
 func decompress(layer *bufio.Reader) (io.Reader, error) {
-	head, _ := layer.Peek(len(zstdMagic)) // an error: the next read has it too
+	head, _ := layer.Peek(len(zstdMagic)) // any error recurs on the next read
 
 	switch {
 	case bytes.HasPrefix(head, gzipMagic):

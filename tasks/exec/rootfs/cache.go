@@ -30,44 +30,47 @@ const nobody = 65534
 
 // Config configures a Cache. A limit that is 0 has its default.
 type Config struct {
-	// Dir belongs to this cache alone. It is an absolute path, and is made with the first image.
+	// Dir is the absolute path of a directory that belongs to this cache alone. It is created when
+	// the first image is unpacked.
 	Dir string
-	// User is the user of the tasks; nil: the agent's own. See Owner.
+	// User is the user that tasks run as, or nil for the agent's user. It determines who owns the
+	// files (Owner).
 	User *process.User
 
-	ImageBytes int64 // that the layers of one image may unpack to
-	ImageFiles int64 // files, directories and links in the layers of one image
+	ImageBytes int64 // limit on the total unpacked size of one image's layers
+	ImageFiles int64 // limit on the files, directories and links in one image's layers
 
-	// Budget removes unused layers. nil: they stay.
+	// Budget evicts unused layers. If it is nil, they are never evicted.
 	Budget *budget.Budget
-	// Fallbacks learns why a snapshot is needed whole, or is mounted again. It may be nil.
+	// Fallbacks records why a snapshot has to be downloaded in full or mounted again. It may be
+	// nil.
 	Fallbacks *fallback.Log
-	// Temporary says that no later agent uses Dir, so that layers need no sync.
+	// Temporary means that no later agent will use Dir, so layers needn't be synced to disk.
 	Temporary bool
 
-	// OpenSnapshot and Unmounted are Open and Unmounted of lazyfs.Config.
+	// OpenSnapshot and Unmounted are passed to package lazyfs, as Config.Open and Config.Unmounted.
 	OpenSnapshot func(master, listing string) lazyfs.Source
 	Unmounted    bool
 
-	Logger *slog.Logger // nil: none
+	Logger *slog.Logger // may be nil
 }
 
 // Stats describes the contents of a Cache.
 type Stats struct {
-	Images   int   // that are unpacked
-	InUse    int   // of these
-	Bytes    int64 // of all layers, on the disk
+	Images   int   // number of unpacked images
+	InUse    int   // how many of them are in use
+	Bytes    int64 // disk space used by all layers
 	MaxBytes int64
 }
 
-// Cache has the unpacked images of a worker. Its methods may be called at the same time.
+// Cache stores a worker's unpacked images. It is safe for concurrent use.
 type Cache struct {
 	cfg      Config
 	uid, gid int        // the owner of the files
 	apply    applyLayer // tests replace it
 	dirs     *dircache.Cache
 	views    *lazyfs.Views
-	format   func() string // of the layers
+	format   func() string // returns the format of layers, which is part of their keys
 }
 
 // New returns a cache. It does not touch the disk.
@@ -102,8 +105,9 @@ func New(cfg Config) *Cache {
 	return c
 }
 
-// Owner returns the user who owns the files of images, and as whom programs run in them, if tasks run as u.
-// That is u, except that it is never root. nil is the agent's own user.
+// Owner returns the user who owns the files of images and runs the programs in them, given that
+// tasks run as u. This is u itself, except that "nobody" replaces root. nil stands for the agent's
+// user.
 func Owner(u *process.User) *process.User {
 	isRoot := u == nil && os.Geteuid() == 0 || u != nil && u.UID == 0
 	if isRoot {
@@ -112,7 +116,7 @@ func Owner(u *process.User) *process.User {
 	return u
 }
 
-// Key names the files of an image as this cache unpacks them, in hex.
+// Key returns a hex hash that identifies an image's files as this cache unpacks them.
 func (c *Cache) Key(v *tasks.ImageVariant) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "rootfs 1 %d:%d\n", c.uid, c.gid)
@@ -144,7 +148,8 @@ func (c *Cache) Stats() Stats {
 // Trim removes the incomplete layers of earlier agents and the images of release 4, and applies the budget.
 func (c *Cache) Trim() { c.dirs.Sweep() }
 
-// Close ends the views, and waits for the removal of layers. No call of Acquire may run any more.
+// Close unmounts the snapshots, and waits until evicted layers have been removed. Call it only
+// after all calls of Acquire have returned.
 func (c *Cache) Close() {
 	c.views.Close()
 	c.dirs.Close()

@@ -16,10 +16,11 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// orderVariable is the environment variable that has the order, as JSON.
+// orderVariable is the environment variable that passes the order to the helper process, as JSON.
 const orderVariable = "SCAGENT_LAYER"
 
-// applyInHelper runs Main in a helper process. If the agent dies, the helper ends at the end of its input.
+// applyInHelper applies a layer by running Main in a helper process. If the agent dies, the helper
+// exits when its input ends.
 func applyInHelper(ctx context.Context, o *order, layer io.Reader) (report, error) {
 	cmd, err := helper.Command(Name)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 
 var errNeedsLinux = errors.New("images need Linux")
 
-// Main is the helper process, which only Linux has.
+// Main is the entry point of the helper process. It always fails here, because the helper needs
+// Linux.
 func Main() int { return 1 }
 
 func applyInHelper(context.Context, *order, io.Reader) (report, error) {

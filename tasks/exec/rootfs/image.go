@@ -31,8 +31,8 @@ type Image struct {
 	// Label is the name of the image without its digest.
 	Label string
 
-	Listing *catalog.Listing // of a snapshot; otherwise nil
-	View    *lazyfs.Use      // has the files of a snapshot, which then has no layers; may be nil
+	Listing *catalog.Listing // nil unless the image is a snapshot
+	View    *lazyfs.Use      // set if the snapshot is mounted on demand, and so has no layers
 
 	holds []*dircache.Hold // the lowest layer first
 }
@@ -52,7 +52,8 @@ func (img *Image) Suspect() {
 	}
 }
 
-// Release ends the use of the image. More images share the lower layers, so these count as used last.
+// Release ends the use of the image. It releases the lowest layers last, so that they count as the
+// most recently used, because more images share them.
 func (img *Image) Release() {
 	if img.View != nil {
 		img.View.Close()
@@ -95,7 +96,7 @@ func (c *Cache) holdLayers(ctx context.Context, a *tasks.Attempt, v *tasks.Image
 	name, _, _ := strings.Cut(a.Task.Image.Name, "@")
 	img := &Image{Label: tasks.OneLine(name, 100)}
 
-	// The files of a layer depend on those below it, so its key covers these too.
+	// A layer's files depend on the layers below it, so its key covers them too.
 	key := sha256.New()
 	fmt.Fprintf(key, "layers 1 %d:%d %s\n", c.uid, c.gid, c.format())
 
@@ -113,7 +114,7 @@ func (c *Cache) holdLayers(ctx context.Context, a *tasks.Attempt, v *tasks.Image
 			Key:     hex.EncodeToString(key.Sum(nil)),
 			Label:   img.Label + ", " + u.name,
 			Build:   u.run,
-			Retries: func(err error, _ bool) bool { return isFetchError(err) }, // each attempt reaches only its own master
+			Retries: func(err error, _ bool) bool { return isFetchError(err) }, // another attempt downloads from its own master, and may succeed
 			Report:  a.Preparing,
 		})
 		if err != nil {
@@ -130,12 +131,14 @@ func (c *Cache) holdLayers(ctx context.Context, a *tasks.Attempt, v *tasks.Image
 	return img, nil
 }
 
-// markAsTop lets Stats count a layer as an image. After an error, only that number is too low.
+// markAsTop marks a layer as the top of an image, so that Stats counts the image. It ignores
+// errors, which only make that count too low.
 func markAsTop(h *dircache.Hold) {
 	h.Memo(func() any { return os.WriteFile(topMark(h.Dir()), nil, 0o600) })
 }
 
-// named returns the error of an attempt whose image cannot be unpacked.
+// named converts an error from unpacking an attempt's image into a SetupFailed error that includes
+// the image's name.
 func named(a *tasks.Attempt, err error) error {
 	text := err.Error()
 	if dircache.IsFull(err) {

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// acquireSnapshot returns a view of a snapshot or, on a host without FUSE, its unpacked parts.
+// acquireSnapshot returns the image for a snapshot. It mounts the snapshot through package lazyfs
+// or, on a host without FUSE, unpacks its parts.
 func (c *Cache) acquireSnapshot(ctx context.Context, a *tasks.Attempt, v *tasks.ImageVariant) (*Image, error) {
 	l, err := readListing(ctx, a, &v.Layers[0])
 	if err != nil {

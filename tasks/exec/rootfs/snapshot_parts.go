@@ -17,12 +17,14 @@ import (
 
 // Without FUSE, each part of a snapshot is a layer. So a change in one installation leaves the others as they are.
 
-// partKey covers all files of a part, because its top catalog has the hashes of the others.
+// partKey returns the cache key of one part of a snapshot. Hashing the top catalog covers all the
+// part's files, because it contains the hashes of the other catalogs.
 func (c *Cache) partKey(p *catalog.Part) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "part 1 %d:%d\n%s", c.uid, c.gid, p.Top)))
 }
 
-// holdParts gives an image the layers of its snapshot.
+// holdParts acquires a cache entry for each part of img's snapshot, unpacking it if necessary, and
+// adds the entries to img as layers.
 func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image) error {
 	entries := c.dirs.Entries()
 
@@ -32,7 +34,7 @@ func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image) err
 	packed, unpacked := missing.Sizes()
 	cost := fmt.Sprintf("%sup to %s, which take %s unpacked", tasks.WholeSnapshotStep, humanize.Bytes(uint64(packed)), humanize.Bytes(uint64(unpacked)))
 
-	for _, p := range slices.Backward(img.Listing.Parts) { // the first part covers the others
+	for _, p := range slices.Backward(img.Listing.Parts) { // the first part is the top layer
 		u := &partUnpacking{cache: c, attempt: a, part: &p, label: img.Label + ", " + tasks.OneLine(p.Path, 200), step: cost}
 
 		hold, err := c.dirs.Acquire(ctx, &dircache.Request{
@@ -50,11 +52,12 @@ func (c *Cache) holdParts(ctx context.Context, a *tasks.Attempt, img *Image) err
 		img.holds = append(img.holds, hold)
 	}
 
-	markAsTop(img.holds[0]) // the single files, which differ most often
+	markAsTop(img.holds[0]) // the part with individual files, which differs most often
 	return nil
 }
 
-// explainRoom replaces the error of a full disk by one that names the remedies. It must fit into one line.
+// explainRoom replaces a "disk full" error with one that suggests remedies. The message must fit on
+// one line.
 func explainRoom(err error, l *catalog.Listing) error {
 	if !dircache.IsFull(err) {
 		return err

@@ -24,17 +24,19 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// packsAtOnce lets one pack arrive while others are unpacked.
+// packsAtOnce is how many packs are processed concurrently, so that one can be downloaded while
+// others are unpacked.
 const packsAtOnce = 3
 
-// versionsFile has the fileVersion of each file of a part.
+// versionsFile returns the path of the file that lists the fileVersion of every file in a part.
 func versionsFile(dir string) string { return filepath.Join(dircache.Kept(dir), "versions") }
 
 // fileVersion hashes the path, the content, the mode and the time of a file.
 type fileVersion [16]byte
 
-// partUnpacking is the work on one part. Its catalogs have only plain names, each once, so no path leads through a link, and the
-// agent can write the files itself.
+// partUnpacking is the job of unpacking one part of a snapshot. The agent can safely write the
+// files itself, without a helper: the part's catalogs contain only plain names, each once, so no
+// path can lead through a symbolic link.
 type partUnpacking struct {
 	cache       *Cache
 	attempt     *tasks.Attempt
@@ -42,14 +44,14 @@ type partUnpacking struct {
 	label, step string
 }
 
-// partTree is one try at it.
+// partTree is the state of one try at unpacking a part.
 type partTree struct {
 	*partUnpacking
 	root string
 	used usage
 
-	earlierRoot string               // of an entry with an earlier state of the part
-	earlier     map[fileVersion]bool // its files
+	earlierRoot string               // root of the cache entry with an earlier version of the part
+	earlier     map[fileVersion]bool // the files in earlierRoot
 	versions    []byte
 
 	byPack map[int][]placedEntry // the files that are still missing
@@ -100,7 +102,9 @@ func (u *partUnpacking) run(ctx context.Context, b *dircache.Build) error {
 	return os.WriteFile(versionsFile(b.Dir()), t.versions, 0o600)
 }
 
-// findEarlier looks for the latest entry with the same label. It is not held: after its removal, the packs supply the files.
+// findEarlier finds the most recently used cache entry with the same label, so that its unchanged
+// files can be linked. It doesn't hold that entry: if the entry is evicted, the files come from the
+// packs instead.
 func (t *partTree) findEarlier() {
 	var latest time.Time
 	var dir string
@@ -122,7 +126,8 @@ func (t *partTree) findEarlier() {
 	}
 }
 
-// layOut makes the directories and links below a directory, and notes the files.
+// layOut creates the directories and symbolic links below dir, and passes each regular file to
+// noteFile.
 func (t *partTree) layOut(ctx context.Context, dir string, entries []catalog.Entry) error {
 	for i := range entries {
 		e := placedEntry{dir + "/" + entries[i].Name, &entries[i]}
@@ -156,7 +161,8 @@ func (t *partTree) count(e *catalog.Entry) error {
 	return nil
 }
 
-// give hands a new entry to the owner of images, unless making it has failed.
+// give changes the owner of a new entry to the user who owns images. made is the error from
+// creating the entry, and is returned if it isn't nil.
 func (t *partTree) give(path string, made error) error {
 	if made != nil || t.cache.uid == os.Geteuid() {
 		return made
@@ -184,7 +190,8 @@ func (t *partTree) makeDir(ctx context.Context, dir placedEntry) error {
 	return t.layOut(ctx, dir.path, entries)
 }
 
-// noteFile links the same file of the earlier entry, or leaves it to extractAll.
+// noteFile hard-links a file from the earlier cache entry if it is unchanged, and otherwise queues
+// it for extractAll.
 func (t *partTree) noteFile(e placedEntry) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d:%d %x %o %d %s", t.cache.uid, t.cache.gid, e.Content.Sum, e.Mode, e.Modified, e.path))
 	version := fileVersion(sum[:])

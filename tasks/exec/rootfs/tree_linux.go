@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A whiteout removes a file of the layers below. The opaque one removes all of their files in its directory.
+// A whiteout removes a file that a lower layer has. An opaque whiteout removes everything that
+// lower layers have in its directory.
 const (
 	whiteoutPrefix = ".wh."
 	opaqueWhiteout = ".wh..wh..opq"
@@ -87,8 +88,8 @@ func (t *tree) count() error {
 	return nil
 }
 
-// inside returns the absolute path for a name in the archive. After chroot no name can leave the image, but
-// one that tries is no part of an honest layer.
+// inside converts a name in the archive to an absolute path in the image, and rejects a name that
+// points outside. After chroot, no name can actually escape, but a legitimate layer never tries to.
 func inside(name string) (string, error) {
 	clean := path.Clean(strings.TrimLeft(name, "/"))
 	if !filepath.IsLocal(clean) {
@@ -131,7 +132,8 @@ func realDir(dir string) (string, bool) {
 	return real, err == nil
 }
 
-// create makes a file in place of any file with its name. Only directories are merged.
+// create creates the file for a tar entry, replacing any existing file with that name. Only
+// directories are merged.
 func (t *tree) create(name string, h *tar.Header, content io.Reader) error {
 	mode := fs.FileMode(h.Mode) & fs.ModePerm
 
@@ -251,7 +253,8 @@ func (t *tree) removeLowerIn(dir string) error {
 	return nil
 }
 
-// setDirTimes comes last, because each new file changes the time of its directory.
+// setDirTimes sets the modification times of the layer's directories. It must run last, because
+// creating a file changes its directory's time.
 func (t *tree) setDirTimes() {
 	for name, modified := range t.dirTimes {
 		setTime(name, modified)

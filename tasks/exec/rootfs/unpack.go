@@ -20,14 +20,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// fetchError says that an attempt has not received a layer.
+// fetchError wraps an error from downloading a layer, as opposed to unpacking it.
 type fetchError struct{ error }
 
 func (e fetchError) Unwrap() error { return e.error }
 
 func isFetchError(err error) bool { return errors.As(err, new(fetchError)) }
 
-// unpacking is the work on one layer.
+// unpacking is the job of unpacking one layer.
 type unpacking struct {
 	cache *Cache
 	name  string // "layer 1 of 2"
@@ -39,7 +39,7 @@ type unpacking struct {
 // run fills the entry of the layer.
 func (u *unpacking) run(ctx context.Context, b *dircache.Build) error {
 	err := u.unpack(ctx, b)
-	if u.below.isDeleted() { // the layer may lack whiteouts
+	if u.below.isDeleted() { // without its lower layers, this one may have missed whiteouts
 		return dircache.ErrDamaged
 	}
 	return err
@@ -77,7 +77,7 @@ func (u *unpacking) unpack(ctx context.Context, b *dircache.Build) error {
 	return os.WriteFile(usageFile(b.Dir()), text, 0o600)
 }
 
-// order returns the order to unpack the layer into the entry in dir.
+// order returns the helper's instructions for unpacking the layer into the cache entry at dir.
 func (u *unpacking) order(dir string) (*order, error) {
 	c := u.cache
 	o := &order{
@@ -115,7 +115,8 @@ func (c *Cache) makeRoot(root string) error {
 	return os.Chown(root, c.uid, c.gid)
 }
 
-// unpackLayer applies one layer, and checks its hash. The text of an error continues "layer 1 of 2".
+// unpackLayer applies one layer, and checks its hash. Its error messages are worded to follow the
+// layer's name, as in "layer 1 of 2 is damaged".
 func (c *Cache) unpackLayer(ctx context.Context, o *order, layer io.Reader, blob string) (usage, error) {
 	hash := sha256.New()
 	r, err := c.apply(ctx, o, io.TeeReader(layer, hash))
@@ -123,7 +124,8 @@ func (c *Cache) unpackLayer(ctx context.Context, o *order, layer io.Reader, blob
 		return usage{}, fmt.Errorf("failed: %w", err)
 	}
 
-	// An overlay that is mounted on a full disk is read-only, so its errors do not name the reason.
+	// An overlay that is mounted on a full disk is read-only, so its errors don't reveal that the
+	// disk is full.
 	if r.Problem == failed && fitness.Room(&workdir.Config{Root: c.cfg.Dir}, fitness.Fit) != fitness.Fit {
 		r.Problem = diskFull
 	}
@@ -143,7 +145,7 @@ func (c *Cache) unpackLayer(ctx context.Context, o *order, layer io.Reader, blob
 		return usage{}, fmt.Errorf("failed: %s", r.Detail)
 	}
 
-	// Other masters get this image by the hashes of its layers.
+	// Tasks from other masters will get this layer by its hash, so the hash must be right.
 	if hex.EncodeToString(hash.Sum(nil)) != blob {
 		return usage{}, errors.New("is damaged (its hash doesn't match); hint: resubmit the job")
 	}

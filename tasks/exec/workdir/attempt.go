@@ -22,36 +22,40 @@ import (
 
 // Config says where attempts run, as which user, and with which limits.
 type Config struct {
-	// Root is the directory of the work directories, an absolute path. It is made if
-	// it does not exist. With User, that user must be able to reach it.
+	// Root is the absolute path of the directory that contains the work directories. It is created
+	// if necessary. If User is set, that user must be able to reach it.
 	Root string
-	// Grace is the time between asking a process to end and killing it, unless its task has one.
-	// Default: process.DefaultGrace, 5 s.
+	// Grace is the time between asking a process to end and killing it, unless the task sets its
+	// own. The default is process.DefaultGrace, 5 s.
 	Grace time.Duration
-	// Spares lends directories of User to attempts without inputs. nil: each attempt
-	// gets a new directory.
+	// Spares lends reusable empty directories, owned by User, to attempts without inputs. If it is
+	// nil, each attempt gets a new directory.
 	Spares *Spares
-	// Layouts keeps the directories of attempts with inputs. nil: all inputs are written for each attempt.
+	// Layouts caches the directories of attempts with inputs. If it is nil, all inputs are written
+	// for each attempt.
 	Layouts *laidout.Cache
-	// Projects shows a project at the path of its submitter. nil: tasks see it only in their work directories.
+	// Projects mounts a project at the path that it has on the submitter's host. If it is nil,
+	// tasks see the project only in their work directories.
 	Projects *Projects
-	// HomeCaches keeps the caches in HOME for the next task of a project. nil: they end with each task.
+	// HomeCaches preserves the caches in HOME for a project's next task. If it is nil, they are
+	// deleted with each task.
 	HomeCaches *HomeCaches
 
-	// Shortcut makes the path of TMPDIR short. nil: it is below Root.
+	// Shortcut gives TMPDIR a short path. If it is nil, tasks get the full path below Root.
 	Shortcut *Shortcut
-	Nets     *process.Nets  // nil: none
-	User     *process.User  // nil: the agent's own
-	Limits   process.Limits // of each process
-	// Env has the variables that this host gives to all tasks, see HostEnv.
+	Nets     *process.Nets  // may be nil
+	User     *process.User  // the user that tasks run as, or nil for the agent's user
+	Limits   process.Limits // apply to each process
+	// Env contains the variables that this host gives to all tasks. HostEnv filters them.
 	Env map[string]string
-	// Environments runs the attempts that have a Setup or an Image. nil: they are refused.
+	// Environments runs the attempts that have a Setup or an Image. If it is nil, such attempts are
+	// refused.
 	Environments Environments
 }
 
-// Run makes the work directory of an attempt with its inputs, calls do, adds the
-// outputs to the outcome of do, and removes the directory. do gets a spec with the task's
-// command, if it has one. The spec's Dir is Task.Dir or else the work directory.
+// Run creates an attempt's work directory with its inputs, calls do, adds the outputs to do's
+// outcome, and removes the directory. do gets a spec with the task's command, if it has one. The
+// spec's Dir is Task.Dir if that is set, and otherwise the work directory.
 func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if a.Task.Project != nil {
 		return runInProject(ctx, cfg, a, do)
@@ -109,8 +113,8 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 
 func hasEnvironment(t *tasks.Task) bool { return t.Setup != nil || t.Image != nil }
 
-// keepsModulesInTmp reports whether a task belongs to the package for Python. That writes the caller's modules to TMPDIR,
-// which must then lie outside of the work directory.
+// keepsModulesInTmp reports whether a task comes from scagent's Python package. That package writes
+// the caller's modules to TMPDIR, so TMPDIR must be outside the work directory.
 func keepsModulesInTmp(t *tasks.Task) bool { return opaque.IsOfPythonPackage(t) }
 
 // mayUseSpare reports whether a task begins in an empty directory, and gives it back at its end.
@@ -122,7 +126,7 @@ func mayUseSpare(t *tasks.Task) bool {
 func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if d.layout != nil {
 		defer func() {
-			d.Close() // Windows moves no open directory
+			d.Close() // Windows can't move an open directory
 			traces := d.layout.end(ctx, a, out)
 			d.noteTraces(&out, a.Task, traces)
 		}()
@@ -150,7 +154,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 	var in stdinStream
 	if a.Task.StdinStream != "" {
 		addTerminal(s, a)
-		in.ReadCloser = s.Stdin.(io.ReadCloser) // of Attempt.Open
+		in.ReadCloser = s.Stdin.(io.ReadCloser) // it comes from Attempt.Open
 		s.Stdin = &in
 	}
 
@@ -199,9 +203,9 @@ func (r *stdinStream) broken() error {
 	return nil
 }
 
-// unready returns the outcome of an attempt whose directory could not be prepared. None of
-// its programs ran, so another worker can try the task. This worker can try it later if it
-// has run out of files, processes or memory.
+// unready returns the outcome of an attempt whose directory couldn't be prepared. None of its
+// programs ran, so another worker can try the task. If this worker merely ran out of files,
+// processes or memory, the outcome is Busy, so that it can try again later too.
 func unready(ctx context.Context, err error) tasks.Outcome {
 	if errors.Is(err, laidout.ErrPostponed) { // the worker ignores the outcome, and calls the runner again
 		return tasks.Outcome{}
@@ -258,7 +262,8 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	}, nil
 }
 
-// shellCall returns the command that runs a line. shell is empty for the worker's own.
+// shellCall returns the arguments that run a command line with the given shell, or with the
+// worker's default shell if shell is empty.
 func shellCall(shell, line string) []string {
 	switch {
 	case shell == "":
@@ -269,7 +274,8 @@ func shellCall(shell, line string) []string {
 	return []string{shell, "-c", line}
 }
 
-// shellParts returns the parts of the task's shell line if this worker has to quote its values, and otherwise nil.
+// shellParts returns the parts of the task's shell command if this worker has to quote the values
+// in it, which happens only on Windows. Otherwise it returns nil.
 func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 	if t.Shell == "" || t.Interpreter != "" || runtime.GOOS != "windows" {
 		return nil, nil
@@ -282,16 +288,16 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 	return parts, nil
 }
 
-// CollectInto adds the task's outputs to the outcome of a program that has ended by
-// itself or was stopped, but not killed. If the program succeeded but outputs are missing or incomplete, the attempt
-// has failed. A program that failed keeps its own failure.
+// CollectInto adds the task's outputs to the outcome of a program that ended by itself or was
+// stopped, but not killed. If the program succeeded but outputs are missing or incomplete, it turns
+// the outcome into a failure. If the program failed, its own failure is kept.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	d.hasFailed = kept.IsFailure(out.Code)
 	if a.Task.Project != nil && d.baseline == nil { // neither a setup nor a resident process returns changes
 		return
 	}
 
-	changes := d.keepChanges(ctx, a, out.Code) // first, because it moves no file away
+	changes := d.keepChanges(ctx, a, out.Code) // first, because collecting outputs moves files away
 	collectInto(ctx, a, out, d.Collect)
 	out.Outputs = append(out.Outputs, changes...)
 }
@@ -301,7 +307,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		return
 	}
 	switch out.Code {
-	case tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed: // Failed: the output was cut
+	case tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed: // Failed means that the program's output was cut off
 	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
 		if !wantsSavedFiles(ctx, a) {
 			return
@@ -330,7 +336,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 
 	switch {
 	case err != nil:
-		failed := process.Failure(ctx, cmp.Or(context.Cause(ctx), err)) // a stop can break any step
+		failed := process.Failure(ctx, cmp.Or(context.Cause(ctx), err)) // a stop can make any step fail, so report the stop
 		out.Code = failed.Code
 		out.Text = failed.Text
 		out.Cause = failed.Cause
@@ -342,7 +348,7 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		out.Fault = tasks.FaultTask
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
-		out.Cause = withoutCode(out.Cause) // commands print a remark with a code once, but these notes for each task
+		out.Cause = withoutCode(out.Cause) // the CLI prints a note with a code only once, but these are per task
 	}
 
 	if out.Code == tasks.OK {
@@ -350,7 +356,8 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	}
 }
 
-// hasResults reports whether files are collected after a program has ended with a code.
+// hasResults reports whether any files must be collected after t's program has ended with the given
+// code.
 func hasResults(t *tasks.Task, code tasks.Code) bool {
 	if t.Project != nil {
 		return code == tasks.OK || len(t.OutputsAlways) > 0 || appliesAlways(t, code)
@@ -358,7 +365,7 @@ func hasResults(t *tasks.Task, code tasks.Code) bool {
 	return len(t.CollectedOutputs()) > 0
 }
 
-// withoutCode returns the other facts of c, or nil.
+// withoutCode returns a copy of c with its Code cleared, or nil if no other field is set.
 func withoutCode(c *tasks.Cause) *tasks.Cause {
 	rest := c.OrZero()
 	rest.Code = ""
@@ -368,11 +375,12 @@ func withoutCode(c *tasks.Cause) *tasks.Cause {
 	return &rest
 }
 
-// untilKilled returns a context for the files of a stopped attempt. It ends when the attempt is killed, and not with ctx.
+// untilKilled returns a context for collecting the files of a stopped attempt. It outlives ctx, and
+// ends when the attempt is killed.
 func untilKilled(ctx context.Context, a *tasks.Attempt) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
-	kill := a.Kill // the goroutine may outlive the runner, and the worker uses a again
+	kill := a.Kill // the goroutine may outlive the runner, after which the worker reuses a
 	go func() {
 		select {
 		case <-kill:
@@ -383,12 +391,14 @@ func untilKilled(ctx context.Context, a *tasks.Attempt) (context.Context, contex
 	return ctx, cancel
 }
 
-// wantsSavedFiles reports whether the submitter of a stopped attempt gets its files. ctx has ended.
+// wantsSavedFiles reports whether the files of a stopped attempt should still be sent to the
+// submitter. Call it only after ctx has ended.
 func wantsSavedFiles(ctx context.Context, a *tasks.Attempt) bool {
 	return !isKilled(ctx, a) && process.Reason(ctx) != tasks.StopSuperfluous
 }
 
-// isKilled reports whether a stopped attempt has lost its grace. ctx has ended.
+// isKilled reports whether a stopped attempt has been killed, and so has no grace period left. Call
+// it only after ctx has ended.
 func isKilled(ctx context.Context, a *tasks.Attempt) bool {
 	select {
 	case <-a.Kill:

@@ -15,18 +15,20 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// copyPauses follow the copies that have met a writer.
+// copyPauses are the pauses before retrying a copy of the checkpoint that failed because the
+// program was writing to it.
 var copyPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 15 * time.Second}
 
-// maxQuietWait is how long a copy of several files waits for a moment at which none of them is new, see snapshot.isQuiet.
+// maxQuietWait is how long a copy of several files waits for a moment at which none of them has
+// just changed (snapshot.isQuiet).
 const maxQuietWait = 5 * time.Second
 
-// RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its outcome. If the task
-// has a checkpoint, it first puts the saved one into d. It copies the checkpoint at intervals, and once more unless the
-// attempt succeeds.
+// RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its
+// outcome. If the task has a checkpoint, it first restores the saved checkpoint into d. It then
+// saves copies at intervals, and once more at the end unless the attempt succeeds.
 //
-// In an overlay, d is the upper layer. So the copies lack the files that only the setup has written. Those files reappear in
-// every attempt, even if an earlier one deleted them.
+// In an overlay, d is the upper layer, so the copies don't include files that only the setup has
+// written. Those files reappear in every attempt, even if an earlier attempt deleted them.
 func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	do = notingFailure(ctx, do)
 
@@ -57,12 +59,12 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 	}
 
 	c.files.user = d.user
-	c.saved, _ = c.files.scan(ctx) // after an error, the first copy reports it
+	c.saved, _ = c.files.scan(ctx) // if this fails, the first copy reports the error
 	c.restored = c.saved
 	c.results.begin(ctx, c.files)
 	c.began = time.Now()
 
-	if ctx.Err() != nil { // the scans may lack files, which would then count as new
+	if ctx.Err() != nil { // the scans may have missed files, which would later look new
 		return unready(ctx, context.Cause(ctx))
 	}
 
@@ -79,7 +81,7 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 	return out
 }
 
-// openAgain returns a root of the directory that the caller closes.
+// openAgain opens a second os.Root for the directory. The caller must close it.
 func (d *Dir) openAgain() (*os.Root, error) {
 	root, err := d.open()
 	if err != nil {
@@ -92,7 +94,34 @@ func (d *Dir) openAgain() (*os.Root, error) {
 	return root, nil
 }
 
-// checkpointer copies the checkpoint of one attempt.
+// checkpointer saves copies of one attempt's checkpoint. A copy is valid only if no file changed
+// while it was being read (checkpoint_snapshot.go), and no writer was killed
+// (checkpoint_tornfiles.go).
+//
+// If none of the checkpoint's paths contains a file, nothing is saved, and any earlier copy stays.
+// If a path is a symbolic link or passes through one, the link and its target are both saved, each
+// under its own name. An absolute target inside the work directory is made relative, because the
+// next attempt has a different directory.
+//
+// While the program runs, a copy is discarded in the following cases. The next try follows within
+// 15 s, or later for large files.
+//
+//   - A file changed while the copy was being made. If the checkpoint is a single file, replacing
+//     it by a rename is allowed. Files that were added are left for the next copy.
+//   - A process has a file open for writing, other than appending, and has written to it in the
+//     last minute. This can be detected only on Linux, and not on network file systems.
+//   - The checkpoint has several files, and one changed in the last second. This delays a copy by
+//     about 5 s at most.
+//
+// Whether a last copy is saved depends on how the program ends:
+//
+//   - After exit status 0, it is saved only if an output is missing or unreadable. If the outputs
+//     don't reach the agent, as on a full disk, the next attempt starts from the previous copy.
+//   - After any other status, or if a stopped program exits by itself, it is saved unless the
+//     status is 137 or a process that had a checkpoint file open had to be killed.
+//   - If the worker's SIGTERM or SIGINT ends the program, it is saved unless a file was open for
+//     writing, or was last changed in place before the signal.
+//   - After any other signal, and after a stop on Windows, it isn't saved.
 type checkpointer struct {
 	// constant while the program runs
 	files     checkpointFiles
@@ -100,12 +129,12 @@ type checkpointer struct {
 	saver     tasks.CheckpointSaver
 	results   *carrier
 	restored  snapshot      // the files at the start
-	ranBefore time.Duration // behind the restored copy
+	ranBefore time.Duration // how long the task had run when the restored copy was saved
 	began     time.Time
 
 	// These belong to the goroutine that copies.
 	saved    snapshot // the files at the last copy, or at the start
-	reported string   // the last problem since that copy
+	reported string   // the last problem reported since that copy
 
 	ending ending // belongs to the goroutine that runs the program
 }
@@ -141,7 +170,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// copyWhenWhole copies the files of a running program. It tries again as long as the program is writing them.
+// copyWhenWhole saves a copy of a running program's checkpoint. It keeps retrying as long as the
+// program is in the middle of writing the files.
 func (c *checkpointer) copyWhenWhole(ctx context.Context) {
 	due := time.Now()
 
@@ -158,14 +188,15 @@ func (c *checkpointer) copyWhenWhole(ctx context.Context) {
 			c.report(ctx, err)
 		}
 
-		// Copies that are dropped take at most a fifth of the time.
+		// Pause long enough that discarded copies take at most a fifth of the time.
 		if awake := sleep(ctx, max(min(pause, c.every/4), 4*time.Since(began))); !awake {
 			return
 		}
 	}
 }
 
-// copyRunning copies the files of a running program, if they have changed. The error says why a path is not saved.
+// copyRunning tries once to save a running program's checkpoint, if its files have changed. It
+// returns an error if any of the checkpoint's paths wasn't saved.
 func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 	now, err := c.files.scan(ctx)
 	switch {
@@ -197,14 +228,15 @@ func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.
 	c.results.end(finishing, out)
 	left, err := c.files.scan(finishing)
 
-	// Outputs move out of the directory, so a later copy would have the state without its results. The worker drops this
-	// one after a success.
+	// Collecting moves the outputs out of the directory, so a copy made afterwards would have the
+	// state but not its results. So copy now if collecting might fail. The worker discards this
+	// copy if the attempt succeeds.
 	isNeeded := ctx.Err() != nil || c.needsLastCopy(out, left)
 	if err == nil && (isNeeded || c.results.mayFailToCollect()) {
 		err = c.copyLast(finishing, left, out)
 	}
 
-	if out.Code == tasks.OK { // a cancel comes too late for this program
+	if out.Code == tasks.OK { // the program has already succeeded, so ignore a cancellation
 		ctx = finishing
 	}
 	c.results.failIfFilesAreLost(out)
@@ -216,9 +248,11 @@ func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.
 	c.results.addOmission(out)
 }
 
-// doubtingSaver is a saver whose worker may run a program again although it has exited with 0.
+// doubtingSaver is a CheckpointSaver whose worker may run a program again even though it exited
+// with status 0.
 type doubtingSaver interface {
-	// DoubtsSuccess reports that for a program that ended at a time. It may wait briefly.
+	// DoubtsSuccess reports whether a program that exited successfully at the time end may be run
+	// again. It may block briefly.
 	DoubtsSuccess(end time.Time) bool
 }
 
@@ -249,14 +283,14 @@ func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.O
 	return left.missingPath()
 }
 
-// isNew reports whether the files are worth a copy.
+// isNew reports whether the checkpoint contains files and may have changed since the last copy.
 func (c *checkpointer) isNew(now snapshot) bool {
 	isUnchanged := now.equal(c.saved) && c.saved.isSettled()
 	return now.hasFiles && !isUnchanged
 }
 
-// copy hands the files to the worker, which keeps nothing if they differ from the snapshot by the end. The error
-// says why a path is not saved.
+// copy sends the files in the snapshot to the worker, which discards the copy if they change before
+// it is complete. It returns an error if any of the checkpoint's paths wasn't saved.
 func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) error {
 	last := when == afterEnd
 	ran := c.ranBefore + time.Since(c.began)
@@ -283,14 +317,15 @@ func (c *checkpointer) copy(ctx context.Context, now snapshot, when occasion) er
 	return now.missingPath()
 }
 
-// stateTime returns when the program has saved its state, or zero if it has saved nothing.
+// stateTime returns when the program last saved its state, or zero if it hasn't saved anything in
+// this attempt.
 func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
 	if now.equal(c.restored) {
 		return at
 	}
 
 	state := now.withoutLogs(now, c.ending.atAsk)
-	if c.ending.asked && !state.equal(c.ending.atAsk.withoutLogs(c.ending.atAsk)) { // it has saved on request
+	if c.ending.asked && !state.equal(c.ending.atAsk.withoutLogs(c.ending.atAsk)) { // it saved in response to the signal
 		return time.Now()
 	}
 	if state.size() == 0 {
@@ -305,7 +340,7 @@ func (c *checkpointer) stateTime(now snapshot) (at time.Time) {
 	return at
 }
 
-// report tells the master of a new problem. err may be nil.
+// report sends err to the master, unless it is nil or was the last problem reported.
 func (c *checkpointer) report(ctx context.Context, err error) {
 	if err == nil || ctx.Err() != nil || err.Error() == c.reported {
 		return
@@ -315,7 +350,8 @@ func (c *checkpointer) report(ctx context.Context, err error) {
 	c.saver.Report(c.reported)
 }
 
-// noteSignal is process.Spec.BeforeSignal.
+// noteSignal records the state of the files just before the program gets a signal. It is used as
+// process.Spec.BeforeSignal.
 func (c *checkpointer) noteSignal(why process.SignalCause) {
 	if why == process.Killing {
 		c.ending.killed = true

@@ -16,15 +16,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// earlierFiles has the outputs of earlier attempts, in a directory beside the work directory.
+// earlierFiles stores the outputs of a task's earlier attempts, in a directory next to the work
+// directory.
 type earlierFiles struct {
-	parent *os.Root // nil: there are none
-	name   string   // in parent
+	parent *os.Root // nil if there are no earlier files
+	name   string   // the directory's name in parent
 	files  checkpointFiles
 	made   madeFiles
 }
 
-// inherit takes over the results of a restored copy. parts are their open blobs.
+// inherit restores the results that were saved with a checkpoint: it unpacks the earlier attempts'
+// files and replays their printed output. parts are the opened blobs of r.Parts.
 func (d *Dir) inherit(ctx context.Context, r *tasks.CheckpointResults, parts []io.Reader) error {
 	c := d.carrier
 	c.inherited = *r
@@ -85,10 +87,10 @@ func (e *earlierFiles) unpack(ctx context.Context, r io.Reader) (madeFiles, erro
 	var names []string
 	u := tree.NewUnpacker(e.files.root)
 	u.Replace = true
-	u.Outside = true // the collector decides about links
+	u.Outside = true // links that point outside are left for the collector to check
 	u.Each = func(entry *tree.Entry) {
 		names = append(names, entry.Name)
-		if entry.Mode.IsDir() { // later layers add to it
+		if entry.Mode.IsDir() { // keep it writable, because later layers add to it
 			entry.Mode |= 0o700
 		}
 	}
@@ -118,7 +120,7 @@ func (c *carrier) close() {
 	}
 
 	if e.parent != nil {
-		new(remover).remove(e.parent, ".", e.name, 0) // after an error, the next start removes it
+		new(remover).remove(e.parent, ".", e.name, 0) // anything left is removed when the agent next starts
 		e.parent.Close()
 	}
 }
@@ -132,7 +134,7 @@ func (e *earlierFiles) hasMatch(pattern string) bool {
 	return false
 }
 
-// besides returns the files whose places the complete ones of this attempt have not taken.
+// besides returns the earlier files that haven't been replaced by a complete file of this attempt.
 func (e *earlierFiles) besides(own ownFiles) madeFiles {
 	rest := madeFiles{}
 	for name, f := range e.made {
@@ -152,8 +154,8 @@ func (o *ownFiles) hides(name string) bool {
 	return false
 }
 
-// addEarlierFiles moves the outputs of earlier attempts into root, that of d. They replace only inputs that this attempt
-// has not changed.
+// addEarlierFiles moves the outputs of earlier attempts into root, which is d's directory. They
+// never replace this attempt's own files, only inputs that it hasn't changed.
 func (d *Dir) addEarlierFiles(ctx context.Context, root *os.Root) error {
 	c := d.carrier
 	if c == nil || c.earlier.parent == nil {

@@ -12,10 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxLayers is the number of layers from which the smaller half is packed into one.
+// maxLayers limits the number of layers. Once it is reached, the smaller half of them are merged
+// into one.
 const maxLayers = 32
 
-// layers are the trees of tasks.CheckpointResults, the oldest first.
+// layers are the packed trees in which a checkpoint stores the task's output files
+// (tasks.CheckpointResults.Layers), oldest first. Later layers override earlier ones.
 type layers []layer
 
 type layer struct {
@@ -23,7 +25,8 @@ type layer struct {
 	files   madeFiles
 }
 
-// record puts the layers into r, with the names of the wanted files. Those that no layer gives are lost.
+// record stores the layers in r, with the names of the wanted files that each one supplies. Wanted
+// files that no layer supplies are recorded as lost.
 func (ls layers) record(r *tasks.CheckpointResults, wanted madeFiles) {
 	var lost []string
 	given := make([][]string, len(ls))
@@ -44,7 +47,8 @@ func (ls layers) record(r *tasks.CheckpointResults, wanted madeFiles) {
 	carried.AddLost(r, carried.Names(lost))
 }
 
-// find returns the layer that gives this version of a file.
+// find returns the index of the latest layer that contains f's name, and whether it has this
+// version of the file.
 func (ls layers) find(f madeFile) (i int, found bool) {
 	for i, l := range slices.Backward(ls) {
 		if packed, exists := l.files[f.name]; exists {
@@ -64,7 +68,7 @@ func (files madeFiles) names() (names []string) {
 	return names
 }
 
-// bytes estimates the size of files in a tree.
+// bytes estimates the size of the files when they are packed into a tree.
 func (files madeFiles) bytes() (n int64) {
 	const entryBytes = 100
 	for _, f := range files {
@@ -76,11 +80,12 @@ func (files madeFiles) bytes() (n int64) {
 	return n
 }
 
-// update makes the layers give exactly the wanted files. It keeps those that are mostly current, and adds at most one.
+// update changes the layers so that together they contain exactly the wanted files. It keeps the
+// layers that are still mostly current, and adds at most one new layer.
 func (ls *layers) update(ctx context.Context, saver ResultSaver, wanted madeFiles, last bool) error {
 	var kept layers
 	missing := maps.Clone(wanted)
-	covered := madeFiles{} // by the later layers that are kept
+	covered := madeFiles{} // the files in the later layers that are kept
 
 	for _, l := range slices.Backward(ls.withoutSmallest()) {
 		current := l.current(wanted, covered)
@@ -120,7 +125,9 @@ func (ls layers) withoutSmallest() layers {
 	return slices.DeleteFunc(slices.Clone(ls), func(l layer) bool { return l.content.Size <= bySize[len(ls)/2].content.Size })
 }
 
-// current returns the wanted files that l gives. It returns none if l has a file that no later layer can replace.
+// current returns the wanted files for which l has the current version and no later layer has an
+// entry. It returns nil if l contains a file that a later layer can't override, because it was
+// deleted or has changed its type.
 func (l layer) current(wanted, covered madeFiles) madeFiles {
 	current := madeFiles{}
 	for name, f := range l.files {

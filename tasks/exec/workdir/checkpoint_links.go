@@ -11,7 +11,8 @@ import (
 // maxLinksInPath is how many symbolic links a path of a checkpoint may pass, as on Linux.
 const maxLinksInPath = 40
 
-// resolve returns the name at which a path of the checkpoint ends, and the symbolic links that lead there.
+// resolve follows the symbolic links in one of the checkpoint's paths. It returns the name that the
+// path leads to, and the links that it passed through.
 func (c checkpointFiles) resolve(name string) (end string, links []string, err error) {
 	end = "."
 
@@ -53,8 +54,8 @@ func badLink(name string) error {
 	return fmt.Errorf("a symbolic link in %.200q is broken or points outside the work directory", name)
 }
 
-// readLink returns the target of a link. An absolute one inside the work directory becomes relative, because the next
-// attempt has another directory.
+// readLink returns the target of a link. It makes an absolute target inside the work directory
+// relative, because the next attempt has a different directory.
 func (c checkpointFiles) readLink(name string) (string, error) {
 	target, err := c.root.Readlink(filepath.FromSlash(name))
 	if err != nil || !filepath.IsAbs(target) {

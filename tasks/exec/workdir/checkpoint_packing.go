@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// pack writes the files of a snapshot as a tree. It returns a *beingWrittenError if they have changed by the end. Files may
-// be added meanwhile, and a single file may be replaced, because the open one is still whole.
+// pack writes the files of a snapshot as a tree. It returns a *beingWrittenError if they have
+// changed by the time it finishes. New files don't count as a change. Nor does replacing a
+// checkpoint's only file, because the file that pack has open is still intact.
 func (c checkpointFiles) pack(to io.Writer, s snapshot) error {
 	w := tree.NewWriter(to)
 	links := tree.Links{}
@@ -48,7 +49,8 @@ func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f scannedFi
 	return w.Add(e)
 }
 
-// packFile adds a regular file, which must be as it was scanned before and after that.
+// packFile adds a regular file to the tree. It returns a *beingWrittenError unless the file matches
+// scanned both before and after it is read.
 func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned scannedFile) error {
 	torn := &beingWrittenError{e.Name}
 
@@ -80,7 +82,8 @@ func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned scanned
 	return nil
 }
 
-// piped calls read with the bytes that write produces. An error of write reaches read.
+// piped calls read with the bytes that write produces, running both concurrently. An error from
+// write is passed on to read's reader.
 func piped(write func(io.Writer) error, read func(io.Reader) error) error {
 	var writing sync.WaitGroup
 	defer writing.Wait()

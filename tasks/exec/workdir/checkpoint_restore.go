@@ -16,7 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// restore puts the best copy of the checkpoint that can be read into the directory, and returns the running time behind it.
+// restore unpacks the first readable copy in Checkpoint.From into the directory. It returns how
+// long the task had run when that copy was saved.
 func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFiles) (ran time.Duration, err error) {
 	for _, saved := range a.Task.Checkpoint.From {
 		err = d.restoreCopy(ctx, a, files, saved)
@@ -29,13 +30,14 @@ func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFil
 		return saved.Ran, nil
 	}
 
-	if err != nil { // another attempt has saved newer copies since the offer, so the master must offer the task again
+	if err != nil { // another attempt has replaced these copies since the offer, so the master must offer the task again
 		return 0, &process.Error{Code: tasks.Busy, Fault: tasks.FaultStart, Text: "restore the checkpoint: " + err.Error()}
 	}
 	return 0, nil
 }
 
-// restoreCopy changes nothing unless it can open all blobs of the copy.
+// restoreCopy restores one saved copy of the checkpoint. It changes nothing unless it can open all
+// of the copy's blobs.
 func (d *Dir) restoreCopy(ctx context.Context, a *tasks.Attempt, files checkpointFiles, saved tasks.CheckpointCopy) error {
 	results := d.carrier.inheritable(saved.Results)
 
@@ -62,7 +64,7 @@ func (d *Dir) unpackCheckpoint(ctx context.Context, r io.Reader, files checkpoin
 	isUnpacked := map[string]bool{} // directories
 
 	u := tree.NewUnpacker(files.root)
-	u.Outside = true // the task has made the links
+	u.Outside = true // the task made these links itself
 	u.Each = func(e *tree.Entry) {
 		if !isUnpacked[path.Dir(e.Name)] {
 			failed = cmp.Or(failed, files.remove(e.Name))

@@ -19,31 +19,38 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// ResultSaver is a tasks.CheckpointSaver that also keeps tasks.CheckpointResults.
+// ResultSaver is a tasks.CheckpointSaver that also stores the task's results so far
+// (tasks.CheckpointResults) with each copy.
 type ResultSaver interface {
-	// SaveWithResults is Save. It calls results when it has read r, and only that function may call the next three.
+	// SaveWithResults saves a copy as Save does, and calls results after it has read r. Only
+	// results may call KeepPart, HasPart and KeepOutput.
 	SaveWithResults(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool, results func() (*tasks.CheckpointResults, error)) error
 
 	KeepPart(ctx context.Context, r io.Reader, size int64, last bool) (tasks.Content, error)
-	HasPart(tasks.Content) bool // a part of an earlier copy may be used again
+	HasPart(tasks.Content) bool // reports whether a part of an earlier copy can be reused
 	KeepOutput(ctx context.Context, last bool) (tasks.Content, error)
 
-	// AwaitOutput returns when the worker has all that the program had printed a lag before the call.
+	// AwaitOutput waits until the worker has received everything that the program printed up to lag
+	// before the call.
 	AwaitOutput(ctx context.Context, lag time.Duration)
 
-	// ReplayOutput prints the content of KeepOutput. PrintedAt returns the time of the last output since, or zero.
+	// ReplayOutput prints output that KeepOutput saved. PrintedAt returns the time of the last
+	// output after that, or zero if there was none.
 	ReplayOutput(context.Context, io.Reader) error
 	PrintedAt() time.Time
 }
 
-// outputLag is how long after a save a line may arrive that belongs to the same step.
+// outputLag is how long after a program saves its state a printed line may arrive and still belong
+// to that state.
 const outputLag = 100 * time.Millisecond
 
-// maxNamedFiles bounds each list of names in tasks.CheckpointResults.
+// maxNamedFiles limits the length of each list of names in tasks.CheckpointResults.
 const maxNamedFiles = 20
 
-// carrier carries the results of a task from one attempt to the next. The files of earlier attempts wait beside the work
-// directory, and join the outputs at the end (checkpoint_earlierfiles.go). Copies have them in layers (checkpoint_layers.go).
+// carrier passes a task's results from one attempt to the next, along with its checkpoint. The
+// output files of earlier attempts are kept next to the work directory, and added to the outputs at
+// the end (checkpoint_earlierfiles.go). Each saved copy stores them in layers
+// (checkpoint_layers.go).
 type carrier struct {
 	// constant while the program runs
 	saver     ResultSaver
@@ -53,7 +60,7 @@ type carrier struct {
 	files     checkpointFiles
 	inherited tasks.CheckpointResults
 	earlier   earlierFiles
-	given     madeFiles // the matches of the patterns before the program ran
+	given     madeFiles // the files that matched the patterns before the program ran
 
 	// These belong to the goroutine that copies.
 	layers  layers
@@ -65,7 +72,7 @@ type carrier struct {
 	final        ownFiles
 }
 
-// madeFiles has files by name.
+// madeFiles maps names to the output files that attempts have made.
 type madeFiles map[string]madeFile
 
 type madeFile struct {
@@ -73,12 +80,13 @@ type madeFile struct {
 	from *checkpointFiles
 }
 
-// ownFiles has the outputs that this attempt has made or changed, outside the checkpoint.
+// ownFiles lists the outputs that this attempt has created or changed, other than the checkpoint's
+// files.
 type ownFiles struct {
 	complete   madeFiles
 	unfinished []string
-	growing    []string // the logs in complete
-	unmatched  []string // patterns
+	growing    []string // the files in complete that are still being appended to
+	unmatched  []string // the output patterns that matched nothing
 }
 
 func (o *ownFiles) setUnfinished(name string) {
@@ -93,7 +101,8 @@ func newCarrier(a *tasks.Attempt) *carrier {
 	return c
 }
 
-// inheritable returns the results of a copy, or says that they are unknown.
+// inheritable returns the results r that were saved with a copy, if this attempt can use them.
+// Otherwise it returns empty results, with LacksFiles set if the worker has a ResultSaver.
 func (c *carrier) inheritable(r *tasks.CheckpointResults) *tasks.CheckpointResults {
 	if r != nil && c.saves {
 		return r
@@ -101,7 +110,7 @@ func (c *carrier) inheritable(r *tasks.CheckpointResults) *tasks.CheckpointResul
 	return &tasks.CheckpointResults{LacksFiles: c.saver != nil}
 }
 
-// begin is called before the program starts.
+// begin records which files already match the output patterns. Call it before the program starts.
 func (c *carrier) begin(ctx context.Context, files checkpointFiles) {
 	c.files = files
 	c.given = c.scan(ctx).complete
@@ -162,22 +171,23 @@ func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit 
 		},
 	}
 
-	glob.Match(pattern) // an error: the collector reports it
+	glob.Match(pattern) // the collector reports any error
 	return found
 }
 
-// noteSignal is called just before the program gets a signal.
+// noteSignal records which outputs are still being written. Call it just before the program gets a
+// signal.
 func (c *carrier) noteSignal() {
 	own := c.scan(context.Background())
 	c.openAtSignal = append(c.openAtSignal, own.unfinished...)
 	c.logsAtSignal = append(c.logsAtSignal, own.growing...)
 }
 
-// end is called when the program has ended.
+// end records the final state of the outputs. Call it when the program has ended.
 func (c *carrier) end(ctx context.Context, out *tasks.Outcome) {
 	c.final = c.scan(ctx)
 
-	const firstSignalStatus = 128 // of a shell whose child got a signal
+	const firstSignalStatus = 128 // a shell exits with 128+N if its child got signal N
 	if out.Signal != "" || out.Exit > firstSignalStatus {
 		c.final.growing = c.logsAtSignal
 		for _, name := range c.openAtSignal {
@@ -197,11 +207,12 @@ func (c *carrier) mayFailToCollect() bool {
 	return slices.ContainsFunc(c.final.unmatched, func(pattern string) bool { return !c.earlier.hasMatch(pattern) })
 }
 
-// prepare notes which files are complete, and returns the function that stores them. stateTime is that of the checkpointer.
+// prepare notes which output files are complete, and returns a function that stores them with the
+// copy. stateTime is the result of checkpointer.stateTime.
 func (c *carrier) prepare(ctx context.Context, when occasion, stateTime time.Time) func() (*tasks.CheckpointResults, error) {
 	var own ownFiles
 	switch {
-	case stateTime.IsZero(): // the next attempt repeats all that this one has done
+	case stateTime.IsZero(): // the next attempt will repeat all of this attempt's work
 	case when == whileRunning:
 		own = c.scan(ctx)
 	default:
@@ -215,11 +226,12 @@ func (c *carrier) prepare(ctx context.Context, when occasion, stateTime time.Tim
 		r.Unfinished = firstNames(slices.Concat(r.Unfinished, c.doubtful(own, stateTime)))
 		c.layers.record(r, c.allFiles(own))
 		r.Output = c.savedOutput(ctx, when, stateTime)
-		return r, context.Cause(ctx) // a cancelled scan lacks files
+		return r, context.Cause(ctx) // a cancelled scan may have missed files
 	}
 }
 
-// doubtful returns the files that may not belong to the saved state, and the inputs that the next attempt gets back.
+// doubtful returns the outputs that may not match the saved state: growing logs, files written
+// after stateTime, and inputs that the program deleted, which the next attempt will get again.
 func (c *carrier) doubtful(own ownFiles, stateTime time.Time) []string {
 	if stateTime.IsZero() {
 		return nil
@@ -247,7 +259,8 @@ func (c *carrier) allFiles(own ownFiles) madeFiles {
 	return all
 }
 
-// updateLayers leaves out the files that change while they are read. So outputs never delay a copy for long.
+// updateLayers stores the complete files in the layers. Files that change while they are being read
+// are marked as unfinished and left out, so outputs never delay a copy for long.
 func (c *carrier) updateLayers(ctx context.Context, own *ownFiles, last bool) error {
 	for {
 		var busy *beingWrittenError
@@ -271,7 +284,8 @@ func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time
 		return saved
 	}
 
-	// The lines that belong to the state may still be on their way. A later line can only appear twice.
+	// Lines that belong to the saved state may not have reached the worker yet, so wait for them.
+	// Including a later line does no worse than make it appear twice.
 	if when == whileRunning {
 		sleep(ctx, min(outputLag, time.Until(stateTime.Add(outputLag))))
 		c.saver.AwaitOutput(ctx, outputLag)
@@ -291,7 +305,8 @@ func (c *carrier) savedOutput(ctx context.Context, when occasion, stateTime time
 	return saved
 }
 
-// describe returns the inherited results, with the names that the files of this attempt add.
+// describe returns the inherited results, with their lists of names updated for this attempt's
+// files.
 func (c *carrier) describe(own ownFiles) *tasks.CheckpointResults {
 	r := c.inherited
 	r.Work = c.work
@@ -323,7 +338,8 @@ func (c *carrier) failIfFilesAreLost(out *tasks.Outcome) {
 	carried.Fail(out, c.describe(c.final).Lost)
 }
 
-// addOmission says in a success how its results differ from those of an undisturbed task.
+// addOmission adds a note to a successful outcome if its results may differ from what an
+// uninterrupted task would have produced.
 func (c *carrier) addOmission(out *tasks.Outcome) {
 	if out.Code == tasks.OK {
 		wording.AddOmission(out, c.describe(ownFiles{complete: c.final.complete}))

@@ -19,12 +19,14 @@ import (
 )
 
 const (
-	// idleWriterTime is how long a file must be unchanged before it counts as whole although it is open for writing.
-	// Databases keep their files open.
+	// idleWriterTime is how long a file that is open for writing must stay unchanged to be
+	// considered complete. This is for programs, such as databases, that keep their files open.
 	idleWriterTime = time.Minute
-	// quietTime is how long all files must be unchanged before they probably belong to one state.
+	// quietTime is how long all files must stay unchanged before they are assumed to belong to the
+	// same state.
 	quietTime = time.Second
-	// settleTime exceeds the resolution of the times of files. A write within it may leave the time as it is.
+	// settleTime is longer than the resolution of file times. Within this time of a file's last
+	// change, another write may leave its modification time unchanged.
 	settleTime = 2 * time.Second
 )
 
@@ -32,7 +34,7 @@ const (
 type checkpointFiles struct {
 	root  *os.Root // of the work directory
 	paths []string // clean; none is below another
-	user  *int     // owns the files; nil: the agent's own
+	user  *int     // the uid that must own the files, or nil if tasks run as the agent's user
 
 	shownAt []string // the absolute paths of the work directory, as programs see it
 }
@@ -49,9 +51,9 @@ func outermost(paths []string) (outer []string) {
 	return outer
 }
 
-// beingWrittenError says that the program was writing a file, so that a copy would not be whole.
+// beingWrittenError means that the program was writing a file, so a copy would be inconsistent.
 type beingWrittenError struct {
-	name string // empty: each file was whole, but not all were of one moment
+	name string // empty if each file was complete, but they weren't all from the same moment
 }
 
 func (e *beingWrittenError) Error() string {
@@ -66,39 +68,41 @@ type snapshot struct {
 	at    time.Time
 	files []scannedFile // a directory comes before its contents
 
-	hasFiles bool   // a path has more than empty directories
-	missing  string // a path that has no more than that
+	hasFiles bool   // at least one path contains more than empty directories
+	missing  string // a path that is absent or contains only empty directories
 }
 
 // scannedFile is a file, a directory or a symbolic link, as a scan has found it.
 type scannedFile struct {
 	changes.Stamp
-	info fs.FileInfo // unlike the stamp, it has the identity on Windows too, and times of any year
+	info fs.FileInfo // unlike Stamp, it identifies the file on Windows too, and has times of any year
 
 	name   string
-	born   time.Time // tells two files apart that had one inode; zero: unknown
+	born   time.Time // creation time, which tells apart files that reused an inode; zero if unknown
 	target string    // of a link
 	isOpen bool      // a process has it open for writing, and has written lately
-	isLog  bool      // instead of isOpen: it only appends, so the bytes so far are final
+	isLog  bool      // set instead of isOpen if the writer only appends, so the bytes so far are final
 }
 
-// isSameFile reports whether both are states of one file, and not of two that had one name.
+// isSameFile reports whether f and other describe the same file, as opposed to two files that had
+// the same name.
 func (f scannedFile) isSameFile(other scannedFile) bool {
 	return f.name == other.name && os.SameFile(f.info, other.info) && f.born.Equal(other.born)
 }
 
-// equal reports whether nothing shows a change.
+// equal reports whether f and other are the same file, with no sign of a change.
 func (f scannedFile) equal(other scannedFile) bool {
 	return f.isSameFile(other) && f.LooksUnchanged(other.Stamp)
 }
 
-// isBeginningOf reports whether a later state of a file still has the bytes of f.
+// isBeginningOf reports whether a later state of the file still contains the bytes of f: it is
+// unchanged, or it is a log that has only grown.
 func (f scannedFile) isBeginningOf(later scannedFile) bool {
 	hasGrown := f.isSameFile(later) && later.Size >= f.Size
 	return f.equal(later) || f.isLog && hasGrown
 }
 
-// withoutLogs returns s without the files that are logs in one of some snapshots.
+// withoutLogs returns s without the files that any of the given snapshots marks as logs.
 func (s snapshot) withoutLogs(in ...snapshot) snapshot {
 	isLog := map[string]bool{}
 	for _, other := range in {
@@ -115,14 +119,15 @@ func (s snapshot) equal(other snapshot) bool {
 	return slices.EqualFunc(s.files, other.files, scannedFile.equal)
 }
 
-// hasFilesAt reports whether there is more than empty directories at a name.
+// hasFilesAt reports whether there is anything other than empty directories at or below name.
 func (s snapshot) hasFilesAt(name string) bool {
 	return slices.ContainsFunc(s.files, func(f scannedFile) bool {
 		return !f.Mode.IsDir() && strings.HasPrefix(f.name+"/", name+"/")
 	})
 }
 
-// missingPath returns an error if a path has no file, which may be a typing error.
+// missingPath returns an error if one of the checkpoint's paths contains no file, since the user
+// may have mistyped it.
 func (s snapshot) missingPath() error {
 	if s.missing == "" {
 		return nil
@@ -150,13 +155,14 @@ func (s snapshot) openFile() string {
 	return ""
 }
 
-// isSettled reports whether each later write changes the state. The times in a simulation, which are ahead of its clock,
-// never settle.
+// isSettled reports whether all files are old enough that any further write would change their
+// modification times. In a simulation, file times are ahead of the clock, so they never settle.
 func (s snapshot) isSettled() bool {
 	return !slices.ContainsFunc(s.files, func(f scannedFile) bool { return s.at.Sub(f.info.ModTime()) < settleTime })
 }
 
-// isQuiet reports whether the program is probably not between two files of one state.
+// isQuiet reports whether the program is probably not in the middle of saving a state that consists
+// of several files.
 func (s snapshot) isQuiet() bool {
 	isFresh := func(f scannedFile) bool { return !f.isLog && s.at.Sub(f.info.ModTime()).Abs() < quietTime }
 	return len(s.files) == 1 || !slices.ContainsFunc(s.files, isFresh)
@@ -175,10 +181,11 @@ func (s snapshot) rewrites(earlier snapshot) bool {
 	})
 }
 
-// scan returns the state of the files. It has the symbolic links that lead to a path, and follows no link below a path.
+// scan returns the current state of the checkpoint's files. It includes the symbolic links that
+// lead to each path, but doesn't follow links below a path.
 func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 	var tops []string
-	ends := map[string]string{} // by the paths that exist
+	ends := map[string]string{} // where each existing path leads
 
 	for _, name := range c.paths {
 		end, links, err := c.resolve(name)
@@ -222,8 +229,9 @@ func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string) erro
 	})
 }
 
-// walk calls visit with a name and everything below it, until that returns an error. It leaves out pipes, sockets and devices.
-// With an error, visit gets only the name.
+// walk calls visit for name and everything below it, until visit returns an error. It skips pipes,
+// sockets and devices. If a file can't be read, visit gets the error and a scannedFile with only
+// the name set.
 func (c checkpointFiles) walk(ctx context.Context, name string, visit func(scannedFile, error) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -232,7 +240,7 @@ func (c checkpointFiles) walk(ctx context.Context, name string, visit func(scann
 	var entries []fs.DirEntry
 	state, err := c.state(name)
 	if err == nil && state.Mode.IsDir() {
-		entries, err = readDir(c.root, name+"/.") // opening a pipe fails then, and does not block
+		entries, err = readDir(c.root, name+"/.") // with the dot, opening a pipe fails instead of blocking
 	}
 
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 // statusKilled is the exit status of a shell whose child process got SIGKILL.
 const statusKilled = 128 + 9
 
-// ending has what is known about the end of a program, to decide whether its checkpoint is whole.
+// ending records how a program ended, in order to decide whether its checkpoint files are intact.
 type ending struct {
 	killed bool // a process that may have been writing was killed
 
@@ -17,7 +17,8 @@ type ending struct {
 	atAsk   snapshot // the files at the last such signal
 }
 
-// note records the files just before a signal. err is the error of their scan.
+// note records the state of the files just before a signal is sent. err is the error from scanning
+// them.
 func (e *ending) note(why process.SignalCause, files snapshot, err error) {
 	mayBeWritten := err != nil || files.openFile() != ""
 
@@ -31,8 +32,9 @@ func (e *ending) note(why process.SignalCause, files snapshot, err error) {
 	e.atAsk = files
 }
 
-// mayHaveTorn reports whether the program may have been killed in the middle of writing. saved are its files at
-// the last copy, and now those that it has left.
+// mayHaveTorn reports whether the program may have been killed in the middle of writing its
+// checkpoint. saved is the state of the files at the last copy, and now is the state in which the
+// program left them.
 func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
 	now = now.withoutLogs(saved, e.atAsk)
 	outOfMemory := out.Cause.Is(tasks.CauseOutOfMemory)
@@ -45,7 +47,7 @@ func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
 		return false
 	case !byOwnSignal, e.wasOpen:
 		return true
-	case !now.equal(e.atAsk.withoutLogs(saved, e.atAsk)): // a process that outlived the signal has saved, such as the child of a shell
+	case !now.equal(e.atAsk.withoutLogs(saved, e.atAsk)): // a process that outlived the signal, such as a shell's child, has saved since
 		return false
 	}
 

@@ -28,11 +28,12 @@ const (
 
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// inherited are the variables of the agent that tasks get, in addition to PATH. The last
-// three are those of windows, where few programs start without them.
+// inherited lists the agent's variables that tasks inherit, in addition to PATH. The last three are
+// for Windows, where few programs start without them.
 var inherited = []string{"LANG", "TZ", "SystemRoot", "ComSpec", "PATHEXT"}
 
-// inheritedOnWindows describe the system. Programs find installed software and shared data by them.
+// inheritedOnWindows lists further variables that tasks inherit on Windows. Programs use them to
+// find installed software and shared data.
 var inheritedOnWindows = []string{
 	"SystemDrive", "windir", "OS", "COMPUTERNAME", "NUMBER_OF_PROCESSORS", "PROCESSOR_ARCHITECTURE",
 	"ProgramData", "ProgramFiles", "ProgramFiles(x86)", "ProgramW6432", "CommonProgramFiles",
@@ -44,7 +45,7 @@ var ownAccount = sync.OnceValue(func() string {
 	if u, err := account.User(uid); err == nil {
 		return u.Username
 	}
-	return cmp.Or(os.Getenv("USERNAME"), uid) // of windows; a container may run as a user without a name
+	return cmp.Or(os.Getenv("USERNAME"), uid) // USERNAME is for Windows; in a container, the user may have no name
 })
 
 // account returns the name of the user that runs the task.
@@ -55,19 +56,20 @@ func (d *Dir) account() string {
 	return ownAccount()
 }
 
-// Env returns the environment for an attempt:
+// Env returns the environment variables for an attempt:
 //
-//   - PATH, LANG and TZ of the agent,
+//   - the agent's PATH, LANG and TZ,
 //   - USER and LOGNAME, the user that runs the task,
 //   - HOME (except with Task.HostHome) and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
-//   - those of Config.HostEnv, which replace the ones above,
+//   - the variables from Config.HostEnv, which replace the ones above,
 //   - TERM, for a task on a terminal,
-//   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
-//     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
+//   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX, SCAGENT_SLOTS,
+//     SCAGENT_SLOT and SCAGENT_WORKDIR,
 //   - SCAGENT_MARK in a View, see ViewMark,
-//   - those that name its resources, and TRACEPARENT and TRACESTATE from its metadata,
-//   - the task's own variables, which replace others. A name that begins with SCAGENT_
-//     is an error with the code BadInput.
+//   - the variables that identify its resources, and TRACEPARENT and TRACESTATE from its metadata,
+//   - the task's own variables, which replace all others.
+//
+// A task variable whose name begins with SCAGENT_ causes an error with the code BadInput.
 func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	home, err := d.homeOf(a.Task)
 	if err != nil {
@@ -117,7 +119,8 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	return appendTaskVariables(env, a.Task, slices.Sorted(maps.Keys(a.Task.Env)))
 }
 
-// CallEnv returns the entries of Env that a resident process sets for each call.
+// CallEnv returns the variables that a long-running process (Resident) must set anew for each
+// function call. They are a subset of Env.
 func CallEnv(a *tasks.Attempt) ([]string, error) {
 	env := Marks(a)
 	setAttemptVariables(a, func(name, value string) {
@@ -132,7 +135,7 @@ func CallEnv(a *tasks.Attempt) ([]string, error) {
 func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
 	set("SCAGENT_RUN_ID", a.Run.String())
 	set("SCAGENT_NODE", a.Node)
-	if m := a.Task.Metadata; m[taskmeta.ReuseKey] == "" || m[taskmeta.ArrayIndex] != "" { // a key omits the position in a list
+	if m := a.Task.Metadata; m[taskmeta.ReuseKey] == "" || m[taskmeta.ArrayIndex] != "" { // a reuse key doesn't cover the task's position in a list
 		set("SCAGENT_INDEX", strconv.Itoa(a.Index))
 	}
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
@@ -183,12 +186,14 @@ func Marks(a *tasks.Attempt) []string {
 	}
 }
 
-// Running returns which of the programs the tasks of this host run now, by the id of the task.
+// Running reports which of the given programs are being run by tasks on this host. The map is keyed
+// by task id.
 func Running(programs []string) map[string][]string { return process.Owners(taskIDName, programs) }
 
-// Mark returns the beginning of an entry of Env that all attempts with a directory below root have, and no
-// others. It is for process.Brood.
+// Mark returns the prefix of an environment entry that all attempts with a directory below root
+// have, and no others. process.Brood uses it to find their processes.
 func Mark(root string) string { return workdirName + "=" + root + string(filepath.Separator) }
 
-// ViewMark is Mark for the attempts in a View, whose SCAGENT_WORKDIR may be outside of root.
+// ViewMark is like Mark, but matches the attempts that run in a View, whose SCAGENT_WORKDIR may be
+// outside root.
 func ViewMark(root string) string { return markName + "=" + root + string(filepath.Separator) }

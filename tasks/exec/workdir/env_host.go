@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// HostEnv returns the entries of c.Env, except those with a path that the user of the tasks may not read. A program that
-// cannot read its file of certificates trusts no server at all, so it is better off without the variable.
+// HostEnv returns c.Env as NAME=VALUE entries, omitting variables whose value is a path that the
+// task's user may not read. A program that can't read its certificate file trusts no server at all,
+// so it is better off without the variable.
 func (c *Config) HostEnv() (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
 		if value := c.Env[name]; IsUsableValue(value, c.permitsReading) {
@@ -42,8 +43,8 @@ func (c *Config) withHostEnv(env []string, a *tasks.Attempt) []string {
 	return env
 }
 
-// HasVariable reports whether env sets a variable. Programs read the names of proxies in either case, so
-// HTTPS_PROXY counts for https_proxy.
+// HasVariable reports whether env sets the named variable. It ignores case on Windows, and for
+// proxy variables, which programs read in either case: HTTPS_PROXY matches https_proxy.
 func HasVariable(env map[string]string, name string) bool {
 	ignoresCase := runtime.GOOS == "windows" || strings.HasSuffix(strings.ToLower(name), "_proxy")
 	for other := range env {
@@ -54,14 +55,15 @@ func HasVariable(env map[string]string, name string) bool {
 	return false
 }
 
-// IsUsableValue reports whether the value of a variable is not an absolute path, or a readable one. In a list of
-// paths, one readable path is enough.
+// IsUsableValue reports whether a variable's value is worth passing to a task. It is false only for
+// an absolute path that isReadable rejects. In a list of paths, one readable path is enough.
 func IsUsableValue(value string, isReadable func(path string) bool) bool {
 	return !filepath.IsAbs(value) || slices.ContainsFunc(filepath.SplitList(value), isReadable)
 }
 
-// permitsReading reports whether no permission keeps the user of the tasks from a path. The path may be missing: programs
-// make the directories of their caches themselves. Only Linux can check the rights of a user other than the agent's.
+// permitsReading reports whether permissions allow the task's user to read path. It is true for a
+// missing path, because programs create their cache directories themselves. Checking as a user
+// other than the agent's works only on Linux.
 func (c *Config) permitsReading(path string) bool {
 	err := asUser(c.User, func() error { return tryReading(path) })
 	return !errors.Is(err, fs.ErrPermission)

@@ -97,7 +97,8 @@ func (d *Dir) contains(t *tasks.Task, path string) bool {
 
 func isBelow(path, dir string) bool { return strings.HasPrefix(path, dir+string(filepath.Separator)) }
 
-// findProgram returns the first file with a name in the PATH of env, or the name itself.
+// findProgram looks up name in the PATH of env, and returns the first match. It returns name itself
+// if there is none.
 func findProgram(name string, env []string) string {
 	i := slices.IndexFunc(env, func(entry string) bool { return strings.HasPrefix(entry, "PATH=") })
 	if i < 0 || filepath.Base(name) != name {

@@ -12,33 +12,34 @@ import (
 	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
-// Shortcut makes the path of TMPDIR short. Programs make Unix sockets there, whose paths may have only
-// 107 bytes. While an attempt runs, a link leads to its directory. A spare directory keeps its link.
+// Shortcut gives TMPDIR a short path, because programs create Unix sockets there, and a socket's
+// path is limited to 107 bytes. While an attempt runs, a symbolic link points to its directory:
 //
 //	/tmp/scagent-tXXXXXXX/1  a link to ROOT/TASK-ATTEMPT
 //
-// No other user can change the links. RemoveRoot removes them, also after a crash.
+// A spare directory keeps its link between attempts. No other user can change the links. RemoveRoot
+// removes them, even after a crash.
 type Shortcut struct {
 	path string // constant
 
 	// mu guards the fields below. It is held while the directory is checked or made.
 	mu   sync.Mutex
-	dir  *os.File // at path; nil: it is not made yet
+	dir  *os.File // the open directory at path, or nil until it is created
 	last int      // the number of the newest link
 }
 
 // NewShortcut returns a Shortcut for attempts in root, an absolute path. It makes nothing on disk.
 func NewShortcut(root string) *Shortcut { return &Shortcut{path: shortcutPath(root)} }
 
-// shortcutPath returns the directory of the links. Its t distinguishes it from the directories of
-// sockets, which have the number of a user there.
+// shortcutPath returns the directory that contains the links. The "t" distinguishes it from
+// scagent's socket directories, which have a user id in that position.
 func shortcutPath(root string) string {
 	sum := sha256.Sum256([]byte(root))
 	return "/tmp/scagent-t" + base32.StdEncoding.EncodeToString(sum[:])[:7]
 }
 
-// link makes a link to a directory, unless the earlier one, old, still leads there. The result is empty if
-// there can be none.
+// link returns a symbolic link that points to the directory to. It reuses the link old if that
+// still points there, and otherwise creates a new one. It returns "" if no link can be made.
 func (s *Shortcut) link(to, old string) string {
 	if s == nil || runtime.GOOS == "windows" {
 		return ""
@@ -62,8 +63,9 @@ func (s *Shortcut) link(to, old string) string {
 	return link
 }
 
-// open makes the directory, unless it is still there. If /tmp was cleaned, another user can have taken
-// the name. The directory is locked, because systemd-tmpfiles(8) removes old ones without a lock.
+// open creates the directory for the links, unless the one that it created earlier is still there.
+// It has to check, because another user could take the name after /tmp is cleaned. It locks the
+// directory, because systemd-tmpfiles(8) removes old directories that aren't locked.
 func (s *Shortcut) open() error {
 	if s.dir != nil {
 		made, err := s.dir.Stat()
@@ -75,7 +77,7 @@ func (s *Shortcut) open() error {
 		s.dir = nil
 	}
 
-	RemoveAll(s.path) // an error: Mkdir fails
+	RemoveAll(s.path) // if this fails, so does Mkdir
 	if err := os.Mkdir(s.path, 0o700); err != nil {
 		return err
 	}
@@ -85,7 +87,7 @@ func (s *Shortcut) open() error {
 
 	dir, err := os.Open(s.path)
 	if err == nil {
-		filelock.Share(dir) // an error: this system cannot lock directories
+		filelock.Share(dir) // fails on systems that can't lock directories
 		s.dir = dir
 	}
 	return err

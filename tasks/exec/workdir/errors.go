@@ -25,7 +25,8 @@ func internal(what string, err error) error {
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
 }
 
-// notingFailure wraps do, so that the disk is measured while the files of a failed program still exist.
+// notingFailure wraps do so that, if the program fails, free disk space is measured while its files
+// still exist.
 func notingFailure(ctx context.Context, do func() tasks.Outcome) func() tasks.Outcome {
 	return func() tasks.Outcome {
 		out := do()

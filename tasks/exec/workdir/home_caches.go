@@ -17,17 +17,18 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// HomeCaches keeps the caches that the tasks of projects have in HOME. It is safe for concurrent use.
-// A nil *HomeCaches keeps none.
+// HomeCaches preserves the caches that tools create in HOME, such as ~/.cache, from one task of a
+// project to the next. It is safe for concurrent use. A nil *HomeCaches preserves nothing.
 //
-// Each task holds two entries of package dircache. The project's entry serves one owner and project:
+// Each task holds two entries of a dircache.Cache. The project's entry serves one owner and
+// project:
 //
 //	kept/NAME  the files of a cachePlace; kept belongs to the task's user
 //	home       an empty directory, on which each task mounts its own HOME
 //	times*     the files of a filetimes.Store
 //
-// The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks run,
-// the project's entry has symlinks to them.
+// The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks
+// run, the project's entry has symlinks to them.
 type HomeCaches struct{ *homeCaches }
 
 // homeCaches is separate so that HomeCaches stays comparable.
@@ -59,14 +60,14 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 	return &HomeCaches{&homeCaches{dirs: dirs, holders: map[string]int{}}}
 }
 
-// Sweep removes what earlier agents have left half made, and applies the budget.
+// Sweep removes the incomplete entries that earlier agents left behind, and applies the budget.
 func (c *HomeCaches) Sweep() {
 	if c != nil {
 		c.dirs.Sweep()
 	}
 }
 
-// Close waits for the removal of entries. No attempt may run any more.
+// Close waits until evicted entries have been removed. Call it only after all attempts have ended.
 func (c *HomeCaches) Close() {
 	if c != nil {
 		c.dirs.Close()
@@ -126,11 +127,12 @@ func (c *Config) keyOfCaches(a *tasks.Attempt) string {
 	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path))
 }
 
-// keyOfOwner returns the key of one of the owner's entries, which scope identifies. It also separates images,
-// whose compiled files may not fit elsewhere, and the users of -run-as.
+// keyOfOwner returns the cache key of one of the job owner's entries. scope says which one. The key
+// also differs for each image, whose compiled files may not work elsewhere, and for each -run-as
+// user.
 func (c *Config) keyOfOwner(a *tasks.Attempt, scope string) string {
 	t := a.Task
-	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // older masters name no owner
+	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // older masters don't send an owner
 
 	h := sha256.New()
 	fmt.Fprintf(h, "owner %q\n%s\n", owner, scope)
@@ -154,8 +156,8 @@ func labelOfCaches(t *tasks.Task, label string) string {
 func (h *heldCaches) files() string       { return dircache.Kept(h.project.Dir()) }
 func (h *heldCaches) sharedFiles() string { return dircache.Kept(h.shared.Dir()) }
 
-// home returns the path of HOME for tasks with mounts, or "". It is the same for all of them, because
-// compilers build a library again when its path changes.
+// home returns the path at which tasks with mounts see their HOME, or "" if h is nil. It is the
+// same for all the project's tasks, because compilers rebuild a library when its path changes.
 func (h *heldCaches) home() string {
 	if h == nil {
 		return ""
@@ -175,7 +177,8 @@ func (h *heldCaches) release() {
 	})
 }
 
-// heldCachesKey is the key of the *heldCaches in a context, which takes them through Environments.
+// heldCachesKey is the context key for a *heldCaches. The context carries it through Environments
+// and back into this package.
 type heldCachesKey struct{}
 
 func (h *heldCaches) addTo(ctx context.Context) context.Context {

@@ -15,14 +15,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// cachePlace is a path in HOME that links to the lasting caches.
+// cachePlace is a path in a task's HOME that is linked to a persistent cache.
 type cachePlace struct {
 	inHome string
-	name   string // in the entry
+	name   string // its name in the project's cache entry
 
-	isLock   bool   // a file that its program makes
-	isCommon bool   // each entry in it is the cache of another program
-	system   string // empty: all
+	isLock   bool   // a lock file, which the tool creates itself
+	isCommon bool   // a directory such as ~/.cache, in which each tool has its own cache
+	system   string // the GOOS that it applies to, or "" for all
 }
 
 var goModules = cachePlace{inHome: "go/pkg/mod", name: "go"}
@@ -42,25 +42,28 @@ var cachePlaces = []cachePlace{
 	{inHome: ".cargo/.package-cache-mutate", name: "cargo-mutate.lock", isLock: true},
 }
 
-// homeLinks joins the HOME of one task to the lasting caches. It never replaces a file of a setup, so the task finds
-// those as the setup has left them. An error costs only a cache. The methods do nothing for a nil *homeLinks.
+// homeLinks links one task's HOME to the persistent caches. It never replaces a setup's files, so
+// the task finds them as the setup left them. Errors only mean that a cache isn't used. The methods
+// do nothing on a nil *homeLinks.
 type homeLinks struct {
 	home, files *os.Root
-	path        string        // of files
-	shown       string        // the same for the task
-	sharedPath  string        // of the shared caches, to which files has links
+	path        string        // the path of files on the host
+	shown       string        // the path at which the task sees files
+	sharedPath  string        // the path of the shared caches, which files has links to
 	user        *process.User // of the task; may be nil
 
 	mixed []mixedPlace
 }
 
-// mixedPlace is a common place that a setup has made. It gets a link for each cache in it.
+// mixedPlace is a common cache directory, such as ~/.cache, that the setup has already created. It
+// can't be replaced by a link, so each cache inside it gets its own link.
 type mixedPlace struct {
 	cachePlace
 	ofSetup []string
 }
 
-// linkCaches links the caches that ctx holds into HOME. A setup gets none, because its files must be complete by themselves.
+// linkCaches links the caches that ctx carries into HOME. A setup gets no caches, because its files
+// must be self-contained.
 func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	held := heldCachesOf(ctx)
 	if held == nil || d.isOfSetup() || t.HostHome {
@@ -84,14 +87,15 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)
 
-		// Go compiles a module again when its path changes, as that of HOME may. An image may bring modules of its own.
+		// Go recompiles a module when its path changes, and HOME's path may change. An image may
+		// have its own modules, so leave it alone.
 		if isLinked && place == goModules && t.Image == nil && !movesGoModules(t, s.Env) {
 			s.Env = append(s.Env, "GOMODCACHE="+l.resolve(place.name))
 		}
 	}
 	l.linkMixed()
 	if d.usesUV(t) {
-		l.configureUV(t, s.Env) // an error: uv follows the link
+		l.configureUV(t, s.Env) // if this fails, uv follows the symlink
 	}
 }
 
@@ -111,7 +115,7 @@ func movesGoModules(t *tasks.Task, env []string) bool {
 	})
 }
 
-// Caches returns the directory that an image must show at sandbox.CachesDir, or "".
+// Caches returns the directory that an image must mount at sandbox.CachesDir, or "".
 func (d *Dir) Caches() string {
 	if d.caches == nil {
 		return ""
@@ -127,7 +131,7 @@ func (d *Dir) SharedCaches() string {
 	return d.caches.sharedPath
 }
 
-// CachePlaces returns the paths in HOME that lead to the lasting caches.
+// CachePlaces returns the paths, relative to HOME, that are linked to persistent caches.
 func (d *Dir) CachePlaces() (names []string) {
 	if d.caches == nil {
 		return nil
@@ -155,7 +159,7 @@ func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error
 	return l, nil
 }
 
-// linkPlace reports whether it has made the link of a place.
+// linkPlace links a place in HOME to its persistent cache, and reports whether it succeeded.
 func (l *homeLinks) linkPlace(place cachePlace) bool {
 	if place.system != "" && place.system != runtime.GOOS {
 		return false
@@ -164,7 +168,7 @@ func (l *homeLinks) linkPlace(place cachePlace) bool {
 		return false
 	}
 
-	// The lock of a setup protects nothing that the task shares.
+	// Replace a lock file that the setup left, since it wouldn't protect the shared caches.
 	if place.isLock {
 		l.home.Remove(place.inHome)
 	}
@@ -186,7 +190,7 @@ func (l *homeLinks) link(inHome, name string) error {
 	return giveToUser(l.user, l.home, inHome)
 }
 
-// linkMixed links the caches whose names are free in the mixed places.
+// linkMixed links each persistent cache into its mixed place, unless that name is already taken.
 func (l *homeLinks) linkMixed() {
 	if l == nil {
 		return
@@ -199,7 +203,8 @@ func (l *homeLinks) linkMixed() {
 	}
 }
 
-// keepNew moves the caches that the task has begun in the mixed places to the lasting ones.
+// keepNew moves the new caches that the task has created in the mixed places into the persistent
+// storage.
 func (l *homeLinks) keepNew() {
 	if l == nil {
 		return
@@ -210,7 +215,7 @@ func (l *homeLinks) keepNew() {
 			info, err := l.home.Lstat(path.Join(place.inHome, name))
 			isNew := err == nil && info.Mode().Type() != fs.ModeSymlink && !slices.Contains(place.ofSetup, name)
 			if isNew {
-				l.moveToCaches(place.cachePlace, name) // an error: another task was first
+				l.moveToCaches(place.cachePlace, name) // fails if another task was first
 			}
 		}
 	}
@@ -232,7 +237,8 @@ func (l *homeLinks) moveToCaches(place cachePlace, name string) error {
 	return moveBetween(from, to, name)
 }
 
-// close is called when the programs of the task have ended.
+// close saves the task's new caches and closes the directories. Call it when the task's programs
+// have ended.
 func (l *homeLinks) close() {
 	if l == nil {
 		return
@@ -255,8 +261,8 @@ func mkdirAllForUser(u *process.User, root *os.Root, dir string) error {
 	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if info, err := root.Lstat(dir); err == nil && info.IsDir() && info.Mode()&0o700 != 0o700 { // an earlier task has locked it
-		root.Chmod(dir, info.Mode()|0o700) // otherwise its user fails
+	if info, err := root.Lstat(dir); err == nil && info.IsDir() && info.Mode()&0o700 != 0o700 { // an earlier task removed its permissions
+		root.Chmod(dir, info.Mode()|0o700) // if this fails, the tool that uses it will
 	}
 	return giveToUser(u, root, dir)
 }

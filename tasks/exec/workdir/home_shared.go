@@ -90,10 +90,11 @@ func (c sharedCache) link(project, shared *os.Root, target string, u *process.Us
 			return err
 		}
 	default:
-		// Cargo's own lock file wouldn't keep other projects out of the shared registry.
+		// Replace any other file. Cargo's own lock file, for example, wouldn't keep other projects
+		// out of the shared registry.
 		current, _ := project.Readlink(c.inProject)
 		if isLinked = current == target; !isLinked {
-			project.Remove(c.inProject) // an error: Symlink fails with the reason
+			project.Remove(c.inProject) // if this fails, Symlink reports why
 		}
 	}
 
@@ -134,9 +135,10 @@ func (c sharedCache) adopt(project, shared *os.Root) error {
 	return moveBetween(from, to, c.name()) // rename replaces only an empty directory
 }
 
-// unlinkShared counts one holder less, and removes the links if it was the project's last one. The shared
-// entry can be evicted from then on, and after a downgrade nothing would repair the dangling links, on
-// which tools fail. The links would also keep an otherwise empty entry on the disk.
+// unlinkShared decrements the project's count of holders, and removes its links to the shared
+// caches when that reaches zero. The shared entry can then be evicted, and after a downgrade
+// nothing would repair the dangling links, which make tools fail. The links would also keep an
+// otherwise empty entry on the disk.
 func (h *heldCaches) unlinkShared() {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()
@@ -156,7 +158,7 @@ func (h *heldCaches) unlinkShared() {
 
 	for _, c := range sharedCaches {
 		if _, err := project.Readlink(c.inProject); err == nil {
-			project.Remove(c.inProject) // an error: the next task checks the link
+			project.Remove(c.inProject) // if this fails, the next task checks the link
 		}
 	}
 }

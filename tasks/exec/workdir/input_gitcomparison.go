@@ -11,9 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// CompareInputs returns the sorted names at which the inputs in a View.InputList differ from a work tree of git.
-// Modes do not count. A file that only one side has counts if it is in a directory that both have, and that
-// was sent as a whole. treeDirs are these directories of the inputs' tree, which the list lacks.
+// CompareInputs compares the inputs recorded in a View.InputList with a git work tree, and returns
+// the sorted names of the files that differ. Modes are ignored. A file that exists on only one side
+// counts as differing only if its directory exists on both sides and was uploaded as a whole.
+// treeDirs lists the directories that were uploaded as a whole in the inputs' tree, since the input
+// list doesn't include them.
 func CompareInputs(inputList string, treeDirs []string, workTree string) (differing []string, err error) {
 	root, err := os.OpenRoot(workTree)
 	if err != nil {
@@ -65,7 +67,9 @@ func (p placedInputs) missingIn(root *os.Root, dir string) (names []string) {
 	return names
 }
 
-// hasContentOf compares an input with a file. It follows a link if the submitter has done so.
+// hasContentOf reports whether the input f has the same content as the named file. If that file is
+// a symbolic link but the input is a regular file, the submitter followed the link, so it is
+// followed here too.
 func (f hashedFile) hasContentOf(root *os.Root, name string) bool {
 	other := readHashedFile(root, name)
 	if f.Mode.IsRegular() && other.Mode.Type() == fs.ModeSymlink {

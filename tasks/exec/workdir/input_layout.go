@@ -25,24 +25,25 @@ func NewLayouts(root string, u *process.User, b *budget.Budget) *laidout.Cache {
 	return laidout.New(laidout.Config{Dir: filepath.Join(root, "laid-out"), User: u, Budget: b, Remove: removeBelow})
 }
 
-// layout is the laid-out directory of an attempt. With a nil *layout, all entries are missing.
+// layout connects an attempt to its cached work directory from package laidout. A nil *layout is
+// valid, and reports all entries as missing.
 type layout struct {
-	dir  *laidout.Dir  // nil: the attempt gets none
-	sub  string        // see View.Sub
+	dir  *laidout.Dir  // nil if the attempt doesn't get a cached directory
+	sub  string        // copied from View.Sub
 	pass *laidout.Pass // nil if the inputs are small
 
 	tree          *laidout.List   // empty without a tree
-	parts         []*laidout.List // of a project
+	parts         []*laidout.List // the parts of a project
 	below         []*laidout.List
-	sharedSources []string  // of parts and below
+	sharedSources []string  // identifies the sources of parts and below
 	source        io.Closer // keeps the tree in the worker's cache until it is unpacked; may be nil
 }
 
-// takeLayout waits until the worker has room for the inputs of an attempt, and returns its layout. The view may be nil. The caller
-// calls end or abandon.
+// takeLayout waits until the worker has disk space for an attempt's inputs, and returns the
+// attempt's layout, which may be nil. v may be nil. The caller must call end or abandon.
 func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*layout, error) {
 	view := cmp.Or(v, &View{})
-	if hasFiles := hasInputs(a.Task) || len(view.Below) > 0; !hasFiles || view.Keep { // other attempts may wait for a setup
+	if hasFiles := hasInputs(a.Task) || len(view.Below) > 0; !hasFiles || view.Keep { // a setup doesn't queue, because other attempts may be waiting for it
 		return nil, nil
 	}
 
@@ -71,8 +72,9 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	return l, nil
 }
 
-// mayBeginAgain reports whether the runner of a task returns directly from Run, and so can postpone
-// it. Calls share their directory with later ones, and git tasks try further ways to get a clone.
+// mayBeginAgain reports whether a task can be postponed, which requires that its runner returns as
+// soon as Run does. Function calls can't, because they share their directory with later calls. Nor
+// can git tasks, which go on to try other ways of getting a clone.
 func mayBeginAgain(t *tasks.Task) bool {
 	return t.Kind == tasks.Command || t.Kind == tasks.File
 }
@@ -102,7 +104,7 @@ func (l *layout) makePlan(ctx context.Context, c *Config, job laidout.Job, a *ta
 		l.source = source
 	}
 
-	// After any other error the attempt gets a new directory, and Place explains what is wrong.
+	// After any other error, fall back to a new directory. Place will then report what is wrong.
 	if err := cmp.Or(l.listTree(ctx, c, job, a.Task.Tree, source), l.listParts(ctx, c, job, a), l.listBelow(ctx, c, job, view.Below)); err != nil {
 		c.Layouts.NoteNoPlan(job, err)
 		return nil, nil
@@ -130,7 +132,8 @@ func (l *layout) listTree(ctx context.Context, c *Config, job laidout.Job, conte
 func (l *layout) listBelow(ctx context.Context, c *Config, job laidout.Job, dirs []string) error {
 	copier := &underlay{user: c.User}
 	for _, dir := range slices.Backward(dirs) {
-		// A later setup may get the same path. It cannot set the time of the directory above its files.
+		// A later setup may reuse this path, so include the parent directory's time in the version.
+		// A setup can't set that time itself.
 		above, err := os.Lstat(filepath.Dir(dir))
 		if err != nil {
 			return err
@@ -147,7 +150,7 @@ func (l *layout) listBelow(ctx context.Context, c *Config, job laidout.Job, dirs
 	return nil
 }
 
-// plan returns what Place would make in a new directory.
+// plan returns a plan of the entries that Place would create in a new directory.
 func (l *layout) plan(c *Config, job laidout.Job, t *tasks.Task, hasTmp bool) (*laidout.Plan, error) {
 	plan, err := l.planOwn(t, hasTmp)
 	if err != nil || len(l.sharedSources) == 0 {
@@ -224,7 +227,8 @@ func addEach(add func(*laidout.Entry) error, lists ...[]laidout.Entry) error {
 	return nil
 }
 
-// entriesOf describes inputs. The tree has the times and the further names of those that have travelled apart from it.
+// entriesOf converts inputs to plan entries. For an input that the tree lists but that was uploaded
+// separately, the modification time and hard links come from the tree.
 func (l *layout) entriesOf(inputs []tasks.Input) (entries []laidout.Entry, _ error) {
 	apart := map[string]laidout.Entry{}
 	for _, e := range l.tree.Apart {
@@ -261,12 +265,14 @@ func (l *layout) entriesOf(inputs []tasks.Input) (entries []laidout.Entry, _ err
 
 func (l *layout) isKept() bool { return l != nil && l.dir != nil }
 
-// fill is tree.Unpacker.Fill for a kept layout.
+// fill writes one file of a cached directory, cloning an earlier copy if possible. It is used as
+// tree.Unpacker.Fill.
 func (l *layout) fill(f *os.File, e *tree.Entry, write func() error) error {
 	return l.pass.Write(f, path.Join(l.sub, e.Name), write)
 }
 
-// filled lets other attempts count on the space that the disk has left.
+// filled reports that the inputs have been written, which releases the disk space that was reserved
+// for them.
 func (l *layout) filled() {
 	if l != nil {
 		l.pass.Filled()
@@ -280,7 +286,8 @@ func (l *layout) useAgain(ctx context.Context, a *tasks.Attempt) {
 	}
 }
 
-// mkdir makes an empty directory, unless a laid-out one can move to its path.
+// mkdir moves the cached directory to path if there is one, and otherwise creates an empty
+// directory there.
 func (l *layout) mkdir(path string) error {
 	if l.isKept() && l.dir.MoveTo(path) {
 		return nil
@@ -291,7 +298,7 @@ func (l *layout) mkdir(path string) error {
 // lacks reports whether an entry of the work directory must be made.
 func (l *layout) lacks(name string) bool { return !l.isKept() || l.dir.Lacks(path.Join(l.sub, name)) }
 
-// hasFile reports whether a name of the work directory is that of a laid-out file.
+// hasFile reports whether name is a regular file that was laid out in the cached directory.
 func (l *layout) hasFile(name string) bool {
 	return l.isKept() && l.dir.HasFile(path.Join(l.sub, name))
 }
@@ -314,7 +321,8 @@ func (l *layout) lacksBelow() bool {
 	})
 }
 
-// eachPresent calls do for the entries of the tree that are already there, apart from those that are inputs too.
+// eachPresent calls do for each entry of the tree that is already in the cached directory, except
+// for files that were uploaded as separate inputs.
 func (l *layout) eachPresent(do func(*tree.Entry)) {
 	if !l.isKept() {
 		return
@@ -329,7 +337,7 @@ func (l *layout) eachPresent(do func(*tree.Entry)) {
 	}
 }
 
-// presentBytes returns the size of the files of eachPresent.
+// presentBytes returns the total size of the tree's files that are already in the cached directory.
 func (l *layout) presentBytes() (bytes int64) {
 	l.eachPresent(func(e *tree.Entry) { bytes += e.Size })
 	return bytes
@@ -342,7 +350,9 @@ func (l *layout) closeSource() {
 	}
 }
 
-// end gives the directory back, if its programs have ended by themselves and the user does not want to see it.
+// end returns the directory to the cache if its programs ended by themselves and Task.KeepFailed
+// doesn't apply. It then returns the names that the programs wrote. Otherwise it abandons the
+// directory.
 func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) (traces []string) {
 	l.closeSource()
 
@@ -356,7 +366,7 @@ func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) (
 	return nil
 }
 
-// abandon is end for an attempt that has no directory.
+// abandon releases the layout of an attempt whose directory was never created.
 func (l *layout) abandon() {
 	l.filled()
 	l.closeSource()

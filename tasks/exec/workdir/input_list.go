@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// The file View.InputList has a record for each input: its mode, size and hash, a space after each, its name, and a NUL.
+// writeInputList writes the file View.InputList. Each input has a record with its mode, size, hash
+// and name, separated by spaces and ended by a NUL byte.
 
 func writeInputList(path string, placed placedInputs) error {
 	var list []byte
@@ -17,7 +18,8 @@ func writeInputList(path string, placed placedInputs) error {
 	return os.WriteFile(path, list, 0o600)
 }
 
-// readInputList leaves out the records that it cannot read. Their files count as changed.
+// readInputList reads a file written by writeInputList. It skips records that it can't parse, so
+// their files are treated as changed.
 func readInputList(path string) placedInputs {
 	list, _ := os.ReadFile(path)
 

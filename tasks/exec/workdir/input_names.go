@@ -9,11 +9,12 @@ func (d *Dir) noteInput(name string) {
 	}
 }
 
-// InputNames returns the files and links that lie on top of the prepared files. It is only for a Dir of RunIn.
+// InputNames returns the names of the input files and links that were placed on top of the prepared
+// files. Call it only on a Dir that RunIn created.
 func (d *Dir) InputNames() []string { return d.view.inputNames }
 
-// IsUnchangedInput reports whether the file called name is an input that still has its content and mode.
-// It is only for a view with Keep.
+// IsUnchangedInput reports whether the named file is an input that still has its original content
+// and mode. Call it only if the Dir has a View with Keep set.
 func (d *Dir) IsUnchangedInput(name string) bool {
 	change, _ := d.changeOf(name)
 	return change == tree.Unchanged

@@ -139,7 +139,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		return d.seal()
 	}
 
-	needsOwner := d.user == nil || hasInputs(a.Task) // an unchanged directory is given only once
+	needsOwner := d.user == nil || hasInputs(a.Task) // a reused directory without inputs already belongs to the user
 	if to := d.cfg.User; to != nil && needsOwner {
 		return d.Give(int(to.UID), int(to.GID))
 	}
@@ -200,9 +200,9 @@ func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what s
 	return r, nil
 }
 
-// Stdin returns the standard input of the attempt: a.Stdin or, if that is nil, the
-// content that the task names. Without either, it returns nil. The caller closes the result
-// if it is an io.Closer. Errors are like those of Place.
+// Stdin returns the attempt's standard input: a.Stdin if that is set, and otherwise the content
+// that the task specifies. Without either, it returns nil. The caller must close the result if it
+// is an io.Closer. An error is a *process.Error, or the cause of ctx if that has ended.
 func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
 	c := a.Task.Stdin
 	if a.Task.StdinStream != "" {
@@ -268,7 +268,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 	}
 	defer from.Close()
 	label(from, name)
-	if !d.layout.lacks(name) { // it was opened so that the cache keeps it for other slots
+	if !d.layout.lacks(name) { // it is still opened, so that the cache keeps it for other slots
 		return nil
 	}
 
@@ -298,14 +298,16 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 	return nil
 }
 
-// linkValue gives a call one of its arguments without a copy, and reports whether it did. A process only reads such a file.
+// linkValue hard-links one of a function call's arguments from the cache instead of copying it, and
+// reports whether it did. That is safe because the process only reads such files.
 func (d *Dir) linkValue(root *os.Root, name string, from io.Reader) bool {
-	cached, isCached := from.(interface{ LinkTo(path string) bool }) // it is not for a process of another user
+	cached, isCached := from.(interface{ LinkTo(path string) bool }) // not offered if the process runs as another user
 	isValue := d.ofCall && strings.HasPrefix(name, opaque.PartPrefix) && path.Base(name) == name
 	return isCached && isValue && cached.LinkTo(filepath.Join(root.Name(), name))
 }
 
-// label names an opened content in the list of the worker's caches, if it is there.
+// label sets the name under which an opened content appears in the list of the worker's caches. It
+// does nothing if the content isn't cached.
 func label(content io.Reader, name string) {
 	if cached, ok := content.(interface{ SetLabel(string) }); ok {
 		cached.SetLabel(tasks.Shorten(name, 80))
@@ -321,22 +323,23 @@ func awaitForks() {
 	syscall.ForkLock.RUnlock()
 }
 
-// mover is content that can become a file without a copy. MoveTo reports whether it did;
-// if not, it leaves nothing at path. Surrender is MoveTo for a disk that has no room for a copy.
+// mover is content that can be moved into place instead of being copied. MoveTo reports whether it
+// moved the content, and leaves nothing at path if it didn't. Surrender is the last resort when the
+// disk has no space for a copy: it moves the content even though the cache then loses it.
 type mover interface {
 	MoveTo(path string) (bool, error)
 	Surrender(path string) (bool, error)
 }
 
-// arriving is the name of a moved file until it gets its own name, by a hard link through an
-// os.Root. MoveTo uses a path and not an os.Root. With the file's own name it could follow a
-// symbolic link of a repository to the outside.
+// arriving is the temporary name of a moved file, until it is hard-linked to its real name through
+// an os.Root. MoveTo takes a plain path, so with the real name it could follow a repository's
+// symbolic link out of the directory.
 const arriving = ".scagent-arriving"
 
 // write makes a file and returns its size.
 func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader) (int64, error) {
-	// MoveTo uses a path. In a directory of another user, that user may have replaced a
-	// part of the path, so that it leads to where the user must not write.
+	// MoveTo takes a plain path, so avoid it if the directory belongs to another user. That user
+	// could have replaced part of the path with a link to a place where they may not write.
 	m, ok := from.(mover)
 	if !ok || d.user != nil || d.ofCall {
 		return copyInput(root, name, mode, from)
@@ -396,7 +399,8 @@ func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
 	return st.Size(), nil
 }
 
-// notOnThisSystem returns the error for the name of an input that a worker of another system may accept.
+// notOnThisSystem returns the error for an input name that this operating system can't store, but
+// that a worker with another system might accept.
 func notOnThisSystem(name, why string) error {
 	text := fmt.Sprintf("input %q: this worker (%s) %s; hint: rename it with -in FILE:NAME", tasks.Shorten(name, 80), runtime.GOOS, why)
 	return &process.Error{Code: tasks.BadInput, Fault: tasks.FaultStart, Text: text}

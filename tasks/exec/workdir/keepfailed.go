@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// Offer makes d the directory that stays if its attempt fails. s is the spec of a program in d.
+// Offer registers d as the directory to keep for inspection if its attempt fails (Task.KeepFailed).
+// s is the spec of a program that runs in d.
 func (d *Dir) Offer(r *kept.Remains, s *process.Spec) {
 	r.SetSpec(s)
 
@@ -25,10 +26,11 @@ func (d *Dir) Offer(r *kept.Remains, s *process.Spec) {
 	}
 }
 
-// cleanUp removes a directory, and notes an error in out. With remains, it leaves the removal to them.
+// cleanUp calls remove, and reports its error in out.Text unless that is already set. If r isn't
+// nil, it leaves the call to r instead, since the directory may have to be kept.
 func cleanUp(r *kept.Remains, remove func() error, out *tasks.Outcome) {
 	if r != nil {
-		r.CleanUp(func() { remove() }) // after an error it is removed with the root
+		r.CleanUp(func() { remove() }) // anything left is removed along with the root
 		return
 	}
 
@@ -37,14 +39,16 @@ func cleanUp(r *kept.Remains, remove func() error, out *tasks.Outcome) {
 	}
 }
 
-// leavesFiles reports whether the directory may be kept, and so needs its outputs.
+// leavesFiles reports whether the directory may be kept for inspection after a failure, in which
+// case the outputs must stay in it too.
 func (c *collector) leavesFiles() bool {
 	fails := c.dir.hasFailed || !c.out.isComplete()
 	return fails && kept.Of(c.ctx, c.a) != nil
 }
 
-// putBack returns a staged file to its place, and returns the name of a staged copy. If there is no room for both,
-// the submitter gets the file.
+// putBack moves a staged output back into the work directory, and returns the name of a copy that
+// stays staged. If there is no space for a copy, the file stays staged, so that the submitter gets
+// it.
 func (c *collector) putBack(staged, place string) string {
 	duplicate := staged + ".copy"
 	if err := c.copyStaged(staged, duplicate); err != nil {
@@ -52,7 +56,7 @@ func (c *collector) putBack(staged, place string) string {
 		return staged
 	}
 
-	c.parent.Rename(staged, place) // an error: the kept directory lacks the file
+	c.parent.Rename(staged, place) // if this fails, the kept directory lacks the file
 	return duplicate
 }
 
@@ -80,7 +84,7 @@ func (d *Dir) returnToOverlay() {
 	}
 
 	for _, name := range v.moved {
-		// An error: the kept directory lacks the file.
+		// If this fails, the kept directory just lacks the file.
 		v.scratch.root.Rename(filepath.Join(outputsName, name), filepath.Join(upperName, v.Sub, name))
 	}
 }

@@ -19,12 +19,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// MaxOutputs is the most files and links that one attempt may bring back, and
-// the most directories.
+// MaxOutputs limits the number of files and links that one attempt may return. The same limit
+// applies separately to directories.
 const MaxOutputs = 10_000
 
-// A task can make any number of files that must be left out, so the number of notes on them
-// is bounded. A tree (PackOutputs) has all these notes, and an outcome only the first few.
+// These limit the notes about skipped outputs, since a task can create any number of files that
+// must be skipped. A packed tree (Task.PackOutputs) includes all the notes, and an outcome only the
+// first few.
 const (
 	maxNotes       = 100
 	maxPackedNotes = 100_000
@@ -39,15 +40,16 @@ type Collected struct {
 	Missing []string
 	// Notes has a line for each file that was left out, up to a limit.
 	Notes []string
-	// Incomplete says that data was left out, or all matches of a pattern. Pipes, sockets, devices and
-	// links to the outside have no data. The first of the Notes has the reason.
+	// Incomplete is true if any data was skipped, or if all matches of a pattern were. Pipes,
+	// sockets, devices and links that point outside don't count as data. The first entry of Notes
+	// gives the reason.
 	Incomplete bool
 
 	unnoted   int             // files that were left out without a note, because of the limit
-	explained map[string]bool // missing patterns of which a note says why
+	explained map[string]bool // missing patterns that a note already explains
 }
 
-// unexplained returns the missing patterns of which no note says why.
+// unexplained returns the missing patterns that no note explains.
 func (c *Collected) unexplained() []string {
 	return slices.DeleteFunc(slices.Clone(c.Missing), func(pattern string) bool { return c.explained[pattern] })
 }
@@ -79,24 +81,24 @@ func (c *Collected) Text() string {
 	return strings.Join(lines, "; ")
 }
 
-// Collect moves the files that match the task's output patterns out of the directory
-// and hands them to a.Keep. Each element of a pattern matches as in path.Match, but it
-// matches a hidden name only if it begins with a dot too. The element ** stands for any
-// number of directories. A pattern that matches a directory brings everything in it.
+// Collect moves the files that match the task's output patterns out of the directory, and passes
+// them to a.Keep. Call it only after all the task's processes have ended.
 //
-// Files keep exactly their bytes and mode. A symbolic link stays a link if it leads to a
-// path inside the directory, which need not exist; an absolute one becomes relative. Any
-// other link is left out with a note. Directories are outputs too, except those of the
-// usual mode 0755 that are the parent of another output.
+// Each element of a pattern matches as in path.Match, except that it matches a hidden name only if
+// it begins with a dot too. The element ** stands for any number of directories. A pattern that
+// matches a directory selects everything in it. A pattern that matches nothing in the work
+// directory is tried in Task.Dir, and files found there are copied.
 //
-// Patterns that match nothing there select files in Task.Dir, which are copied.
+// Files keep their exact bytes and mode. A symbolic link stays a link if it points to a path inside
+// the directory, which need not exist, and an absolute link is made relative. Any other link is
+// skipped with a note. Directories are outputs too, unless they have the usual mode 0755 and are
+// the parent of another output.
 //
-// In a directory that was given to another user, only the files of that user are outputs,
-// because the agent can read files that the task cannot. No process of the task may run
-// any more.
+// If the directory was given to another user, only that user's files are collected, because the
+// agent can read files that the task can't.
 //
-// The error is a *process.Error, or the cause of ctx if that has ended. Collect returns the files
-// that it has collected before the error, too.
+// The error is a *process.Error, or the cause of ctx if that has ended. Even after an error,
+// Collect returns the files that it has collected so far.
 func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
 	if err := d.leaveOverlay(ctx, a.Task); err != nil {
 		return Collected{}, err
@@ -182,27 +184,27 @@ type collector struct {
 
 	// These decide what may be an output. A tree allows more names, links and files.
 	check              func(name string) error
-	inside             func(name, target string) bool // of a symbolic link
+	inside             func(name, target string) bool // reports whether a symbolic link points inside the directory
 	maxNotes, maxFiles int
 
 	found   map[string]bool        // by name
 	opened  map[string]fs.FileMode // directories that were made readable, with their own mode
 	items   []item                 // in the order found: directories before their contents
-	temp    []item                 // those that stay on the worker; they are not in items
+	temp    []item                 // outputs that stay on the worker, which aren't in items
 	files   int                    // items that are not directories
-	taken   int                    // matches that are items, including repeated ones
-	matches int                    // matches so far, including repeated files and those that were left out
+	taken   int                    // matches that were accepted, including duplicates
+	matches int                    // all matches so far, including duplicates and skipped files
 	out     Collected
 
 	// These are empty without a project.
 	formers        []*tree.Former
 	times          ranking
-	repositories   map[string]bool // see addRepository
-	droppedChanges string          // the note of limitKeptChanges, if it has left out files
+	repositories   map[string]bool // used by addRepository
+	droppedChanges string          // the note from limitKeptChanges, if it left out files
 
 	// Outputs move to the staging directory, which the task's user cannot reach, so that
 	// nobody can replace them while the agent reads them.
-	parent *os.Root // of the work directories
+	parent *os.Root // the directory that contains the work directories
 	work   string   // the path of the work directory in parent
 	stage  string   // the path of the staging directory in parent
 }
@@ -217,16 +219,18 @@ func (c *collector) note(format string, a ...any) {
 	c.out.Notes = append(c.out.Notes, fmt.Sprintf(format, a...))
 }
 
-// lose is note for a file or directory whose data is left out.
+// lose records that a file or directory with data in it was skipped. It adds a note, and marks the
+// result as incomplete.
 func (c *collector) lose(format string, a ...any) {
 	c.note(format, a...)
 	if c.out.Incomplete {
 		return
 	}
 
-	// Text has only the first notes, and one of them must explain the failure.
+	// Collected.Text shows only the first few notes, so put the one that explains the failure
+	// first.
 	c.out.Incomplete = true
-	others := c.out.Notes[:len(c.out.Notes)-1] // without this note, or at the limit without the last one
+	others := c.out.Notes[:len(c.out.Notes)-1] // drops this note or, if the limit was reached, the last one
 	c.out.Notes = slices.Insert(others, 0, fmt.Sprintf(format, a...))
 }
 
@@ -253,7 +257,7 @@ func (c *collector) keepAll() (err error) {
 	return c.keepTemp()
 }
 
-// keepReturned hands the files that return to the submitter to a.Keep.
+// keepReturned passes the outputs that are sent back to the submitter to a.Keep.
 func (c *collector) keepReturned() error {
 	if c.a.Task.PackOutputs {
 		return c.pack()

@@ -11,9 +11,10 @@ import (
 	"github.com/scagent/scagent/tasks/internal/mask"
 )
 
-// RunAndExplain is RunAndCollect, and adds to the cause why the submitter may miss files: the task has named no outputs,
-// has lacked their directory, or has written outside of its project. The text of the outcome stays, because older commands
-// would print it for each task.
+// RunAndExplain calls RunAndCollect, and then records in the outcome's Cause why the submitter may
+// not get the files they expect: the task declared no outputs, an output's directory didn't exist,
+// or the task wrote outside its project. It leaves the outcome's Text unchanged, because older
+// versions of the CLI would print it for every task.
 func (d *Dir) RunAndExplain(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	out := d.runAndFindUnfinished(a.Task, s, func() tasks.Outcome { return d.runAndFindMissing(ctx, a, s, do) })
 	d.noteProgramInHome(&out, a.Task, s)
@@ -40,7 +41,8 @@ func (d *Dir) runAndFindMissing(ctx context.Context, a *tasks.Attempt, s *proces
 	return out
 }
 
-// noteDiscarded names a file in the cause of an outcome, unless the name is empty or the cause has one.
+// noteDiscarded sets the outcome's Cause.DiscardedFile to name, unless name is empty or the field
+// is already set.
 func noteDiscarded(out *tasks.Outcome, t *tasks.Task, name string) {
 	if name == "" || out.Cause.OrZero().DiscardedFile != "" {
 		return
@@ -51,7 +53,8 @@ func noteDiscarded(out *tasks.Outcome, t *tasks.Task, name string) {
 	out.Cause = &cause
 }
 
-// noteTraces looks for a discarded file among the changes that the return of a laid-out directory has found anyway.
+// noteTraces reports a file that the task wrote but that won't be returned. It picks one from
+// traces, the changes that were found when the directory was returned to the cache.
 func (d *Dir) noteTraces(out *tasks.Outcome, t *tasks.Task, traces []string) {
 	if out.Code != tasks.OK || !d.receivesResults(t) || hasResults(t, out.Code) {
 		return

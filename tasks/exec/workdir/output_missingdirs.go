@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// runWithOutputs is RunAndExplain for a task with outputs.
+// runWithOutputs runs a task that declares outputs, and collects them. If the task fails and
+// complains about a missing output directory, it sets Cause.MissingOutputDir.
 func (d *Dir) runWithOutputs(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	if s.Stderr == nil || a.Task.Entrypoint { // such a program runs in the image's WORKDIR
 		return d.RunAndCollect(ctx, a, s, do)
@@ -24,7 +25,7 @@ func (d *Dir) runWithOutputs(ctx context.Context, a *tasks.Attempt, s *process.S
 	missing := ""
 	out := d.RunAndCollect(ctx, a, s, func() tasks.Outcome {
 		out := do()
-		missing = d.missingOutputDir(a.Task, s, stderr.String()) // before the outputs leave
+		missing = d.missingOutputDir(a.Task, s, stderr.String()) // check before the outputs are moved away
 		return out
 	})
 
@@ -37,8 +38,8 @@ func (d *Dir) runWithOutputs(ctx context.Context, a *tasks.Attempt, s *process.S
 	return out
 }
 
-// missingOutputDir returns a directory of an output that does not exist, and that the program has complained about.
-// Its absence alone says little, because many programs make their directories late.
+// missingOutputDir returns an output's directory that doesn't exist and that the program mentioned
+// in stderr, or "". Being absent isn't enough, because many programs create their directories late.
 func (d *Dir) missingOutputDir(t *tasks.Task, s *process.Spec, stderr string) string {
 	root, err := d.open()
 	if err != nil || stderr == "" {
@@ -58,8 +59,9 @@ func (d *Dir) missingOutputDir(t *tasks.Task, s *process.Spec, stderr string) st
 	return ""
 }
 
-// mentionedDir returns the directory of an output if a message names a path of that output, or else "". It looks for
-// no other words, because these depend on the program and the language.
+// mentionedDir returns the directory of an output pattern if message mentions a path that belongs
+// to that output, and otherwise "". It looks only for the path, because the rest of an error
+// message depends on the program and the language.
 func mentionedDir(pattern, message string) string {
 	prefix, isWhole := literalPrefix(path.Clean(pattern))
 	if isWhole && hasWordWithPrefix(message, prefix+"/") { // the output is a directory

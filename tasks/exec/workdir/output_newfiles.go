@@ -14,14 +14,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// New files are found by their names, and changed ones by their sizes and times. Only the top of a tree is read, so its size does
-// not matter. A laid-out directory is compared whole, see noteTraces.
+// These limit the search for files that a task has created or changed, so that its cost doesn't
+// depend on the size of the directory. New files are found by name, and changed files by size and
+// time. A cached directory is compared in full instead (noteTraces).
 const (
 	maxListedDirs    = 32
 	maxListedEntries = 1024
 )
 
-// listing has the names in the top of a tree.
+// listing records the entries in the top levels of a directory tree, by name.
 type listing map[string]listed
 
 type listed struct {
@@ -30,7 +31,7 @@ type listed struct {
 }
 
 func stampOfEntry(e fs.DirEntry) changes.Stamp {
-	info, _ := e.Info() // topWalk has read it
+	info, _ := e.Info() // can't fail, because topWalk has already read it
 	return changes.StampOf(info)
 }
 
@@ -96,7 +97,7 @@ func isCheckpointPath(t *tasks.Task, name string) bool {
 type topWalk struct {
 	root          *os.Root
 	layout        *layout
-	unlisted      string // see Dir
+	unlisted      string // a name to skip, from Dir.unlisted
 	queue         []string
 	dirs, entries int // read so far
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// apartBytes is the size from which a file is an output of its own. It is then moved, and not
-// copied into the tree.
+// apartBytes is the size from which a file is returned as a separate output instead of inside the
+// packed tree. It can then be moved instead of copied.
 const apartBytes = 1 << 20
 
 // pack packs the files found into one tree, with notes on those that were left out. It is
@@ -33,7 +33,7 @@ func (c *collector) pack() error {
 	b := bufio.NewWriterSize(budget.Writer(c.ctx, f), 256<<10)
 	p := &treePacker{collector: c, w: tree.NewWriter(b), linked: tree.Links{}}
 	for _, f := range c.formers {
-		p.w.Former(f) // an error: b.Flush returns it again
+		p.w.Former(f) // b.Flush reports any error
 	}
 	for i := range c.items {
 		if c.ctx.Err() != nil {
@@ -58,7 +58,8 @@ func (c *collector) pack() error {
 	return nil
 }
 
-// packNotes ignores errors, which the buffer of w returns again.
+// packNotes adds the notes about missing and skipped outputs to the tree. It ignores write errors,
+// because flushing w's buffer reports them.
 func (c *collector) packNotes(w *tree.Writer) {
 	for _, pattern := range c.out.unexplained() {
 		w.NoteOn(&tree.Entry{Name: pattern, Change: tree.Missing}, missingText(pattern))
@@ -90,7 +91,7 @@ func (p *treePacker) add(it *item, i int) error {
 	if !it.mode.IsDir() {
 		e.Change, e.Input = p.dir.changeOf(it.name)
 	}
-	if p.a.Task.Project != nil && e.Change == tree.Made { // only its Formers say what was sent
+	if p.a.Task.Project != nil && e.Change == tree.Made { // in a project, only the tree's Formers say what was uploaded
 		e.Change = tree.Changed
 	}
 
@@ -107,8 +108,9 @@ func (p *treePacker) add(it *item, i int) error {
 	return p.w.Add(e)
 }
 
-// staysApart reports whether a file becomes an output of its own. Only a tree can describe holes, hard
-// links and unusual names.
+// staysApart reports whether a file is returned as a separate output instead of inside the tree.
+// Large files are, unless they have holes, hard links or unusual names, which only a tree can
+// describe.
 func staysApart(name string, st fs.FileInfo) bool {
 	if st.Size() < apartBytes {
 		return false

@@ -17,9 +17,9 @@ import (
 // item is a file, directory or link that is an output.
 type item struct {
 	name   string
-	mode   fs.FileMode // type and permissions; those of a file are read again later
+	mode   fs.FileMode // type and permissions; a file's permissions are read again later
 	target string      // of a symbolic link
-	time   time.Time   // of a directory, before files move out of it
+	time   time.Time   // a directory's modification time, from before files are moved out of it
 }
 
 // find adds the files that match a pattern, or notes that it is missing.
@@ -45,7 +45,8 @@ func (c *collector) find(pattern string) error {
 	return err
 }
 
-// statCandidate is stat for a name that may match. A closed directory must not hide it.
+// statCandidate returns the FileInfo of a name that may match a pattern. It makes the parent
+// directory readable if necessary, and notes a name that still can't be read.
 func (c *collector) statCandidate(name string) (fs.FileInfo, error) {
 	st, err := c.stat(name)
 	if errors.Is(err, fs.ErrPermission) {
@@ -59,7 +60,7 @@ func (c *collector) statCandidate(name string) (fs.FileInfo, error) {
 	return st, err
 }
 
-// listCandidates is list for a directory that may have matches.
+// listCandidates lists a directory that may contain matches, and adds a note if it can't be read.
 func (c *collector) listCandidates(dir string) ([]fs.DirEntry, error) {
 	entries, err := c.list(dir)
 	if err != nil && c.ctx.Err() == nil {
@@ -90,7 +91,7 @@ func (c *collector) open(dir string) {
 	name := filepath.FromSlash(dir)
 	if st, err := c.root.Lstat(name); err == nil && st.IsDir() && st.Mode()&0o500 != 0o500 {
 		c.opened[dir] = st.Mode()
-		c.root.Chmod(name, st.Mode().Perm()|0o700) // an error: reading the directory fails too
+		c.root.Chmod(name, st.Mode().Perm()|0o700) // if this fails, so does reading the directory
 	}
 }
 

@@ -18,36 +18,39 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// maxLinePaths limits the paths of a line that a strayWatch looks at.
+// maxLinePaths limits how many of the paths in a task's command a strayWatch checks.
 const maxLinePaths = 64
 
-// systemTrees have files that change without a task, or that the start of an image writes.
+// systemTrees are ignored in the search for stray files, because their files change without the
+// task's doing, or are written when an image starts.
 var systemTrees = []string{"/dev", "/etc", "/proc", "/sys"}
 
-// sharedMemory is the part of systemTrees that takes results.
+// sharedMemory is the exception to systemTrees, because tasks do write results there.
 const sharedMemory = "/dev/shm"
 
-// strayWatch finds a result that a task has written outside of its project. See tasks.Cause.StrayFile.
+// strayWatch finds a file that a task has written outside its project, and that the submitter
+// therefore won't get (tasks.Cause.StrayFile).
 type strayWatch struct {
 	dir     *Dir
 	task    *tasks.Task
-	began   time.Time // by the clock of the disk
+	began   time.Time // when the task began, by the file system's clock
 	home    *Dir
-	inHome  listing // before the program
+	inHome  listing // the files in HOME before the program ran
 	named   []linePath
-	beside  []string // the names beside the project on the host, before the program
-	layers  []string // of the image, once the program has run
-	hasView bool     // the project is at the submitter's path
+	beside  []string // the names in the project's parent directory on the host, before the program ran
+	layers  []string // the image's layers, set once the program has run
+	hasView bool     // the project is mounted at the submitter's path
 }
 
-// linePath is a path outside the project that the line of a task has.
+// linePath is a path outside the project that appears in a task's command.
 type linePath struct {
 	word   string      // as written
 	path   string      // absolute
-	before fs.FileInfo // on the host; nil: it was missing
+	before fs.FileInfo // its state on the host before the program ran, or nil if it didn't exist
 }
 
-// runAndFindStrays is RunAndExplain for a task in a project. A Resident looks after each of its calls instead.
+// runAndFindStrays calls run for a task in a project, and reports a file that the task wrote
+// outside the project. It skips function calls, because their Resident checks after each call.
 func (d *Dir) runAndFindStrays(t *tasks.Task, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	if d.baseline == nil || t.Callee != nil {
 		return run()
@@ -67,7 +70,7 @@ func (d *Dir) runAndFindStrays(t *tasks.Task, s *process.Spec, run func() tasks.
 	return out
 }
 
-// noteStray names a file in the cause of an outcome, unless the name is empty.
+// noteStray sets the outcome's Cause.StrayFile to name, unless name is empty.
 func noteStray(out *tasks.Outcome, t *tasks.Task, name string) {
 	if name == "" {
 		return
@@ -99,7 +102,8 @@ func (d *Dir) watchStrays(t *tasks.Task, s *process.Spec) *strayWatch {
 	return w
 }
 
-// pathsInLine returns the words of the line that lead out of the project, for a program that starts in start.
+// pathsInLine returns the paths in the task's command that lead outside the project. start is the
+// program's working directory.
 func (w *strayWatch) pathsInLine(start string) (found []linePath) {
 	for _, word := range wordsOf(w.task) {
 		at := path.Clean(word)
@@ -133,7 +137,8 @@ func (w *strayWatch) mayBeStray(at string) bool {
 	return path.IsAbs(at) && !isOfSystem && !isInProject && !w.isHidden(at)
 }
 
-// isHidden ignores the directories that are above the project too, since the user has chosen to work in them.
+// isHidden reports whether a path has a hidden component. It ignores the project's own parent
+// directories, since the user has chosen to work in them.
 func (w *strayWatch) isHidden(at string) bool {
 	for ; !strings.HasPrefix(w.dir.Shown()+"/", at+"/") && at != "/"; at = path.Dir(at) {
 		if isByproduct(path.Base(at)) {
@@ -172,7 +177,9 @@ func (w *strayWatch) find(s *process.Spec) (name string) {
 	return w.findInHome(s)
 }
 
-// findInHome prefers the name that the line has. Without the mount, HOME is the directory above the project.
+// findInHome returns a file that the task has written in HOME, or "". If the command mentions the
+// file, it uses that spelling: when the project isn't mounted, HOME is its parent directory, so the
+// command may say ../NAME.
 func (w *strayWatch) findInHome(s *process.Spec) string {
 	name := w.home.firstNewFile(w.task, s, w.inHome)
 	if name == "" {
@@ -187,7 +194,8 @@ func (w *strayWatch) findInHome(s *process.Spec) string {
 	return "~/" + name
 }
 
-// inRoot calls look with the rights of the task's user, unless root cannot be opened.
+// inRoot opens root and calls look with the permissions of the task's user. It does nothing if root
+// can't be opened.
 func (w *strayWatch) inRoot(root string, look func(*os.Root)) {
 	opened, err := os.OpenRoot(root)
 	if err != nil {
@@ -195,7 +203,7 @@ func (w *strayWatch) inRoot(root string, look func(*os.Root)) {
 	}
 	defer opened.Close()
 
-	asUser(w.dir.cfg.User, func() error { // an error costs only the notice
+	asUser(w.dir.cfg.User, func() error { // an error only means that no stray file is reported
 		look(opened)
 		return nil
 	})
@@ -203,7 +211,8 @@ func (w *strayWatch) inRoot(root string, look func(*os.Root)) {
 
 func (w *strayWatch) findNamed(view *os.Root) string {
 	for _, p := range w.named {
-		// Others write to a directory that was there, and to the files of other users.
+		// Skip directories that already existed, since other programs write to them too.
+		// firstWritten skips other users' files for the same reason.
 		after, err := view.Lstat(inTop(p.path))
 		if err != nil || p.before != nil && (after.IsDir() || isSameVersion(p.before, after)) {
 			continue
@@ -236,8 +245,8 @@ func (w *strayWatch) findBeside(view *os.Root) string {
 	return ""
 }
 
-// sharesParent reports whether the project lies directly in a directory such as /tmp, whose new files say nothing
-// about the task.
+// sharesParent reports whether the project is directly inside a shared directory such as /tmp,
+// where new files may come from anyone.
 func (w *strayWatch) sharesParent(view *os.Root) bool {
 	const forAll = fs.ModeSticky | 0o007
 
@@ -276,7 +285,8 @@ func (w *strayWatch) firstWritten(view *os.Root, top string) (found string) {
 	return found
 }
 
-// mayHaveResults is false for the directories that an image mounts, such as its TMPDIR.
+// mayHaveResults reports whether a directory is worth searching for stray files. It excludes the
+// mount points in an image, such as its TMPDIR.
 func (w *strayWatch) mayHaveResults(dir string) bool {
 	isMounted := func(m tasks.Mount) bool { return path.Clean(m.Target()) == dir }
 	isMountPoint := dir == "/tmp" || dir == sandbox.TaskDir || slices.ContainsFunc(w.task.Mounts, isMounted)
@@ -291,7 +301,8 @@ func (w *strayWatch) isWritten(info fs.FileInfo) bool {
 	return ownedBy(info, &uid) && !changes.StampOf(info).LastChange().Before(w.began)
 }
 
-// isOfImage recognizes a file that was unpacked in the tick of the clock in which the task began.
+// isOfImage reports whether a file is unchanged from the image. Such a file can look newly written
+// if it was unpacked in the same clock tick in which the task began.
 func (w *strayWatch) isOfImage(name string, info fs.FileInfo) bool {
 	below := statInLayers(w.layers, name)
 	return below != nil && below.ModTime().Equal(info.ModTime())
@@ -301,5 +312,5 @@ func isSameVersion(a, b fs.FileInfo) bool {
 	return changes.StampOf(a).IsSameVersion(changes.StampOf(b))
 }
 
-// inTop returns the name of an absolute path in an os.Root of the top directory.
+// inTop converts an absolute path to a name relative to an os.Root for "/".
 func inTop(at string) string { return path.Join(".", at) }

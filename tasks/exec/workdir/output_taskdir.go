@@ -26,8 +26,9 @@ type taskDirCopier struct {
 	pattern string
 }
 
-// copyFromTaskDir copies the outputs that are missing in the work directory from Task.Dir, and finds them again.
-// It does so with the rights of the task's user, since the agent may read more files.
+// copyFromTaskDir looks in Task.Dir for the patterns that matched nothing in the work directory. It
+// copies any matches into the work directory, and adds them to the outputs. It reads with the
+// permissions of the task's user, since the agent may be able to read more.
 func (c *collector) copyFromTaskDir() error {
 	ran := c.dir.ran
 	missing := c.out.Missing
@@ -51,7 +52,7 @@ func (c *collector) copyFromTaskDir() error {
 func (c *collector) copyFrom(dir string, patterns []string) error {
 	from, err := os.OpenRoot(dir)
 	if err != nil {
-		return nil // the task has removed it: nothing matches
+		return nil // the task removed the directory, so nothing matches
 	}
 	defer from.Close()
 
@@ -87,7 +88,7 @@ func (b *taskDirCopier) list(dir string) ([]fs.DirEntry, error) {
 		return nil, context.Cause(b.ctx)
 	}
 
-	dir += "/." // opening a pipe fails then, and does not block
+	dir += "/." // with the dot, opening a pipe fails instead of blocking
 	if st, err := b.from.Stat(filepath.FromSlash(dir)); err != nil || os.SameFile(st, b.work) {
 		return nil, err
 	}
@@ -114,7 +115,8 @@ func (b *taskDirCopier) leaveOut(name, why string) {
 	b.out.explained[b.pattern] = true
 }
 
-// leaveOutAfter is leaveOut for an error of reading. A file that was removed meanwhile gets no note.
+// leaveOutAfter notes that a file was skipped because reading it failed with err. A file that no
+// longer exists gets no note.
 func (b *taskDirCopier) leaveOutAfter(name string, err error) {
 	var at *fs.PathError
 	switch {
@@ -208,7 +210,7 @@ func (b *taskDirCopier) addFile(name string) error {
 	}
 
 	defer context.AfterFunc(b.ctx, func() { f.Close() })()
-	size := cmp.Or(st.Size(), math.MaxInt64) // it may grow; those of /proc have no size
+	size := cmp.Or(st.Size(), math.MaxInt64) // limit a file that may grow; files in /proc report no size
 	b.later.Later(tree.Entry{Name: name, ModTime: st.ModTime()})
 	_, err = b.dir.write(b.root, filepath.FromSlash(name), st.Mode().Perm(), io.LimitReader(f, size))
 	return err

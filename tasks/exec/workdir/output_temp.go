@@ -11,17 +11,19 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// isComplete reports whether the files so far let the attempt succeed.
+// isComplete reports whether no output found so far is missing or incomplete, so that the attempt
+// can still succeed.
 func (c *Collected) isComplete() bool { return len(c.Missing) == 0 && !c.Incomplete }
 
-// findTemp finds the files of Task.OutputsTemp, except those that return to the submitter. They become inputs of other
-// tasks, so they have the limits of files outside a tree.
+// findTemp finds the files that match Task.OutputsTemp, except for files that are also returned to
+// the submitter. They become inputs of other tasks, so the stricter limits for unpacked outputs
+// always apply.
 func (c *collector) findTemp() error {
 	if len(c.a.Task.OutputsTemp) == 0 || !c.out.isComplete() {
 		return nil
 	}
 
-	finder := *c // it shares the names that were found
+	finder := *c // the copy shares c.found, so ordinary outputs are skipped
 	finder.items = nil
 	finder.files = 0
 	finder.check = tasks.CheckName
@@ -34,7 +36,7 @@ func (c *collector) findTemp() error {
 	return err
 }
 
-// keepTemp hands the files of findTemp to a.KeepTemp.
+// keepTemp passes the files that findTemp found to a.KeepTemp.
 func (c *collector) keepTemp() error {
 	if !c.out.isComplete() {
 		return nil

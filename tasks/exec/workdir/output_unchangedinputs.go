@@ -16,28 +16,32 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// An output pattern may match an input. The tree of the outputs says whether the task has changed
-// such a file, and from what, because the submitter may have edited its own copy meanwhile.
+// An output pattern may match one of the inputs. The packed outputs then record whether the task
+// changed that file, and what its original state was, because the submitter may have edited their
+// own copy meanwhile.
 
-// maxComparedBytes is the size of the largest input whose content is compared. Each is read twice.
+// maxComparedBytes is the size of the largest input whose content is compared. There is a limit
+// because each such input is read twice.
 const maxComparedBytes = 64 << 20
 
-// hashedFile is a file or symbolic link whose content decides whether it has changed. View.InputList stores only the mode and the
-// size of its stamp.
+// hashedFile is the state of a file or symbolic link, including a hash of its content to detect
+// changes. Of its Stamp, View.InputList stores only the mode and size.
 type hashedFile struct {
 	changes.Stamp
-	hash [sha256.Size]byte // of the content, or the target of a link; zero: it was not read
+	hash [sha256.Size]byte // of the content or link target; zero if it wasn't read
 }
 
 func (f hashedFile) equal(other hashedFile) bool {
 	return f.HasSameModeAndSize(other.Stamp) && f.hash == other.hash
 }
 
-// placedInputs has the inputs that may be outputs too, by name, as they were before the task ran.
+// placedInputs maps the names of inputs that may also be outputs to their state before the task
+// ran.
 type placedInputs map[string]hashedFile
 
-// remembers reports whether the input called name may be in the tree of the task's outputs. Each input
-// of a setup or of a resident process may be an output of a later task.
+// remembers reports whether the named input's original state must be recorded, because it may end
+// up in the task's packed outputs. Any input of a setup or of a Resident may become an output of a
+// later task.
 func (d *Dir) remembers(t *tasks.Task, name string) bool {
 	if d.view != nil && d.view.Keep {
 		return true
@@ -51,7 +55,8 @@ func (d *Dir) remembers(t *tasks.Task, name string) bool {
 	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return tree.Matches(pattern, name) })
 }
 
-// rememberInputs returns the state of a task's inputs. inTree are the files of its tree that may return.
+// rememberInputs records the state of the task's inputs that may also be outputs. inTree lists such
+// files from the task's tree.
 func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 	names := inTree
 	for i := range t.Inputs {
@@ -70,7 +75,8 @@ func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 	return placed
 }
 
-// changeOf reports whether the task, or its setup, has changed the file called name. input is tree.Entry.Input.
+// changeOf reports whether the named file was created or changed by the task or its setup. For a
+// changed input, it also returns the original state, which is the value for tree.Entry.Input.
 func (d *Dir) changeOf(name string) (_ tree.Change, input *tree.Former) {
 	before, isInput := d.placed[name]
 	if !isInput && d.view != nil {
@@ -106,7 +112,7 @@ func readHashedFile(root *os.Root, name string) hashedFile {
 	}
 
 	state := hashedFile{Stamp: changes.StampOf(st)}
-	state.Size = st.Size() // View.InputList has the size of a directory too
+	state.Size = st.Size() // View.InputList stores the size of directories too
 
 	switch {
 	case st.Mode().Type() == fs.ModeSymlink:

@@ -14,7 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// runAndFindUnfinished sets tasks.Cause.UnfinishedFile. Only Linux shows the open files of a process.
+// runAndFindUnfinished calls run, and sets Cause.UnfinishedFile if a process that the program left
+// behind still had a result open for writing. This works only on Linux, which reveals a process's
+// open files.
 func (d *Dir) runAndFindUnfinished(t *tasks.Task, s *process.Spec, run func() tasks.Outcome) tasks.Outcome {
 	if !hasResults(t, tasks.OK) || d.isOfSetup() || t.Callee != nil {
 		return run()
@@ -51,7 +53,7 @@ func (d *Dir) resultsOpenIn(proc string, t *tasks.Task) (names []string) {
 		tops = append(tops, t.Project.Paths()...)
 	}
 
-	descriptors, _ := os.ReadDir(proc + "/fd") // it may have ended
+	descriptors, _ := os.ReadDir(proc + "/fd") // the process may have ended
 	for _, descriptor := range descriptors {
 		file := writtenFile(proc + "/fd/" + descriptor.Name())
 
@@ -65,7 +67,8 @@ func (d *Dir) resultsOpenIn(proc string, t *tasks.Task) (names []string) {
 	return names
 }
 
-// writtenFile returns the path of the regular file to which a descriptor writes, or "". The mode of its link shows the access.
+// writtenFile takes a link in /proc/PID/fd, and returns the path of the regular file that it has
+// open for writing, or "". The link's mode shows how the file was opened.
 func writtenFile(descriptor string) string {
 	if link, err := os.Lstat(descriptor); err != nil || link.Mode()&0o200 == 0 {
 		return ""

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// runInProject is Run for a task with a Project. The later steps get a task whose Project has no Path if this worker
-// cannot show that.
+// runInProject implements Run for a task with a Project. If this worker can't mount the project at
+// the submitter's path, later steps get a copy of the task in which Project.Path is empty.
 func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	return cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, isShown bool) tasks.Outcome {
 		release, err := cfg.holdProject(ctx, a, isShown)
@@ -64,10 +64,13 @@ func forProject(a *tasks.Attempt, isShown bool) *tasks.Attempt {
 	return &own
 }
 
-// ShowsProject reports whether a task that Environments gets from Run sees its project at the submitter's path.
+// ShowsProject reports whether a task's project is mounted at the submitter's path. It applies to
+// the tasks that Run passes to Environments.
 func ShowsProject(t *tasks.Task) bool { return t.Project != nil && t.Project.Path != "" }
 
-// enterProject lets the program of s start at the submitter's place in its copy.
+// enterProject sets up s to start in the task's copy of the project, in the subdirectory from which
+// the job was submitted. Unless d is a setup's directory, it also records the state of the files,
+// to find changes later.
 func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) error {
 	p := t.Project
 	if err := d.makeStart(p); err != nil {
@@ -102,7 +105,8 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 	return nil
 }
 
-// makeStart makes the directory in which the program starts. A setup with files of its own may lack it.
+// makeStart creates the directory in which the program starts. It may be missing for a setup that
+// has its own inputs.
 func (d *Dir) makeStart(p *tasks.Project) error {
 	start := path.Clean(p.Start)
 	if _, err := d.root.Lstat(start); err == nil {
@@ -111,7 +115,7 @@ func (d *Dir) makeStart(p *tasks.Project) error {
 	return placeError(start, asUser(d.cfg.User, func() error { return tree.MkdirAll(d.root, start) }))
 }
 
-// prependToPath puts directories below top before the others in the PATH of env.
+// prependToPath adds dirs, which are relative to top, to the front of PATH in env.
 func prependToPath(env []string, top string, dirs []string) {
 	var first string
 	for _, dir := range dirs {
@@ -125,7 +129,8 @@ func prependToPath(env []string, top string, dirs []string) {
 	}
 }
 
-// EnvironmentOfCaller returns the path at which programs see project.Environment, or "" if the setup has made none.
+// EnvironmentOfCaller returns the path at which programs see the directory project.Environment, or
+// "" if the setup didn't create it.
 func (d *Dir) EnvironmentOfCaller() string {
 	if _, err := os.Lstat(filepath.Join(d.base, project.Environment)); err != nil || d.view == nil {
 		return ""

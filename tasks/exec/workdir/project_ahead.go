@@ -8,13 +8,15 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// Unpacking many small files takes seconds, and so does a slow link. To do both at once, the first attempt of a project lays out
-// the parts that have arrived, as if they were an earlier version. Its own directory then lacks only the last parts.
+// Unpacking many small files takes seconds, and so does downloading them over a slow link. To
+// overlap the two, a project's first attempt unpacks the parts that are already downloaded into a
+// cached directory, as if they were an earlier version of the project. When the attempt then gets
+// that directory, only the last parts are missing.
 
-// maxKnownProjects bounds the memory of Projects.noteUse.
+// maxKnownProjects limits how many projects Projects.noteUse remembers.
 const maxKnownProjects = 4096
 
-// projectUse says how far a worker has got with a project.
+// projectUse says whether a worker has started or finished downloading a project.
 type projectUse uint8
 
 const (
@@ -23,7 +25,9 @@ const (
 	hasArrived
 )
 
-// holdProject is holdSentTrees with the settings that suit the worker's history with the project.
+// holdProject downloads an attempt's project, and keeps it in the cache until release is called. If
+// the project is new to this worker, it downloads fewer parts at a time, and may unpack them as
+// they arrive.
 func (c *Config) holdProject(ctx context.Context, a *tasks.Attempt, isShown bool) (release func(), err error) {
 	if c.Projects == nil {
 		return holdSentTrees(ctx, a, maxOpenings, nil)
@@ -35,7 +39,8 @@ func (c *Config) holdProject(ctx context.Context, a *tasks.Attempt, isShown bool
 		return holdSentTrees(ctx, a, maxOpenings, nil)
 	}
 
-	// Any other attempt would not find the directory, or may find a better one.
+	// Unpack ahead only in this case. Other attempts wouldn't get that directory, or might find a
+	// better one.
 	var layOut func(parts int) error
 	if use == isNew && isShown && !hasEnvironment(a.Task) && a.Task.Callee == nil {
 		layOut = func(parts int) error { return c.layOut(ctx, withFirstParts(a, parts)) }
@@ -61,7 +66,8 @@ func (ps *Projects) noteUse(key string, now projectUse) (before projectUse) {
 	return before
 }
 
-// withFirstParts returns an attempt of the same owner, with no inputs but at most so many parts.
+// withFirstParts returns a copy of the attempt, for the same owner, whose only inputs are the first
+// count parts of the project.
 func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 	t := a.Task
 	parts := slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !project.IsPart(in) })
@@ -71,14 +77,15 @@ func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 	return &own
 }
 
-// layOut leaves an idle directory with the inputs of an attempt in Config.Layouts, if that keeps it.
+// layOut unpacks an attempt's inputs into a directory, and leaves it in Config.Layouts for a later
+// attempt. It does nothing if that cache wouldn't keep the directory.
 func (c *Config) layOut(ctx context.Context, a *tasks.Attempt) error {
 	view := View{Sub: ProjectName, isAhead: true}
 	d, err := createView(c, a, view)
 	if err != nil {
 		return err
 	}
-	defer d.removeView() // the agent removes any rest with its root
+	defer d.removeView() // anything left is removed along with the root
 
 	if d.layout, err = c.takeLayout(ctx, a, &view); err != nil || !d.layout.isKept() {
 		d.layout.abandon()

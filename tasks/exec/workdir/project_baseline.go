@@ -15,16 +15,18 @@ import (
 // projectBaseline is the state of a project before a program or a call starts.
 type projectBaseline struct {
 	snapshot *changes.Snapshot
-	dir      string    // of the snapshot
-	prefix   string    // of the project's names in the snapshot
-	began    time.Time // by the clock of the disk
+	dir      string    // the directory that snapshot describes
+	prefix   string    // the prefix of the project's files in snapshot
+	began    time.Time // when it was recorded, by the file system's clock
 
-	// The collector of a call has only copies, so it gets the changes in found.
+	// For a function call, the collector sees only copies of the files and can't compare them
+	// itself, so isOfCall is true and found lists the changes.
 	isOfCall bool
 	found    []changes.Change
 }
 
-// recordProject returns the baseline of a complete directory. A laid-out one has its snapshot already.
+// recordProject records the state of the project once all its files are in place. A cached
+// directory already has a snapshot, which is reused if possible.
 func (d *Dir) recordProject(ctx context.Context, p *tasks.Project) (*projectBaseline, error) {
 	now, err := changes.Now(d.root)
 	if err != nil {
@@ -37,8 +39,8 @@ func (d *Dir) recordProject(ctx context.Context, p *tasks.Project) (*projectBase
 	hasNewTimes := false
 	mayHaveFuture := !d.layout.isKept() || d.layout.dir.HasTimesAfter(now)
 	if now.Before(p.SentAt) && mayHaveFuture {
-		recent := now.Add(-time.Second) // leaves room for a million ranks
-		if times.hasPlan() {            // planned times must not become older than the products of the last task
+		recent := now.Add(-time.Second) // leaves time for a million steps of rankStep
+		if times.hasPlan() {            // planned times must not become older than the last task's build products
 			recent = now
 		}
 		if hasNewTimes, err = moveIntoPast(d.root, recent, now); err != nil {

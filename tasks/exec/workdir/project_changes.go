@@ -13,18 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// projectCollector turns the changes in a project into the items and the formers of a collector.
+// projectCollector finds a task's changes to its project, and adds them to a collector: the changed
+// files as items, and their uploaded states as formers.
 type projectCollector struct {
 	*collector
 	baseline *projectBaseline
 
 	kinds   map[string]changes.Kind
-	removed []string            // those that return
-	inGit   map[string][]string // the changes in each repository that was there before
+	removed []string            // the removed files to report to the submitter
+	inGit   map[string][]string // the changed names in each repository that existed before the task
 	sent    map[string]*sentEntry
 }
 
-// findChanges follows the search for patterns. Without Task.Outputs it adds all changes.
+// findChanges adds the task's changes to its project. Call it after the output patterns have been
+// matched. If Task.Outputs is empty, it adds all changes.
 func (c *collector) findChanges() error {
 	p := &projectCollector{collector: c, baseline: c.dir.baseline, kinds: map[string]changes.Kind{}, inGit: map[string][]string{}}
 	found, err := p.baseline.compare()
@@ -87,23 +89,26 @@ func (p *projectCollector) addPresent(name string) error {
 	return p.add(name, st.Mode())
 }
 
-// dropUntouchedMatches leaves out the sent files that only a pattern has selected. Those of a setup need isAsSent.
+// dropUntouchedMatches drops the uploaded files that a pattern matched but that the task didn't
+// touch. With a setup it does nothing, since the setup may have changed them, and leaves the check
+// to isAsSent.
 func (p *projectCollector) dropUntouchedMatches() {
 	if p.a.Task.Setup == nil {
 		p.items = slices.DeleteFunc(p.items, func(it item) bool { return p.baseline.had(it.name) && p.kinds[it.name] == 0 })
 	}
 }
 
-// addTouchedParents adds the directories that have got new entries, because a rule of make may depend on their times.
+// addTouchedParents adds the directories that have gained entries, because a make rule may depend
+// on their modification times.
 func (p *projectCollector) addTouchedParents() {
 	for _, it := range p.items {
 		if dir := path.Dir(it.name); p.kinds[dir] == changes.Touched && !p.found[dir] {
-			p.addPresent(dir) // after an error it gets the time of the arrival
+			p.addPresent(dir) // if this fails, its time is when the files are downloaded
 		}
 	}
 }
 
-// names returns the entries whose sent state matters.
+// names returns the names of the entries whose uploaded state must be looked up.
 func (p *projectCollector) names() []string {
 	names := slices.Concat(p.removed, p.namesInGit())
 	for _, it := range p.items {
@@ -112,7 +117,9 @@ func (p *projectCollector) names() []string {
 	return names
 }
 
-// checkSize compares the changes with the limits of a project. They only cause a notice, unless the user has chosen a limit.
+// checkSize checks the total size of the changes against the project limits. Exceeding the default
+// limit only adds a note. Exceeding a limit that the user chose drops the changes and fails the
+// task.
 func (p *projectCollector) checkSize() {
 	var size project.Size
 	for _, it := range p.items {
@@ -133,7 +140,8 @@ func (p *projectCollector) checkSize() {
 	}
 }
 
-// isAsSent reports whether an item differs only in what does not travel, such as the number of its names.
+// isAsSent reports whether an item still has the mode, time and contents with which it was
+// uploaded. Other differences, such as the number of hard links, aren't sent back anyway.
 func (p *projectCollector) isAsSent(it item) bool {
 	sent := p.sent[it.name]
 	if sent == nil {
@@ -176,7 +184,9 @@ func (p *projectCollector) listFormers() {
 	}
 }
 
-// staysOnWorker reports whether a name of a project is never a result. The entries of a .git return only with that.
+// staysOnWorker reports whether a file in a project must not be added to the outputs. That applies
+// to discarded files, Python's bytecode caches, and the entries inside a .git, which are returned
+// only as part of their repository.
 func (c *collector) staysOnWorker(name string) bool {
 	b := c.dir.baseline
 	if b == nil {
@@ -208,14 +218,16 @@ func isDiscarded(t *tasks.Task, name string) bool {
 	})
 }
 
-// targetInProject returns the target of a link as it is, unless that is a path of the copy which the submitter lacks.
+// targetInProject returns the target to send for a symbolic link in a project. An absolute target
+// inside the worker's copy is made relative, since the submitter doesn't have that path. Other
+// targets are unchanged.
 func (c *collector) targetInProject(name, target string) string {
 	copied := filepath.Join(c.dir.view.Shown, c.dir.view.Sub)
 	physical, _ := filepath.EvalSymlinks(copied)
 
 	for _, top := range []string{copied, cmp.Or(physical, copied)} {
 		if below, err := filepath.Rel(top, target); err == nil && filepath.IsLocal(below) {
-			target, _ = filepath.Rel(filepath.Dir(name), below) // both are local
+			target, _ = filepath.Rel(filepath.Dir(name), below) // can't fail, because both paths are local
 		}
 	}
 	return filepath.ToSlash(target)

@@ -13,29 +13,35 @@ import (
 )
 
 const (
-	// maxOpenings is how many parts are fetched at once. After a build, each needs a few round trips and few bytes.
+	// maxOpenings is how many parts of a project are downloaded at once. After a build, each part
+	// needs a few round trips but few bytes.
 	maxOpenings = 8
 
-	// firstOpenings replaces it for a project that is new to the worker. Its parts are large, and would all end late if they shared
-	// the link. The second download keeps the link busy while the first begins or ends.
+	// firstOpenings is used instead of maxOpenings for a project that is new to the worker. Its
+	// parts are large, and would all finish late if they shared the network link. The second
+	// download keeps the link busy while the first is starting or finishing.
 	firstOpenings = 2
 
-	// aheadDelay is how long a download takes before the parts are laid out one by one.
+	// aheadDelay is how long downloading must have taken before the parts are unpacked one by one
+	// as they arrive.
 	aheadDelay = 300 * time.Millisecond
 )
 
-// sentTrees are the parts of an attempt, followed by its other trees.
+// sentTrees tracks the download of an attempt's packed trees: first the parts of its project, and
+// then its other trees.
 type sentTrees struct {
 	contents   []*tasks.Content
 	held       []io.ReadCloser
 	hasArrived []atomic.Bool
 	openings   int
-	arrived    chan struct{} // has a value after an arrival
+	arrived    chan struct{} // signals that another tree has been downloaded
 }
 
-// holdSentTrees keeps the trees of an attempt in the cache. Its end needs them, and the master may be away by then.
+// holdSentTrees downloads an attempt's trees, and keeps them in the cache until release is called.
+// They are needed again when the attempt ends, and the master may be unreachable by then.
 //
-// Meanwhile it calls useFirst with the number of leading trees that have arrived, until that fails. useFirst may be nil.
+// If useFirst isn't nil and the download is slow, it is called with the number of leading trees
+// that are complete, each time that number grows, until it returns an error.
 func holdSentTrees(ctx context.Context, a *tasks.Attempt, openings int, useFirst func(count int) error) (release func(), err error) {
 	s := &sentTrees{contents: partsOf(a.Task), openings: openings, arrived: make(chan struct{}, 1)}
 	for _, layer := range sentLayers(a.Task) {
@@ -106,7 +112,7 @@ func (s *sentTrees) openAndReport(ctx context.Context, a *tasks.Attempt, useFirs
 		}
 		reported = count
 
-		if err := useFirst(count); err != nil { // the attempt itself meets a lasting error again
+		if err := useFirst(count); err != nil { // if the error persists, the attempt itself will report it
 			return <-opened
 		}
 	}

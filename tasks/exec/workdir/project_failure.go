@@ -14,11 +14,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// appliesAlways reports whether the changes of a failed program return like those of a success.
+// appliesAlways reports whether a failed program's changes are returned as if it had succeeded
+// (Task.Always).
 func appliesAlways(t *tasks.Task, code tasks.Code) bool { return t.Always && code == tasks.Exit }
 
-// afterFailure returns the attempt with the patterns that count for a failed program. That is no recipe for temporary
-// files. In a project, only Task.OutputsAlways counts, unless all changes are wanted.
+// afterFailure returns a copy of the attempt with the output patterns that apply after the program
+// has failed. Temporary outputs are never collected then. In a project, only Task.OutputsAlways
+// applies, unless wantsAll asks for all changes.
 func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 	t := *a.Task
 	t.OutputsTemp = nil
@@ -37,8 +39,9 @@ func afterFailure(a *tasks.Attempt, wantsAll bool) *tasks.Attempt {
 	return &failed
 }
 
-// keepChanges returns project.KeptChanges if a program has changed something, and then failed or was stopped. Its failure stays the
-// outcome, so an error only loses the changes.
+// keepChanges packs a project's changes into the output project.KeptChanges, if the program changed
+// something and then failed or was stopped. It ignores errors, which only lose the changes, so that
+// the program's own failure remains the outcome.
 func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code) []tasks.OutputFile {
 	if !project.KeepsChanges(a.Task) || appliesAlways(a.Task, code) {
 		return nil
@@ -77,9 +80,10 @@ func (d *Dir) keepChanges(ctx context.Context, a *tasks.Attempt, code tasks.Code
 	return got.Files
 }
 
-// limitKeptChanges leaves the smallest files, up to project.MaxKeptBytes, and adds a note that names the largest of the others.
+// limitKeptChanges drops the largest changed files until the rest fit in project.MaxKeptBytes, and
+// records a note that lists the largest of the dropped files.
 func (c *collector) limitKeptChanges() {
-	const headBytes = 64 // without the name
+	const headBytes = 64 // size of an entry's header, without the name
 
 	sizes := map[string]int64{}
 	for _, it := range c.items {
@@ -112,7 +116,8 @@ func (c *collector) limitKeptChanges() {
 	c.items = slices.DeleteFunc(c.items, func(it item) bool { return sizes[it.name] == 0 })
 }
 
-// describeDropped returns the note about the files that exceeded project.MaxKeptBytes. The largest is first in names.
+// describeDropped returns the note about the files that didn't fit in project.MaxKeptBytes. names
+// must list the largest file first.
 func describeDropped(p *tasks.Project, names []string) string {
 	var list tree.NameList
 	for _, name := range names {

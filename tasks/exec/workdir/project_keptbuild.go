@@ -25,7 +25,7 @@ import (
 // If a worker may keep build products of a project between jobs, the project's files get the times that
 // package filetimes chooses. In all other projects they keep the submitter's times, at no cost.
 
-// maxTimePlans bounds the jobs whose plans stay in memory for their further tasks.
+// maxTimePlans limits the number of jobs whose plans are kept in memory for their remaining tasks.
 const maxTimePlans = 8
 
 // timePlans holds the plans of the latest jobs. The zero value is ready, and safe for concurrent use.
@@ -40,21 +40,23 @@ type timePlanKey struct {
 	sentAt int64
 }
 
-// timePlan lists the files of a job whose times differ from the uploaded ones. It is constant.
+// timePlan lists the files of a job that get a different modification time from the uploaded one.
+// It never changes.
 type timePlan struct {
-	began  int64                // see filetimes.Job
+	began  int64                // the job's filetimes.Job.Began
 	times  map[string]time.Time // by name
-	byPart map[string]string    // a digest of these times, for the ID of each part that has any
+	byPart map[string]string    // maps the ID of each part with such files to a digest of their times
 }
 
-// taskTimes connects one task to the record of its project. Its methods accept a nil receiver, which changes no time.
+// taskTimes applies a project's planned file times to one task, and records that task for later
+// plans. Its methods accept a nil receiver, which leaves all times unchanged.
 type taskTimes struct {
 	plans  *timePlans
 	caches *heldCaches
 	a      *tasks.Attempt
-	began  time.Time // by the clock of the disk; zero until it is needed or the program starts
+	began  time.Time // by the file system's clock; zero until it is needed or the program starts
 
-	plan    *timePlan // nil: the worker kept nothing when the task began
+	plan    *timePlan // nil if the worker had kept no build products when the task began
 	results map[string]filetimes.Result
 }
 
@@ -65,8 +67,8 @@ func taskTimesOf(ctx context.Context) *taskTimes {
 	return t
 }
 
-// beginTimes plans the file times for an attempt, and returns the context that applies them. The caller calls
-// end after the results were collected. Function calls keep the uploaded times.
+// beginTimes plans the file times for an attempt, and returns a context that carries the plan. The
+// caller must call end after collecting the results. Function calls always keep the uploaded times.
 func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldCaches) (_ context.Context, end func()) {
 	if caches == nil || a.Task.Callee != nil {
 		return ctx, func() {}
@@ -79,8 +81,9 @@ func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldC
 
 func (t *taskTimes) store() filetimes.Store { return filetimes.Store(t.caches.project.Dir()) }
 
-// mayKeepProducts reports whether the task can write to a lasting place where a build directory may be. That is the real
-// home directory, a mounted directory, or the project's own part of ~/.cache once a task has put something there.
+// mayKeepProducts reports whether the task can write to a persistent place that may contain a build
+// directory. Such places are the real home directory, a mounted directory, and the project's own
+// part of ~/.cache once a task has put something there.
 func (t *taskTimes) mayKeepProducts() bool {
 	if t.writesOutsideCaches() {
 		return true
@@ -93,7 +96,8 @@ func (t *taskTimes) mayKeepProducts() bool {
 
 func (t *taskTimes) writesOutsideCaches() bool { return t.a.Task.HostHome || len(t.a.Task.Mounts) > 0 }
 
-// hasOwnEntry reports whether a directory contains anything but links, which lead to the caches that projects share.
+// hasOwnEntry reports whether a directory contains anything other than symbolic links. Links don't
+// count, because they point to the caches that all projects share.
 func hasOwnEntry(dir string) bool {
 	f, err := os.Open(dir + "/.") // with the dot, opening a pipe fails and does not block
 	if err != nil {
@@ -105,7 +109,8 @@ func hasOwnEntry(dir string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Type() != fs.ModeSymlink })
 }
 
-// begin sets t.plan if the task may keep products. It stays nil if the upload can't be read, which fails the task later.
+// begin sets t.plan if the task may keep build products. If the upload can't be read, the plan
+// stays nil, and the task fails later.
 func (t *taskTimes) begin(ctx context.Context) {
 	if !t.mayKeepProducts() {
 		return
@@ -131,10 +136,11 @@ func (t *taskTimes) begin(ctx context.Context) {
 		t.plans.plans[key] = plan
 		t.plan = plan
 	}
-	t.store().NoteBegin(t.plan.began) // on a full disk, the record only gets less exact
+	t.store().NoteBegin(t.plan.began) // if this fails, as on a full disk, the record is just less exact
 }
 
-// end records the task. If it was the first to keep something, its upload becomes the first entry of the record.
+// end records that the task has ended. If it was the first task to keep build products, its upload
+// becomes the first job in the record.
 func (t *taskTimes) end(ctx context.Context) {
 	if t.plan == nil && !t.began.IsZero() {
 		t.begin(ctx)
@@ -148,7 +154,8 @@ func (t *taskTimes) end(ctx context.Context) {
 	t.store().NoteEnd(t.plan.began, t.now(), t.results)
 }
 
-// now returns the time that a new product would get. A file server has a clock of its own.
+// now returns the modification time that a newly written file would get. It asks the file system,
+// because a file server has its own clock.
 func (t *taskTimes) now() time.Time {
 	root, err := os.OpenRoot(t.caches.project.Dir())
 	if err != nil {
@@ -163,7 +170,8 @@ func (t *taskTimes) now() time.Time {
 	return now
 }
 
-// noteStart is called just before the task's program starts.
+// noteStart records when the task began, unless that is already known. Call it just before the
+// program starts.
 func (t *taskTimes) noteStart(now time.Time) {
 	if t != nil && t.began.IsZero() {
 		t.began = now
@@ -192,20 +200,21 @@ func (t *taskTimes) makePlan(ctx context.Context) (*timePlan, error) {
 	if t.writesOutsideCaches() {
 		t.keepEntry()
 	}
-	t.store().Save(record) // after an error, the next job compares with the older record, and so sees these edits again
+	t.store().Save(record) // if this fails, the next job compares with the older record, and sees these edits again
 	return newTimePlan(&job), nil
 }
 
-// keepEntry puts a directory among the project's caches. An entry without any is removed after its task, and the
-// record with it, although the products are in the real home directory or a mounted one.
+// keepEntry creates a directory in the project's cache entry, so that the entry isn't empty. An
+// empty entry would be removed after its task, along with the record of file times, even though
+// build products remain in the real home directory or a mounted one.
 func (t *taskTimes) keepEntry() {
-	files, err := os.OpenRoot(t.caches.files()) // tasks can write there
+	files, err := os.OpenRoot(t.caches.files()) // use a Root, because tasks can write there
 	if err != nil {
 		return
 	}
 	defer files.Close()
 
-	files.MkdirAll("times/recorded", 0o700) // after an error, the next job has the uploaded times
+	files.MkdirAll("times/recorded", 0o700) // if this fails, the next job gets the uploaded times
 }
 
 func idOfPart(part *tasks.Content) string {
@@ -277,7 +286,8 @@ func (t *taskTimes) of(name string, sent time.Time) time.Time {
 	return sent
 }
 
-// versionOf returns a text that differs whenever the planned times of a part differ. It is empty if there are none.
+// versionOf returns a string that changes whenever the planned times of a part's files change. It
+// is empty if none of them has a planned time.
 func (t *taskTimes) versionOf(part *tasks.Content) string {
 	if !t.hasPlan() {
 		return ""

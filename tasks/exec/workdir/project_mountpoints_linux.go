@@ -12,22 +12,26 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// A project is mounted on a directory. If the host lacks it, the sandbox replaces the directory above by a stand-in, where
-// no write reaches the host. So the missing directories are made for real wherever the task's user could make them.
+// Mounting a project needs a directory at its path. If the host doesn't have one, the sandbox
+// replaces the parent directory with a stand-in, and writes to the stand-in never reach the host.
+// So missing directories are created for real wherever the task's user is allowed to.
 //
-// Removing a directory detaches the mounts of all tasks on it, and several agents may share a host. Therefore each attempt
-// holds a shared lock on the temporary directories of its path, and the last one removes them if they are empty.
+// Removing a directory detaches every task's mounts on it, and several agents may share a host. So
+// each attempt holds a shared lock on the temporary directories along its path, and the last
+// attempt removes them if they are empty.
 
 const (
-	// temporaryMode marks a temporary directory, also for other agents and after a crash.
+	// temporaryMode marks a directory as a temporary mount point, in a way that other agents can
+	// recognize, even after a crash.
 	temporaryMode = unix.S_ISVTX | 0o755
 
-	// A directory that another attempt is removing is tried again.
+	// These control the retries when another attempt is in the middle of removing a directory.
 	mountPointTries = 100
 	mountPointPause = 10 * time.Millisecond
 )
 
-// localFileSystems are those on which a lock reaches all users of a directory. Elsewhere a new directory stays.
+// localFileSystems are the file systems on which a directory's lock is visible to everyone who uses
+// it. On any other, a new mount point is never removed.
 var localFileSystems = []uint32{
 	unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC,
 	unix.TMPFS_MAGIC, unix.RAMFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, unix.ECRYPTFS_SUPER_MAGIC, zfsMagic,
@@ -42,21 +46,24 @@ type mountPoints struct {
 	held    []*os.File
 }
 
-// makeMountPoints makes the missing directories of paths, as far as u may, and keeps them until release.
+// makeMountPoints creates the missing directories along paths, as far as u has permission, and
+// keeps them from being removed until release is called.
 func makeMountPoints(u *process.User, paths []string) (release func()) {
 	m := &mountPoints{user: u, mayMake: true}
 	m.acquire(paths)
 	return m.release
 }
 
-// holdMountPoints keeps the existing directories of paths until release.
+// holdMountPoints keeps the existing directories along paths from being removed until release is
+// called.
 func holdMountPoints(u *process.User, paths []string) (release func()) {
 	m := &mountPoints{user: u}
 	m.acquire(paths)
 	return m.release
 }
 
-// acquire reports no error, because the sandbox invents the directories that are still missing.
+// acquire creates or locks the directories along paths. It ignores errors, because the sandbox
+// supplies stand-ins for directories that are still missing.
 func (m *mountPoints) acquire(paths []string) {
 	asUser(m.user, func() error {
 		for _, path := range paths {
@@ -138,7 +145,8 @@ func retryIfGone(err error) error {
 	return err
 }
 
-// lockDir locks an open directory without waiting. The error is also EWOULDBLOCK if the directory has lost its name.
+// lockDir locks an open directory without waiting. It returns EWOULDBLOCK if the lock is taken, or
+// if the directory has been removed or replaced.
 func lockDir(f *os.File, how int) error {
 	if err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB); err != nil {
 		return err
@@ -163,10 +171,11 @@ func (m *mountPoints) release() {
 	asUser(m.user, func() error {
 		for _, f := range slices.Backward(m.held) {
 			if err := lockDir(f, unix.LOCK_EX); err == nil {
-				unix.Rmdir(f.Name()) // an error: a task has left files in it
+				unix.Rmdir(f.Name()) // fails if a task has left files in it
 			}
 
-			// A child process that is just starting shares the descriptor, so closing it would keep the lock.
+			// Unlock explicitly. A child process that is just starting shares the descriptor, so
+			// closing it wouldn't release the lock.
 			unix.Flock(int(f.Fd()), unix.LOCK_UN)
 		}
 		return nil

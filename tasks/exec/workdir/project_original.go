@@ -12,12 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// original is what a worker has at the path of a project that it cannot mount: the submitter's own directory, or
-// nothing. Tools such as CMake have stored its path, and follow it out of the task's copy.
+// original describes what is at a project's path on a worker that can't mount the project there:
+// either the submitter's real directory, or nothing. It matters because tools such as CMake store
+// that path, and would follow it out of the task's copy.
 type original struct {
-	paths      []string            // of the project
-	protection *sandbox.Protection // nil: this host has none
-	isExposed  bool                // the task can write to it
+	paths      []string            // the project's paths on the submitter's host
+	protection *sandbox.Protection // blocks writes to the real directory; nil if unneeded or unsupported
+	isExposed  bool                // the task can write to the real directory
 	search     *pathSearch
 }
 
@@ -34,7 +35,8 @@ type searchKey struct {
 
 type originalKey struct{}
 
-// originalOf returns the original for a task whose project is not shown. It returns nil for a task in an image.
+// originalOf returns the original for a task whose project can't be mounted at the submitter's
+// path. It returns nil for a task in an image.
 func (ps *Projects) originalOf(t *tasks.Task) *original {
 	if ps == nil || t.Image != nil {
 		return nil
@@ -51,7 +53,8 @@ func (ps *Projects) originalOf(t *tasks.Task) *original {
 	return o
 }
 
-// reachableDirs returns those paths, without links, that lead the task's user to a directory.
+// reachableDirs returns the paths that lead to a directory that the task's user can enter, with
+// symbolic links resolved.
 func (ps *Projects) reachableDirs(paths []string) (dirs []string) {
 	for _, at := range paths {
 		dir, err := filepath.EvalSymlinks(at)
@@ -84,12 +87,14 @@ func (ps *Projects) searchOf(p *tasks.Project) *pathSearch {
 	return ps.searches[key]
 }
 
-// withOriginal passes o, which may be nil, to the attempt and its setup. Their tasks no longer have the path.
+// withOriginal returns a context that carries o, which may be nil, to the attempt and its setup.
+// They can't get it from their tasks, in which the project's path has been cleared.
 func withOriginal(ctx context.Context, o *original) context.Context {
 	return context.WithValue(ctx, originalKey{}, o)
 }
 
-// guardOriginal looks for stored paths, and returns the protection for the programs of d, or nil.
+// guardOriginal returns the protection that keeps d's programs from writing to the submitter's real
+// directory, or nil. It also searches the project for files that contain that directory's path.
 func (d *Dir) guardOriginal(ctx context.Context) *sandbox.Protection {
 	o, _ := ctx.Value(originalKey{}).(*original)
 	if o == nil {
@@ -106,8 +111,8 @@ func (d *Dir) guardOriginal(ctx context.Context) *sandbox.Protection {
 	return o.protection
 }
 
-// remark returns the addition to the reason why the project is not shown. o may be nil.
-// oldtext.OtherProjectPath reads these sentences.
+// remark returns text to append to the reason why the project isn't mounted. o may be nil.
+// oldtext.OtherProjectPath parses these sentences.
 func (o *original) remark() (text string) {
 	if o == nil {
 		return ""

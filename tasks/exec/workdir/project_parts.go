@@ -15,10 +15,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// projectContents is the subject of errors about the parts of a project.
+// projectContents is how error messages refer to the parts of a project.
 const projectContents = "the project"
 
-// coverage has the names that the other inputs of a task take from its project. The value is true for a directory.
+// coverage is the set of names that a task's other inputs occupy, overriding the project's files.
+// The value is true for a directory.
 type coverage map[string]bool
 
 func (c coverage) add(name string, isDir bool) {
@@ -32,7 +33,8 @@ func (c coverage) add(name string, isDir bool) {
 	}
 }
 
-// covers reports whether an entry of the project is left out. Two directories are merged.
+// covers reports whether an entry of the project is overridden by another input, and so must be
+// skipped. Two directories with the same name are merged instead.
 func (c coverage) covers(e *tree.Entry) bool {
 	if len(c) == 0 {
 		return false
@@ -49,7 +51,8 @@ func (c coverage) covers(e *tree.Entry) bool {
 	return false
 }
 
-// unpackParts adds the entries of a project that the directory lacks. It follows the other inputs.
+// unpackParts unpacks the project's entries that the directory lacks. Call it after the task's
+// other inputs have been placed.
 func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, parts []*tasks.Content, taken coverage) error {
 	if len(parts) == 0 {
 		return nil
@@ -83,7 +86,7 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacke
 	return nil
 }
 
-// unpackPart reads only some entries of a part, or all for nil.
+// unpackPart unpacks the given extents of one part of a project, or the whole part if only is nil.
 func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *tasks.Content, only []tree.Extent) error {
 	r, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
@@ -95,7 +98,7 @@ func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *t
 	return cmp.Or(context.Cause(ctx), treeError(err))
 }
 
-// extract is tree.Extract, but nil selects all entries.
+// extract returns a reader for the given extents of a tree, or for the whole tree if only is nil.
 func extract(from io.Reader, only []tree.Extent) io.Reader {
 	if only == nil {
 		return from
@@ -112,7 +115,8 @@ func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub st
 	return laidout.ListTree(ctx, r, part, sub)
 }
 
-// listParts reads the entries of the parts that no earlier attempt has listed.
+// listParts lists the entries of each part of the project, reusing the lists of earlier attempts
+// where possible.
 func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *tasks.Attempt) error {
 	parts, _ := project.Divide(a.Task)
 	times := taskTimesOf(ctx)
@@ -137,7 +141,8 @@ func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *t
 	return nil
 }
 
-// extentsOf returns the places of some names in each part of the task itself. It returns nil if the parts were not listed.
+// extentsOf returns the positions of the named entries in each of the task's own parts, as opposed
+// to its setup's. It returns nil if the parts weren't listed.
 func (l *layout) extentsOf(names []string) (byPart [][]tree.Extent) {
 	if !l.isKept() {
 		return nil

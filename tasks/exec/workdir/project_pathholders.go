@@ -8,33 +8,37 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxPathWait ends the waits for a stable path that has not changed hands for this long. Its holder may be a server that runs
-// until its client, which waits, has finished.
+// maxPathWait is how long one attempt can hold a stable path before others stop waiting for it.
+// Waiting for ever could deadlock, because the holder may be a server that runs until its client,
+// the waiting attempt, has finished.
 const maxPathWait = time.Minute
 
-// pathHolders records which attempts have the stable paths of a worker. The disk cannot tell, because a tool that follows a stored
-// path may make the directory again after its holder has removed it. The zero value is ready, and safe for concurrent use.
+// pathHolders records which attempts hold a worker's stable paths, the fixed directories at which
+// projects run without mounts. The disk can't be used for this, because a tool that follows a
+// stored path may recreate a directory after its holder has removed it. The zero value is ready to
+// use, and safe for concurrent use.
 type pathHolders struct {
 	mu    sync.Mutex
 	paths map[pathKey]*heldPath
 
-	// outcomes has the attempts whose wait is over, until they return. The value is the path that they have got, or zero.
+	// outcomes lists the attempts whose wait is over but that haven't called request again. The
+	// value is the path that the attempt was given, or zero.
 	outcomes map[attemptKey]pathKey
 }
 
-// pathKey names a stable path of the worker with a root.
+// pathKey identifies a stable path, dir, of the worker whose work directories are in root.
 type pathKey struct{ root, dir string }
 
-// attemptKey names an attempt.
+// attemptKey identifies an attempt.
 type attemptKey struct {
 	task tasks.ID
 	n    uint32
 }
 
-// heldPath is a stable path that an attempt has.
+// heldPath is a stable path that an attempt currently holds.
 type heldPath struct {
 	since     time.Time
-	isRunning bool // false: a failed task keeps the directory
+	isRunning bool // false if the directory is only being kept for a failed task
 
 	waiters []*pathWaiter // the oldest first
 	timer   *time.Timer   // ends their waits; nil if there are none
@@ -65,8 +69,9 @@ func (h *pathHolders) takeLocked(name pathKey) bool {
 	return true
 }
 
-// request gives a path to an attempt, or puts the attempt in line for it. Once ready is closed, the attempt calls request again.
-// If both results are zero, the attempt must use another path. An attempt that has waited must call withdraw at its end.
+// request gives a path to an attempt if it is free, and otherwise may queue the attempt for it. In
+// that case, the attempt must call request again once ready is closed, and must call withdraw when
+// it ends. If isTaken is false and ready is nil, the attempt must use another path.
 func (h *pathHolders) request(name pathKey, attempt attemptKey, mayWait bool) (isTaken bool, ready <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -120,7 +125,8 @@ func (p *heldPath) stopTimer() {
 	}
 }
 
-// noteKept says that the holder of a path has ended, but keeps its directory.
+// noteKept records that a path's holder has ended but its directory is being kept, and so ends the
+// waits for that path.
 func (h *pathHolders) noteKept(name pathKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -130,7 +136,7 @@ func (h *pathHolders) noteKept(name pathKey) {
 	h.endWaitsLocked(p)
 }
 
-// release passes a path to the next attempt in line, or frees it.
+// release passes a path to the next waiting attempt, or frees it.
 func (h *pathHolders) release(name pathKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -154,7 +160,8 @@ func (h *pathHolders) releaseLocked(name pathKey) {
 	close(next.ready)
 }
 
-// withdraw takes an attempt out of line, and passes on a path that it has got but not used.
+// withdraw removes an attempt from the queue. If the attempt was given a path that it never used,
+// the path is passed on.
 func (h *pathHolders) withdraw(name pathKey, attempt attemptKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -13,14 +13,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxSearchedParts bounds the memory of pathNumbers.
+// maxSearchedParts limits how many search results pathNumbers remembers.
 const maxSearchedParts = 4096
 
-// pathNumbers finds out which stable path the files of a project contain. It searches the packed parts, because the files are
-// only laid out once they have a path, and it reads each part once. The zero value is ready, and safe for concurrent use.
+// pathNumbers finds out which stable path (project-KEY-N) is stored in a project's files. It
+// searches the packed parts, because the files can't be unpacked until the path has been chosen,
+// and it reads each part only once. The zero value is ready to use, and safe for concurrent use.
 type pathNumbers struct {
 	mu    sync.Mutex
-	parts map[[2]string]*partSearch // by the hash of the part, and the name of the paths
+	parts map[[2]string]*partSearch // keyed by the part's hash and the name "project-KEY"
 }
 
 type partSearch struct {
@@ -56,7 +57,7 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 	for _, part := range partsOf(a.Task) {
 		search := ps.searchOf(part, name)
 		search.once.Do(func() {
-			// The attempt holds the part, and reports an error when it unpacks it.
+			// Ignore errors. The attempt holds the part, and will report them when it unpacks it.
 			if r, err := openContent(context.WithoutCancel(ctx), a, part, projectContents); err == nil {
 				defer r.Close()
 				search.found = searchPart(tree.NewReaderOfSize(r, part.Len()), []byte(name+"-"))
@@ -90,7 +91,7 @@ func searchPart(r *tree.Reader, prefix []byte) (found storedPath) {
 }
 
 func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {
-	if part.Blob == "" { // it is small
+	if part.Blob == "" { // an inline part is small, so don't cache its result
 		return &partSearch{}
 	}
 
@@ -107,7 +108,7 @@ func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {
 	return ps.parts[key]
 }
 
-// lowerNumber is min, except that 0 stands for no number.
+// lowerNumber returns the lower of two numbers, ignoring a 0, which means "no number".
 func lowerNumber(a, b int) int {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -119,7 +120,7 @@ func lowerNumber(a, b int) int {
 func lowestNumberAfter(r io.Reader, prefix, buffer []byte) (lowest int) {
 	const maxDigits = 5
 
-	// The end of each piece is searched again with the next one, because a path may lie across the border.
+	// Search the end of each piece again with the next piece, because a path may span the boundary.
 	overlap := len(prefix) + maxDigits
 
 	for kept := 0; ; kept = copy(buffer, buffer[len(buffer)-overlap:]) {

@@ -18,12 +18,14 @@ import (
 )
 
 const (
-	// probeLifetime is how long a probe of a path counts.
+	// probeLifetime is how long the result of testing whether a project's path can be mounted stays
+	// valid.
 	probeLifetime = time.Minute
 	maxProbes     = 256
 )
 
-// Projects knows what a worker can do for a tasks.Project. It is safe for concurrent use. A nil *Projects shows no path.
+// Projects decides whether a worker can mount a tasks.Project at the submitter's path, and caches
+// what it finds out. It is safe for concurrent use. With a nil *Projects, no project is mounted.
 type Projects struct {
 	// These fields are constant.
 	root            string
@@ -43,7 +45,8 @@ type pathProbe struct {
 	result func() *sandbox.Unavailable
 }
 
-// NewProjects returns the value of Config.Projects for a root. No project covers one of the private paths.
+// NewProjects returns the value of Config.Projects for a root. It never mounts a project over any
+// of the private paths.
 func NewProjects(root string, u *process.User, private []string) *Projects {
 	return &Projects{
 		root:            root,
@@ -57,8 +60,10 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 	}
 }
 
-// CheckPath calls run, unless a task needs the path of its project, and this worker cannot show that. The outcome says why the
-// path was not shown, and what that means for a directory that the worker has there.
+// CheckPath calls run, telling it whether the project can be mounted at the submitter's path. If it
+// can't and the task needs that path, CheckPath returns a failure instead of calling run. Whenever
+// the project isn't mounted, the outcome says why, and what that means for any directory that the
+// worker has at that path.
 func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx context.Context, isShown bool) tasks.Outcome) tasks.Outcome {
 	lack := ps.WhyNotShown(t.Project, t.Image != nil)
 	if lack != nil && project.NeedsPath(t) {
@@ -86,7 +91,8 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 	return out
 }
 
-// WhyNotShown returns why a task cannot see its project at the submitter's path, or nil.
+// WhyNotShown returns the reason why a project can't be mounted at the submitter's path, or nil if
+// it can.
 func (ps *Projects) WhyNotShown(p *tasks.Project, inImage bool) error {
 	if ps == nil || runtime.GOOS != "linux" {
 		return errors.New("that needs the mount namespaces of Linux")
@@ -107,7 +113,8 @@ func (ps *Projects) WhyNotShown(p *tasks.Project, inImage bool) error {
 	return nil
 }
 
-// probeOf returns the probe that the tasks of a project share.
+// probeOf returns the test of whether a project can be mounted. All tasks of the project share its
+// result.
 func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -121,14 +128,15 @@ func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 	}
 
 	try := func() *sandbox.Unavailable {
-		MakeRoot(ps.root) // the probe reports an error
+		MakeRoot(ps.root) // the probe reports any error
 
 		release := holdMountPoints(ps.user, p.Paths())
 		defer release()
 
 		lack := sandbox.ProbeProject(ps.root, ps.user.InBox(), sandbox.Project{Paths: p.Paths(), Private: ps.private})
 
-		// A shortage passes. The attempt meets it too, and explains it.
+		// A shortage is temporary, so don't remember it. The attempt will run into it too, and
+		// report it.
 		if lack != nil && (process.Exhausted(lack) || isFullDisk(lack)) {
 			ps.forget()
 			return nil
@@ -139,7 +147,8 @@ func (ps *Projects) probeOf(p *tasks.Project) pathProbe {
 	return ps.probes[key]
 }
 
-// isFullDisk is false for a limit of namespaces, which has the same error number.
+// isFullDisk reports whether err is caused by a full disk. It is false for the limit on namespaces,
+// which has the same error number.
 func isFullDisk(err error) bool {
 	return errors.As(err, new(*fs.PathError)) && errno.DiskFull(err)
 }

@@ -14,12 +14,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// A .git comes and goes with its directory, unless it is one of tasks.Project.OwnRepositories. Where its changes cannot return, a task
-// must not move a branch, because its work tree would arrive without that change.
+// A .git directory is created and removed along with its parent directory, unless it is one of
+// tasks.Project.OwnRepositories. If a repository's changes can't be returned, the task must not
+// move a branch in it, because the submitter would get the new work tree without the move.
 //
-// After a call, the directory of the collector has only the changed files. So all others are read from the sent trees.
+// After a function call, the collector's directory contains only the changed files, so all other
+// files are read from the uploaded trees.
 
-// addRepository is add for a .git that a pattern or a new directory includes.
+// addRepository adds a .git that a pattern has matched, or that is inside a new directory.
 func (c *collector) addRepository(repository string, mode fs.FileMode) error {
 	if c.repositories == nil {
 		c.repositories = map[string]bool{}
@@ -30,11 +32,11 @@ func (c *collector) addRepository(repository string, mode fs.FileMode) error {
 	c.repositories[repository] = true
 
 	switch {
-	case c.dir.baseline.had(repository): // see settleRepository
+	case c.dir.baseline.had(repository): // settleRepository handles it
 	case c.isNewSubmodule(repository):
 		c.lose("the task's changes weren't applied because it initialized the submodule %q; hint: in your own directory, run: git submodule update --init",
 			tasks.Shorten(path.Dir(repository), 80))
-	case gitdir.IsOwn(c.a.Task.Project, repository): // without its entries, so that the submitter can say what is missing
+	case gitdir.IsOwn(c.a.Task.Project, repository): // add it without its entries, so that the submitter can report what is missing
 		return c.addItem(item{name: repository, mode: mode})
 	case !mode.IsDir():
 	case len(c.readGitFile(repository+"/objects/info/alternates")) > 0:
@@ -60,7 +62,8 @@ func (c *collector) isNewSubmodule(repository string) bool {
 // maxGitFileBytes bounds an index or a list of references that is compared in memory.
 const maxGitFileBytes = 64 << 20
 
-// readGitFile returns nil for all but a regular file.
+// readGitFile returns the contents of a file in a .git. It returns nil if that isn't a regular
+// file, or is larger than maxGitFileBytes.
 func (c *collector) readGitFile(name string) []byte {
 	if st, err := c.stat(name); err != nil || !st.Mode().IsRegular() || st.Size() > maxGitFileBytes {
 		return nil
@@ -70,7 +73,8 @@ func (c *collector) readGitFile(name string) []byte {
 	return contents
 }
 
-// isComparedGitFile reports whether the sent contents of a file are needed.
+// isComparedGitFile reports whether a file is a git reference or index, whose uploaded contents are
+// needed for comparison.
 func isComparedGitFile(name string, size int64) bool {
 	_, below := gitdir.Split(name)
 	if below == "" || size > maxGitFileBytes {
@@ -81,7 +85,7 @@ func isComparedGitFile(name string, size int64) bool {
 	return kind == gitdir.Reference || kind == gitdir.Index
 }
 
-// entriesBelow returns nothing for a file or link.
+// entriesBelow returns the names of everything below dir, or nil if dir isn't a directory.
 func (c *collector) entriesBelow(dir string) (names []string) {
 	if st, err := c.stat(dir); err != nil || !st.IsDir() {
 		return nil
@@ -93,7 +97,8 @@ func (c *collector) entriesBelow(dir string) (names []string) {
 	return names
 }
 
-// addGitData adds those entries of a repository that the submitter accepts.
+// addGitData adds the named entries of a repository to the outputs, except for kinds that the
+// submitter doesn't accept.
 func (c *collector) addGitData(names []string, isNew bool) error {
 	for _, name := range names {
 		st, err := c.stat(name)
@@ -125,7 +130,7 @@ func (p *projectCollector) noteChangeInGit(repository string, change changes.Cha
 	p.inGit[repository] = append(p.inGit[repository], names...)
 }
 
-// namesInGit returns the entries of repositories whose sent state matters.
+// namesInGit returns the names of the repository entries whose uploaded state must be looked up.
 func (p *projectCollector) namesInGit() (names []string) {
 	for repository, changed := range p.inGit {
 		names = append(names, repository, repository+"/packed-refs")
@@ -134,7 +139,8 @@ func (p *projectCollector) namesInGit() (names []string) {
 	return names
 }
 
-// settleRepositories returns or drops the changes of the repositories that were there before, or fails the task for them.
+// settleRepositories calls settleRepository for each repository that existed before the task and
+// that the task changed.
 func (p *projectCollector) settleRepositories(returnsAll bool) error {
 	for _, repository := range slices.Sorted(maps.Keys(p.inGit)) {
 		if err := p.settleRepository(repository, returnsAll); err != nil {
@@ -144,8 +150,9 @@ func (p *projectCollector) settleRepositories(returnsAll bool) error {
 	return nil
 }
 
-// settleRepository decides which changes in a repository return. The task fails if it leaves a stash, or moves a branch of a
-// repository that cannot take changes, see gitdir.TakesChanges.
+// settleRepository decides which changes to an existing repository are returned to the submitter.
+// The task fails if it leaves a stash, or moves a branch in a repository that can't accept changes
+// (gitdir.TakesChanges).
 func (p *projectCollector) settleRepository(repository string, returnsAll bool) error {
 	project := p.a.Task.Project
 	takesChanges := gitdir.TakesChanges(project, repository)
@@ -154,7 +161,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 		p.refuseChangeInGit(name)
 		return nil
 	}
-	if sent := p.sent[repository]; sent == nil || sent.Added { // a setup has made it, or -in has sent it
+	if sent := p.sent[repository]; sent == nil || sent.Added { // a setup created it, or it was uploaded with -in
 		return nil
 	}
 
@@ -169,7 +176,7 @@ func (p *projectCollector) settleRepository(repository string, returnsAll bool) 
 
 	for _, reference := range p.movedReferences(repository) {
 		isBranch := reference == "HEAD" || strings.HasPrefix(reference, "refs/heads/")
-		if reference == "refs/stash" || isBranch && !takesChanges { // the list of stashes never returns
+		if reference == "refs/stash" || isBranch && !takesChanges { // the list of stashes is never returned
 			p.refuseChangeInGit(repository + "/" + reference)
 			return nil
 		}
@@ -185,7 +192,8 @@ func (p *projectCollector) refuseChangeInGit(name string) {
 	p.lose("the task has changed %q, and nothing returns into .git; hint: run git in your own directory instead", tasks.Shorten(name, 80))
 }
 
-// changeOfInput returns a changed file of a .git that -in has sent, or "". Commands that only read refresh the index.
+// changeOfInput returns the name of a file that the task changed in a .git uploaded with -in, or
+// "". It ignores the index, which even read-only git commands refresh.
 func (p *projectCollector) changeOfInput(repository string) string {
 	for _, name := range p.inGit[repository] {
 		sent := cmp.Or(p.sent[name], p.sent[repository])
@@ -211,7 +219,9 @@ func (p *projectCollector) returnsNewRepository() bool {
 	return false
 }
 
-// movedReferences returns the sorted references with another value. So git gc, which packs them, neither counts nor hides a move.
+// movedReferences returns the sorted names of the git references whose value has changed. It
+// compares values and not files, so git gc, which packs references, neither looks like a move nor
+// hides one.
 func (p *projectCollector) movedReferences(repository string) (moved []string) {
 	packed := repository + "/packed-refs"
 	before := gitdir.ParsePackedRefs(string(p.sentContents(packed)))
@@ -263,7 +273,7 @@ func (p *projectCollector) returnChangesInGit(repository string) error {
 			if kind == gitdir.Reference {
 				p.removed = append(p.removed, name)
 			}
-		case kind == gitdir.Object && p.baseline.had(name): // git renews its time
+		case kind == gitdir.Object && p.baseline.had(name): // git only refreshed its modification time
 		case kind == gitdir.Index && gitdir.StagesSame(p.sentContents(name), p.readGitFile(name)):
 		case !p.hasSentContents(name):
 			present = append(present, name)

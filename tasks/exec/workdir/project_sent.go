@@ -18,16 +18,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// sentLayers returns the sent files of a task and then those of its setup, each as a task.
+// sentLayers returns the sets of files that were uploaded for t, each in the form of a task: first
+// t's own, and then its setup's.
 func sentLayers(t *tasks.Task) []*tasks.Task {
-	// The parts of a call have all files of the project, and may be newer than those of its setup.
+	// A function call's parts contain the whole project, and may be newer than its setup's parts.
 	if t.Setup == nil || t.Callee != nil && slices.ContainsFunc(t.Inputs, project.IsPart) {
 		return []*tasks.Task{t}
 	}
 	return []*tasks.Task{t, {Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
 }
 
-// partsOf returns the parts that a task has, by itself or through its setup.
+// partsOf returns the project parts of a task and of its setup.
 func partsOf(t *tasks.Task) (all []*tasks.Content) {
 	for _, layer := range sentLayers(t) {
 		parts, _ := project.Divide(layer)
@@ -36,16 +37,17 @@ func partsOf(t *tasks.Task) (all []*tasks.Content) {
 	return all
 }
 
-// sentEntry is the state in which an entry was sent.
+// sentEntry is the state of a file, directory or link at the time it was uploaded.
 type sentEntry struct {
 	tree.Former
 	modTime time.Time
-	covered *tree.Former // the file of the project below a further input, or nil
+	covered *tree.Former // the project's file that this input overrides, or nil
 
-	contents []byte // see isComparedGitFile
+	contents []byte // set only if isComparedGitFile is true
 }
 
-// sentSearch finds entries in the contents of a task. It hashes only these, and reads only the parts that may have them.
+// sentSearch looks up entries in the files that were uploaded for a task. It hashes only the wanted
+// entries, and reads only the parts that may contain them.
 type sentSearch struct {
 	ctx    context.Context
 	a      *tasks.Attempt
@@ -55,7 +57,8 @@ type sentSearch struct {
 	found  map[string]*sentEntry
 }
 
-// findSent returns those of some entries that were sent with an attempt.
+// findSent returns the uploaded state of each of the names that was uploaded with the attempt. l
+// may be nil.
 func findSent(ctx context.Context, a *tasks.Attempt, l *layout, names []string) (map[string]*sentEntry, error) {
 	s := &sentSearch{ctx: ctx, a: a, layout: l, wanted: map[string]bool{}, found: map[string]*sentEntry{}}
 	for _, name := range names {
@@ -108,13 +111,13 @@ func (s *sentSearch) searchInputs(inputs []tasks.Input) {
 	}
 }
 
-// searchTree searches the tree of further inputs, which may be nil.
+// searchTree searches the packed tree of a task's additional inputs. packed may be nil.
 func (s *sentSearch) searchTree(packed *tasks.Content) error {
 	if packed == nil || len(s.wanted) == 0 {
 		return nil
 	}
 
-	firstNames := map[string]string{} // of hard links
+	firstNames := map[string]string{} // maps each wanted hard link to its file's first name
 	listed := map[string]bool{}
 	err := s.read(packed, packed.Len(), func(r *tree.Reader, e *tree.Entry) error {
 		if e.Same == "" {
@@ -142,7 +145,8 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 	return err
 }
 
-// searchListedParts reads only the wanted entries.
+// searchListedParts searches parts whose entries the layout has listed, which lets it read only the
+// wanted entries.
 func (s *sentSearch) searchListedParts(parts []*tasks.Content) error {
 	add := func(r *tree.Reader, e *tree.Entry) error { return s.addIfWanted(r, e, false) }
 
@@ -164,7 +168,7 @@ func (s *sentSearch) searchParts(parts []*tasks.Content) error {
 			break
 		}
 
-		// The part has the names from its first one on.
+		// A part can contain only names from its first entry on.
 		begin := len(names)
 		err := s.read(part, 0, func(_ *tree.Reader, first *tree.Entry) error {
 			begin, _ = slices.BinarySearchFunc(names, first.Name, project.Compare)
@@ -181,7 +185,7 @@ func (s *sentSearch) searchParts(parts []*tasks.Content) error {
 	return nil
 }
 
-// searchPart reads a part up to a name.
+// searchPart searches one part, and stops after the name last.
 func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
 	return s.read(part, part.Len(), func(r *tree.Reader, e *tree.Entry) error {
 		if project.Compare(e.Name, last) > 0 {
@@ -216,12 +220,14 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 	return err
 }
 
-// read calls do for each entry of a tree, until do returns io.EOF. It expects to read about so many bytes.
+// read calls do for each entry of a packed tree, until do returns io.EOF. bytes is roughly how much
+// it expects to read.
 func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
 	return s.readOnly(packed, nil, bytes, do)
 }
 
-// readOnly is read for some entries, or for all if only is nil.
+// readOnly calls do for the entries at the given extents of a packed tree, or for all entries if
+// only is nil. It stops when do returns io.EOF.
 func (s *sentSearch) readOnly(packed *tasks.Content, only []tree.Extent, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
 	from, err := openContent(s.ctx, s.a, packed, projectContents)
 	if err != nil {

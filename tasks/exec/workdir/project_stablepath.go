@@ -18,25 +18,29 @@ import (
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
-// Tools such as CMake store the path of a project in their results. Without mounts, successive tasks therefore get the same
-// path. It lies beside the root, whose name changes with each start of the agent:
+// Tools such as CMake store a project's path in the files that they generate. So when a project
+// can't be mounted, its successive tasks get the same "stable path". That path is next to the root
+// rather than inside it, because the root's name changes each time the agent starts:
 //
-//	project-KEY-N/       exists while an attempt has it; N is the number in the project's files, or else the lowest free one
+//	project-KEY-N/       exists while an attempt holds it
 //	project-KEY-N/ROOT   an empty file with the name of the root, for FreeStablePaths
 //	project-KEY-N/task/  HOME, with the copy of the project
+//
+// N is the number found in the project's files, or else the lowest free number.
 
 const (
 	stablePrefix   = "project-"
 	stableKeyChars = 12
 )
 
-// These serve all workers of the process.
+// These are shared by all workers in the process.
 var (
 	holders       pathHolders
 	storedNumbers pathNumbers
 )
 
-// runAtStablePath runs an attempt whose project is not shown. Its task still has the path.
+// runAtStablePath runs an attempt whose project can't be mounted at the submitter's path, in a
+// directory that its project's other tasks get too. a's Project.Path must still be set.
 func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	name := stablePrefix + cfg.keyOfCaches(a)[:stableKeyChars]
 	if a.Task.Callee != nil { // an idle interpreter must not occupy the path of the next build
@@ -59,7 +63,7 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 		a.Postpone(postponement)
 		return tasks.Outcome{}
 	}
-	if postponement != nil { // the attempt cannot begin again, so it waits in its slot
+	if postponement != nil { // the attempt can't be postponed, so it waits in its slot
 		defer postponement.End()
 		if err := awaitInSlot(ctx, a, postponement); err != nil {
 			return unready(ctx, err)
@@ -69,7 +73,8 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 
 	dir, err := claimStablePath(cfg.Root, prefix, wanted, hasWanted)
 	if err != nil {
-		// Windows denies a name that is being removed. Any path is better than none, and RunIn reports a lasting error.
+		// Windows refuses a name that is still being removed. Any path is better than none, and
+		// RunIn reports the error if it persists.
 		return RunIn(ctx, cfg, forProject(a, false), View{Sub: ProjectName}, do)
 	}
 	defer endStablePath(kept.Of(ctx, a), pathKey{cfg.Root, dir}, &out)
@@ -83,11 +88,13 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	})
 }
 
-// waitsForPath is the step of an attempt that waits, as in "n2 is waiting for ...".
+// waitsForPath is the status of an attempt that is waiting for a stable path, as in "n2 is waiting
+// for ...".
 const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path"
 
-// requestPath takes the path that the files of an attempt contain, if it is free. Otherwise it says
-// how to wait for the path, but only if a build file contains it. wanted and buildFile may be empty.
+// requestPath takes the stable path wanted, which is stored in the attempt's files, if it is free.
+// Otherwise, if the path is stored in a build file, it returns a Postponement for waiting for it.
+// wanted and buildFile may be empty.
 func requestPath(root string, a *tasks.Attempt, wanted, buildFile string) (isTaken bool, _ *tasks.Postponement) {
 	if wanted == "" {
 		return false, nil
@@ -120,8 +127,8 @@ func awaitInSlot(ctx context.Context, a *tasks.Attempt, p *tasks.Postponement) e
 	}
 }
 
-// endStablePath removes the directory of an attempt that has ended, or leaves it to the remains of a failed task. The path is free
-// once the directory is gone.
+// endStablePath removes the directory of an attempt that has ended, unless remains keeps it because
+// the task failed. The path becomes free once the directory is gone.
 func endStablePath(remains *kept.Remains, held pathKey, out *tasks.Outcome) {
 	// The remains may be removed at any time, and the path must not be marked as kept after that.
 	var mu sync.Mutex
@@ -144,7 +151,8 @@ func endStablePath(remains *kept.Remains, held pathKey, out *tasks.Outcome) {
 	}
 }
 
-// warnOfOtherCopy looks for a stable path in the files of a project, once for each job.
+// warnOfOtherCopy adds a warning if a file of the project contains a stable path, which then
+// belongs to another task. It searches only once for each job.
 func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
 	search := &pathSearch{}
 	if d.cfg.Projects != nil {
@@ -158,8 +166,8 @@ func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
 	}
 }
 
-// claimStablePath makes the directory of an attempt: the wanted one if the attempt has taken that, or else the first free one with
-// a prefix. The caller releases it.
+// claimStablePath creates an attempt's directory. It uses wanted if the attempt has taken that
+// path, and otherwise the first free path of the form prefix-N. The caller must release the path.
 func claimStablePath(root, prefix, wanted string, hasWanted bool) (string, error) {
 	if hasWanted {
 		if dir, err := makeStablePath(root, wanted); !errors.Is(err, fs.ErrExist) {
@@ -192,8 +200,8 @@ func makeStablePath(root, dir string) (_ string, err error) {
 	}
 
 	err = os.Mkdir(dir, 0o700)
-	if errors.Is(err, fs.ErrExist) && !isOfOtherRoot(dir, root) { // a tool has followed a stored path
-		RemoveAll(dir) // Mkdir reports what is left
+	if errors.Is(err, fs.ErrExist) && !isOfOtherRoot(dir, root) { // a tool recreated it by following a stored path
+		RemoveAll(dir) // if this fails, so does Mkdir
 		err = os.Mkdir(dir, 0o700)
 	}
 	if err != nil {
@@ -206,7 +214,8 @@ func makeStablePath(root, dir string) (_ string, err error) {
 	return dir, nil
 }
 
-// isOfOtherRoot reports whether a stable path has the mark of another root that still exists. An empty one may be about to get it.
+// isOfOtherRoot reports whether a stable path is marked as belonging to another root that still
+// exists. It is also true for an empty directory, which another agent may be about to mark.
 func isOfOtherRoot(dir, root string) bool {
 	entries, _ := os.ReadDir(dir)
 
@@ -217,7 +226,8 @@ func isOfOtherRoot(dir, root string) bool {
 	})
 }
 
-// markStablePath gives a new directory to a root, and lets the task's user pass through it.
+// markStablePath marks a new directory as belonging to root, and lets the task's user pass through
+// it.
 func markStablePath(dir, root string) error {
 	if err := os.WriteFile(markOfRoot(dir, root), nil, 0o600); err != nil {
 		return err
@@ -227,8 +237,9 @@ func markStablePath(dir, root string) error {
 
 func markOfRoot(dir, root string) string { return filepath.Join(dir, filepath.Base(root)) }
 
-// FreeStablePaths moves the copies of projects that the attempts of root have left beside it into root. The next agent can
-// then use their paths while root is removed. A copy that cannot move only costs its path.
+// FreeStablePaths moves the project copies that root's attempts have left next to root into root
+// itself. The next agent can then use their paths while root is still being removed. Errors are
+// ignored, since they only leave a path unavailable.
 func FreeStablePaths(root string) {
 	parent := filepath.Dir(root)
 	entries, _ := os.ReadDir(parent)

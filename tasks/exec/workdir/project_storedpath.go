@@ -101,7 +101,8 @@ func (f *pathFinder) isInFile(name string) bool {
 	}
 	defer file.Close()
 
-	// The second half of the buffer is searched again with the next part, because a path may lie across the border.
+	// Search the second half of the buffer again with the next piece, because a path may span the
+	// boundary.
 	for kept := 0; ; kept = copy(f.buffer, f.buffer[searchBytes:]) {
 		n, err := io.ReadFull(file, f.buffer[kept:])
 		if f.isIn(f.buffer[:kept+n]) {

@@ -8,18 +8,23 @@ import (
 	"time"
 )
 
-// Programs such as make compare the times of files, and the clocks of two hosts differ. So times are replaced by their ranks:
+// Programs such as make compare file times, but the clocks of two hosts differ. So some times are
+// replaced by new ones that keep only their order (a ranking):
 //
-//   - Sent files that would lie in the worker's future move to just before the start of the task.
-//   - Files that the task has written get times just after Project.SentAt. They are then newer than all that was sent,
-//     and older than each edit that the task has not seen.
+//   - Uploaded files whose times are in the worker's future are moved to just before the task
+//     starts.
+//   - Files that the task has written get times just after Project.SentAt. They are then newer than
+//     everything that was uploaded, and older than any edit that the task didn't see.
 //
-// That is enough for build products inside the project. For those that stay on the worker, see project_keptbuild.go.
+// That is enough for build products inside the project. project_keptbuild.go handles products that
+// stay on the worker.
 
-// rankStep separates two ranks. Common file systems store finer times.
+// rankStep is the gap between consecutive times in a ranking. Common file systems store finer
+// times.
 const rankStep = time.Microsecond
 
-// ranking maps some times to consecutive ones in the same order.
+// ranking maps a set of times to new times in the same order, which are rankStep apart and start
+// just after the time after.
 type ranking struct {
 	times []time.Time // sorted, each once
 	after time.Time
@@ -30,7 +35,7 @@ func newRanking(times []time.Time, after time.Time) ranking {
 	return ranking{times: slices.CompactFunc(times, time.Time.Equal), after: after}
 }
 
-// of returns any other time unchanged.
+// of returns the new time for t, or t itself if it isn't one of the ranked times.
 func (r ranking) of(t time.Time) time.Time {
 	rank, isRanked := slices.BinarySearchFunc(r.times, t, time.Time.Compare)
 	if !isRanked {
@@ -39,8 +44,9 @@ func (r ranking) of(t time.Time) time.Time {
 	return r.after.Add(time.Duration(rank+1) * rankStep)
 }
 
-// moveIntoPast does nothing unless a file or directory is newer than now. If one is, it moves all that are newer than
-// recent to just after that time, and reports true.
+// moveIntoPast makes sure that no file or directory below root is newer than now. If any is, it
+// gives all entries that are newer than recent a time just after recent, in the same order, and
+// returns true.
 func moveIntoPast(root *os.Root, recent, now time.Time) (hasMoved bool, _ error) {
 	times := map[string]time.Time{}
 	hasFuture := false

@@ -36,7 +36,7 @@ func (d *Dir) Remove() error {
 		return sp.giveBack()
 	}
 
-	if d.path == "" { // it was given back
+	if d.path == "" { // a spare directory that was already given back
 		return nil
 	}
 
@@ -56,13 +56,13 @@ func (d *Dir) Remove() error {
 // RemoveRoot removes root with all work directories in and beside it, the links of its Shortcut, and the
 // paths that Elsewhere recorded. It stops when ctx ends. No process may use the directories any more.
 func RemoveRoot(ctx context.Context, root string) error {
-	RemoveAll(shortcutPath(root)) // an error: another user has the name, so there are none
+	RemoveAll(shortcutPath(root)) // fails only if another user has the name, and then there are no links
 	st, err := os.Lstat(root)
 	if err != nil || !st.IsDir() {
 		return RemoveAll(root)
 	}
 
-	os.Chmod(root, st.Mode().Perm()|0o700) // a task of the agent's user may have closed it; an error shows below
+	os.Chmod(root, st.Mode().Perm()|0o700) // a task may have removed its permissions; any error shows up below
 	FreeStablePaths(root)
 
 	dirs, err := os.ReadDir(root)
@@ -76,8 +76,8 @@ func RemoveRoot(ctx context.Context, root string) error {
 	return errors.Join(append(errs, RemoveAll(root))...)
 }
 
-// remove removes a directory or file. If it is a file of Elsewhere, remove first removes
-// the path in it.
+// remove removes a directory or file. If it is a file written by Elsewhere, remove first removes
+// the path recorded in it.
 func remove(path string) error {
 	if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() && strings.HasSuffix(path, elsewhere) {
 		if to, err := os.ReadFile(path); err == nil && filepath.IsAbs(string(to)) {
@@ -89,7 +89,8 @@ func remove(path string) error {
 	return RemoveAll(path)
 }
 
-// RemoveAll removes a file or directory as Remove does.
+// RemoveAll removes a file or directory with everything in it. It doesn't follow symbolic links,
+// and it also removes read-only directories.
 func RemoveAll(dir string) error {
 	parent, err := os.OpenRoot(filepath.Dir(dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +106,8 @@ func RemoveAll(dir string) error {
 	return nil
 }
 
-// removeBelow is RemoveAll for an entry anywhere below root.
+// removeBelow removes an entry at any depth below root, with everything in it, including read-only
+// directories.
 func removeBelow(root *os.Root, name string) error {
 	parent, err := root.OpenRoot(path.Dir(name) + "/.") // with the dot, opening a pipe fails and does not block
 	if err != nil {
@@ -116,12 +118,12 @@ func removeBelow(root *os.Root, name string) error {
 	return new(remover).remove(parent, ".", path.Base(name), 0)
 }
 
-// maxRemoveDepth is how many nested directories are open while they are removed. A task
-// can nest more directories than the agent can have files open.
+// maxRemoveDepth limits how many nested directories are open at once during a removal, because a
+// task can nest more directories than the agent can open.
 const maxRemoveDepth = 16
 
-// hidden is the prefix of names that libfuse gives to open files in place of removing them, again
-// each time that they are removed.
+// hidden is the prefix of the names to which libfuse renames open files instead of removing them.
+// It renames them again on every attempt, so removing one is no progress.
 const hidden = ".fuse_hidden"
 
 // unlink removes a file or an empty directory. Tests replace it.
@@ -164,7 +166,7 @@ func (r *remover) remove(dir *os.Root, at, name string, depth int) error {
 		r.top = sub
 		at = "."
 	case maxRemoveDepth:
-		return r.top.Rename(filepath.FromSlash(at), rand.Text()) // moved up to top, where empty finds it
+		return r.top.Rename(filepath.FromSlash(at), rand.Text()) // move it up to r.top, where empty will find it
 	}
 
 	left := r.empty(sub, at, depth+1)
@@ -213,7 +215,7 @@ func openDir(parent *os.Root, name string) *os.Root {
 	}
 
 	if st.Mode()&0o700 != 0o700 {
-		parent.Chmod(name, 0o700) // an error: the next steps fail
+		parent.Chmod(name, 0o700) // if this fails, so do the next steps
 	}
 
 	dir, err := parent.OpenRoot(name)

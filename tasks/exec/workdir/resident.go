@@ -17,7 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// IsOwnInput reports whether the input called name belongs to one call alone.
+// IsOwnInput reports whether the named input belongs to a single function call, as opposed to being
+// shared by all calls.
 func IsOwnInput(c *tasks.Callee, name string) bool {
 	return slices.ContainsFunc(c.OwnInputs, func(own string) bool {
 		rest, found := strings.CutPrefix(path.Clean(name), path.Clean(own))
@@ -42,9 +43,11 @@ func lowerLayers(s *process.Spec) []string {
 	return s.Box.Overlay.Lower
 }
 
-// Resident is the directory of a process that serves many calls, one at a time. Each call is Place, CollectInto and Reset.
+// Resident is the work directory of a long-running process that serves many function calls, one at
+// a time. For each call, the caller uses Place, CollectInto and Reset, in that order.
 //
-// The process runs meanwhile, so files are written and read with the rights of its user.
+// Because the process keeps running meanwhile, files are written and read with its user's
+// permissions.
 type Resident struct {
 	dir  *Dir
 	spec *process.Spec
@@ -52,17 +55,18 @@ type Resident struct {
 
 	baseline *baseline
 	project  *residentProject // may be nil
-	placed   placedInputs     // of the current call
-	spoiled  error            // see CleanForNextCall
+	placed   placedInputs     // the current call's inputs
+	spoiled  error            // the error from Reset in CleanForNextCall, which Reset returns again
 	parts    partCopies
-	unpacked map[string]changes.Stamp // see opaque.UnpackedName
+	unpacked map[string]changes.Stamp // the files listed in opaque.UnpackedName, as they were unpacked
 	linked   []io.Closer              // the cached files to which the current call has links
 
-	call      *tasks.Task // the current one
-	discarded string      // its first file that is no output, or that is outside of its project
+	call      *tasks.Task // the current call
+	discarded string      // the call's first file that isn't an output, or that is outside its project
 }
 
-// Settle records the files that all calls share. A process with the spec s runs in d. The caller closes the result.
+// Settle turns d into a Resident by recording the files that all calls share. A process with the
+// spec s must already be running in d. The caller must close the result.
 func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
 	d.caches.keepNew()
 	d.caches.linkMixed()
@@ -122,8 +126,8 @@ func (r *Resident) Close() {
 	}
 }
 
-// Place adds the own inputs of a call, see Dir.Place. They replace files of the same names. inTree says that the task's tree
-// has some of them.
+// Place adds the inputs that belong to one call alone, as Dir.Place does. They replace any files
+// with the same names. inTree must be true if some of them are in the task's tree.
 func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
 	r.dir.layout.useAgain(ctx, a)
 
@@ -180,7 +184,8 @@ func (r *Resident) place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 // opener is the type of tasks.Attempt.Open.
 type opener = func(context.Context, *tasks.Content) (io.ReadCloser, error)
 
-// openAsAgent returns an opener for use inside of asUser. Another goroutine reads the content, with the agent's rights.
+// openAsAgent wraps open for use inside asUser. The content is read on another goroutine, which has
+// the agent's permissions.
 func openAsAgent(open opener) opener {
 	return func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
 		r, w := io.Pipe()
@@ -200,8 +205,9 @@ func openAsAgent(open opener) opener {
 	}
 }
 
-// CollectInto is Dir.CollectInto for a call. It collects copies, because the process may still have the files open, and
-// later calls need those that are shared.
+// CollectInto adds a call's outputs to its outcome, as Dir.CollectInto does for a program. It
+// copies the files instead of moving them, because the process may still have them open, and later
+// calls need the shared ones.
 func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	if r.project != nil {
 		collectInto(ctx, a, out, r.collectProject)
@@ -222,7 +228,7 @@ func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, er
 	if err != nil {
 		return Collected{}, err
 	}
-	defer RemoveAll(copies.path) // after an error it is removed with the root
+	defer RemoveAll(copies.path) // anything left is removed along with the root
 	defer copies.Close()
 
 	if err := r.copyOutputs(ctx, a.Task, copies); err != nil {
@@ -290,8 +296,9 @@ func (r *Resident) Reset() error {
 	return r.baseline.restore()
 }
 
-// CleanForNextCall is Reset within a group of calls without own inputs. It returns false if the group must end, as for
-// the file of a result, or for a change in a project.
+// CleanForNextCall resets the directory between two calls of a group that has no per-call inputs.
+// It returns false if the group must end here, because the call has written a result file or
+// changed the project, or because Reset failed.
 func (r *Resident) CleanForNextCall() bool {
 	if _, err := r.work.Lstat(opaque.ResultName); err == nil {
 		return false
@@ -305,7 +312,8 @@ func (r *Resident) CleanForNextCall() bool {
 	return r.spoiled == nil
 }
 
-// HasChangedProject reports whether the current call has changes for its submitter. An error counts as a change.
+// HasChangedProject reports whether the current call has changed the project, so that there are
+// files to return to the submitter. It also returns true after an error.
 func (r *Resident) HasChangedProject() bool {
 	if r.project == nil {
 		return false

@@ -14,25 +14,25 @@ import (
 
 // area is a tree of files in which a resident process writes.
 type area struct {
-	stored string   // has the files; of an overlay only the upper layer, so the size of a setup does not matter
-	seen   string   // leads to the files as the process sees them
+	stored string   // where the files are stored; for an overlay, only the upper layer, so the setup's size doesn't matter
+	seen   string   // the path to the files as the process sees them
 	lower  []string // the other layers of an overlay
 
 	storedRoot, seenRoot *os.Root
-	snapshot             *changes.Snapshot // of stored
+	snapshot             *changes.Snapshot // the baseline state of stored
 
-	apart string // a directory that another area has; may be empty
+	apart string // a subdirectory that belongs to another area; may be empty
 
-	parts partCopies // which the Resident manages
+	parts partCopies // skipped here, because the Resident manages them
 
-	discard func(name string) // learns of each new or changed file; may be nil
+	discard func(name string) // called for each new or changed file; may be nil
 }
 
 // baseline is the state of the files of a resident process before its first call.
 type baseline struct {
 	live        *changes.Live
 	trustsTimes bool
-	areas       []*area // without the project
+	areas       []*area // all areas except the project's
 }
 
 func newBaseline(areas []*area, trustsTimes bool) (*baseline, error) {
@@ -46,7 +46,8 @@ func newBaseline(areas []*area, trustsTimes bool) (*baseline, error) {
 	return b, nil
 }
 
-// record opens an area, and makes its snapshot. earlier is that of changes.LiveDir.
+// record opens an area and takes its snapshot. earlier, which may be nil, is passed on as
+// changes.LiveDir.Earlier.
 func (b *baseline) record(a *area, earlier *changes.Snapshot) (err error) {
 	if a.storedRoot, err = os.OpenRoot(a.stored); err != nil {
 		return err
@@ -72,7 +73,7 @@ func (a *area) skips(name string) bool {
 // look returns the changes since the last call of settle.
 func (a *area) look() ([]changes.Change, error) { return a.snapshot.Compare(a.storedRoot) }
 
-// settle is look, and makes the present state the baseline.
+// settle returns the changes since its last call, and makes the current state the new baseline.
 func (a *area) settle() ([]changes.Change, error) { return a.snapshot.Accept(a.storedRoot) }
 
 // restore removes the files that are not in the baseline. It fails if another file has changed.
@@ -111,12 +112,12 @@ func (a *area) restore() error {
 		return nil
 	}
 
-	// The comparison has not entered the directories that were new.
+	// Compare again, because the comparison didn't look inside the directories that were new.
 	return a.restore()
 }
 
-// isSharedDir reports whether a directory stands for one that all calls share. A call has made it again, or an overlay has
-// copied it from below.
+// isSharedDir reports whether a seemingly changed directory is really one that all calls share.
+// That happens if a call has recreated it, or if the overlay has copied it up from a lower layer.
 func (a *area) isSharedDir(name string) bool {
 	var mode fs.FileMode
 	if a.snapshot.Has(name) {
@@ -132,7 +133,9 @@ func (a *area) isSharedDir(name string) bool {
 	return err == nil && st.Mode() == mode && !a.hidesLower(name)
 }
 
-// undo removes a new entry. In the upper layer of an overlay, that may stand for a file from below.
+// undo removes an entry that a call has created. It returns an error if the call changed a shared
+// file instead. In an overlay, that includes a new entry in the upper layer that overrides a file
+// in a lower one.
 func (a *area) undo(change changes.Change) error {
 	if change.Kind == changes.Changed && a.snapshot.IsIntact(a.storedRoot, change.Name) {
 		return nil
@@ -162,7 +165,7 @@ func (a *area) isRealDir(name string) bool {
 // hidesLower reports whether a directory of an overlay lacks a file from below, because it was removed and made again.
 func (a *area) hidesLower(dir string) bool {
 	for _, layer := range a.lower {
-		entries, _ := os.ReadDir(filepath.Join(layer, dir)) // an error: this layer does not have it
+		entries, _ := os.ReadDir(filepath.Join(layer, dir)) // fails if this layer doesn't have the directory
 		if len(entries) == 0 {
 			continue
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// discard remembers the first file that a call of an executor has made in vain.
+// discard remembers the first file that an executor's call has written but that won't be returned,
+// for NoteDiscarded. inBase is the changed entry's name relative to Dir.Base.
 func (r *Resident) discard(inBase string) {
 	if r.discarded != "" || r.call == nil || opaque.ModeOf(r.call) == "" {
 		return
@@ -30,13 +31,14 @@ func (r *Resident) discard(inBase string) {
 	r.discarded = r.firstFile(r.work, name, isWanted)
 }
 
-// discardFromHome is discard for a call in a project, whose other files return.
+// discardFromHome remembers the first file that a call has written in HOME, outside its project,
+// for NoteDiscarded. Files inside the project are returned, so they need no warning.
 func (r *Resident) discardFromHome(home *os.Root, name string) {
 	if r.discarded != "" || r.call == nil {
 		return
 	}
 
-	// The links of the lasting caches are no results.
+	// Links to the persistent caches aren't results.
 	if info, err := home.Lstat(name); err != nil || info.Mode().Type() == fs.ModeSymlink {
 		return
 	}
@@ -68,11 +70,12 @@ func (r *Resident) firstFile(root *os.Root, name string, skips func(name string)
 		return fs.SkipAll
 	}
 
-	asUser(r.spec.User, func() error { return fs.WalkDir(root.FS(), name, visit) }) // an error costs only the warning
+	asUser(r.spec.User, func() error { return fs.WalkDir(root.FS(), name, visit) }) // an error only means that there is no warning
 	return found
 }
 
-// NoteDiscarded follows Reset. It names that file in a successful outcome.
+// NoteDiscarded records in a successful outcome the first file that the call wrote but that won't
+// be returned. Call it after Reset.
 func (r *Resident) NoteDiscarded(out *tasks.Outcome) {
 	switch {
 	case r.discarded == "" || out.Code != tasks.OK:

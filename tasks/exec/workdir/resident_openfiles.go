@@ -14,12 +14,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// A process may write to a file of the project through a handle that outlasts its calls, as for a log or a database. A new
-// file under that name would get none of these writes. So such a file waits under another name, and then gets the new contents.
+// waitingPrefix begins the temporary names of project files that the process has open. A process
+// may keep a file, such as a log or database, open between calls. If that file were replaced, the
+// new one would get none of its writes. So the file is renamed while the project is updated, and
+// then gets the new contents and its name back.
 
 const waitingPrefix = ".scagent-open-"
 
-// setAsideOpenFiles saves a file, or those in a directory, from its removal if the process relies on it.
+// setAsideOpenFiles renames the files at or below name that the process relies on, so that they
+// survive the removal of name.
 func (r *Resident) setAsideOpenFiles(name string) error {
 	info, err := r.work.Lstat(name)
 	if err != nil {
@@ -64,7 +67,8 @@ func (r *Resident) hasWriter(name string) bool {
 	return fsutil.HasWriter(f)
 }
 
-// putBackOpenFiles follows the update of the project. It fails if that lacks one of the files.
+// putBackOpenFiles gives the files that were set aside their new contents and their names back.
+// Call it after updating the project. It fails if the updated project lacks one of the files.
 func (r *Resident) putBackOpenFiles() error {
 	for i, name := range r.project.waiting {
 		if err := r.putBack(waitingName(i), name); err != nil {

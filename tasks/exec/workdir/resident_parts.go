@@ -16,10 +16,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// A part is a large argument that calls only read, see package opaque. A process that may read the cache gets a link to the
-// cached file. Any other gets a copy, which stays as long as the next call has the same part.
+// In this file, a part is a large argument that calls only read (package opaque). A process that
+// may read the cache gets a link to the cached file. Any other process gets a copy, which is kept
+// as long as the next call uses the same part.
 
-// partCopies has such copies by name.
+// partCopies records, by name, the copies of large arguments that are kept between calls.
 type partCopies map[string]partCopy
 
 type partCopy struct {
@@ -31,7 +32,8 @@ func isPart(in *tasks.Input) bool {
 	return in.Blob != "" && strings.HasPrefix(in.Name, opaque.PartPrefix) && !strings.Contains(in.Name, "/")
 }
 
-// removeOtherParts removes the copies that t does not have, or that a call has changed.
+// removeOtherParts removes the copies that the call t doesn't need, and any that an earlier call
+// has changed.
 func (r *Resident) removeOtherParts(t *tasks.Task) {
 	for name, kept := range r.parts {
 		isNeeded := slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == name && in.Blob == kept.blob })
@@ -39,12 +41,13 @@ func (r *Resident) removeOtherParts(t *tasks.Task) {
 			continue
 		}
 
-		r.work.RemoveAll(name) // after an error, Reset finds the file
+		r.work.RemoveAll(name) // if this fails, Reset finds the file
 		delete(r.parts, name)
 	}
 }
 
-// placeParts returns the names of the inputs that need no new copy.
+// placeParts links a call's large arguments from the cache where possible. It returns the names of
+// the inputs that are now present and so needn't be copied.
 func (r *Resident) placeParts(ctx context.Context, a *tasks.Attempt, inputs []tasks.Input) (present map[string]bool, err error) {
 	present = map[string]bool{}
 	for i := range inputs {
@@ -66,7 +69,7 @@ func (r *Resident) readsCache() bool {
 	return r.spec.User == nil && !isInImage && runtime.GOOS != "windows"
 }
 
-// sharedFile is content in the cache, see blob.Held.
+// sharedFile is content that is stored in the worker's cache, such as a blob.Held.
 type sharedFile interface{ SharedPath() string }
 
 // link makes a symbolic link to the cached file of an input, and reports whether it could.
@@ -120,7 +123,8 @@ func (r *Resident) WriteResultFile(value io.Reader) error {
 	})
 }
 
-// withResultFile returns a with the file of an opaque result among its outputs, if its call has written one.
+// withResultFile returns a copy of a that also collects the call's result file (opaque.ResultName).
+// It returns a itself if the call didn't write that file.
 func (r *Resident) withResultFile(a *tasks.Attempt) *tasks.Attempt {
 	mode := opaque.ModeOf(a.Task)
 	if mode == "" {
@@ -143,7 +147,9 @@ func (r *Resident) withResultFile(a *tasks.Attempt) *tasks.Attempt {
 	return &extended
 }
 
-// moveResultFile saves the copy of an opaque result, unless the process could then write to a file that it must not change.
+// moveResultFile moves the call's result file into the directory to, which avoids copying it. It
+// returns errors.ErrUnsupported for any other file, and if the process runs as another user or in a
+// sandbox, since it could then write to a file that it must not change.
 func (r *Resident) moveResultFile(name string, to *Dir) error {
 	if name != opaque.ResultName || r.spec.User != nil || r.spec.Box != nil {
 		return errors.ErrUnsupported

@@ -16,24 +16,27 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// residentProject is the copy of a project in which a resident process makes its calls. Each call returns its changes. They are
-// then undone, and the next call brings the state that it must see.
+// residentProject is the copy of a project in which a long-running process makes its calls. Each
+// call's changes are returned to the submitter and then undone. The next call supplies the version
+// of the project that it must see.
 type residentProject struct {
 	area     *area
 	baseline *projectBaseline // of the current call
 	state    projectState
 
-	// ofLoad has the changes from the start of the process. They stay in place, and return with the first success.
+	// ofLoad lists the changes that the process made while it was starting. They stay in place, and
+	// are returned with the first successful call.
 	ofLoad []changes.Change
 
-	// ofPlace has the own inputs of the current call.
+	// ofPlace lists the changes from placing the current call's own inputs.
 	ofPlace []changes.Change
 
-	madeByLoad map[string]bool // the new entries of ofLoad
-	waiting    []string        // see resident_openfiles.go
+	madeByLoad map[string]bool // true for the entries in ofLoad that were created
+	waiting    []string        // the files that setAsideOpenFiles has renamed
 }
 
-// takeOver replaces the baseline of d, which is from before the start of the process.
+// takeOver replaces d's baseline, which was recorded before the process started, with a current
+// one. The differences go into p.ofLoad.
 func (p *residentProject) takeOver(d *Dir, b *baseline) error {
 	beforeLoad := d.baseline
 	d.baseline = nil
@@ -74,7 +77,8 @@ func (p *residentProject) takeOver(d *Dir, b *baseline) error {
 	return nil
 }
 
-// placeInProject is Place. The baseline of the call includes its own inputs, so they return only if it changes them.
+// placeInProject implements Place for a call in a project. The call's baseline includes its own
+// inputs, so they are returned only if it changes them.
 func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree bool) (err error) {
 	p := r.project
 	if _, err := p.area.settle(); err != nil {
@@ -98,7 +102,8 @@ func (r *Resident) placeInProject(ctx context.Context, a *tasks.Attempt, inTree 
 	return nil
 }
 
-// nowOnDisk uses a directory that is not watched.
+// nowOnDisk returns the current time by the file system's clock. It uses the scratch directory,
+// which isn't watched for changes.
 func (r *Resident) nowOnDisk() (time.Time, error) {
 	scratch, err := r.dir.view.scratch.open()
 	if err != nil {
@@ -107,7 +112,7 @@ func (r *Resident) nowOnDisk() (time.Time, error) {
 	return changes.Now(scratch)
 }
 
-// results returns the changes that are for the submitter.
+// results returns the changes to send back to the submitter.
 func (p *residentProject) results() ([]changes.Change, error) {
 	found, err := p.area.look()
 	isOfCall := map[string]bool{}
@@ -123,7 +128,8 @@ func (p *residentProject) results() ([]changes.Change, error) {
 	return slices.DeleteFunc(found, func(c changes.Change) bool { return opaque.IsPackageFile(c.Name) }), err
 }
 
-// collectProject is collect for the changes of a call, followed by the file of its value.
+// collectProject collects the changes that a call has made to its project, and then its result
+// file, if it wrote one.
 func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Collected, err error) {
 	p := r.project
 	if p.baseline.found, err = p.results(); err != nil {
@@ -138,7 +144,7 @@ func (r *Resident) collectProject(ctx context.Context, a *tasks.Attempt) (got Co
 
 	plain := withoutProject(a)
 	if len(p.baseline.found) > 0 {
-		opaque.ForbidHold(plain.Task) // a lost value is made again, which would repeat the changes
+		opaque.ForbidHold(plain.Task) // a lost value would be recomputed, which would repeat the changes
 	}
 
 	withValue := r.withResultFile(plain)
@@ -176,7 +182,8 @@ func (p *residentProject) selectChanges(c *underlay) {
 	}
 }
 
-// undoChanges removes the traces of a call. UpdateProject writes the sent entries again.
+// undoChanges removes the entries that a call has created or changed. UpdateProject later restores
+// the ones that were uploaded.
 func (r *Resident) undoChanges() error {
 	p := r.project
 	found, err := p.area.look()
@@ -208,7 +215,8 @@ func (r *Resident) undoChanges() error {
 	return asUser(r.spec.User, func() error { return r.removeAll(unwanted) })
 }
 
-// canRestore reports whether an entry comes from the parts, and is not the current directory of the process or above it.
+// canRestore reports whether an entry can be removed and written again: it must come from the
+// project's parts, and must not be the process's working directory or one of its parents.
 func (r *Resident) canRestore(name string) bool {
 	_, isSent := r.project.state.entries[name]
 	isInUse := strings.HasPrefix(r.dir.view.project.Start+"/", name+"/")

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// projectState is the version of a project that the directory of a resident process has.
+// projectState describes the version of a project that is in a Resident's directory.
 type projectState struct {
 	parts   map[uint64]*laidout.List // by laidout.ContentOf
 	entries map[string]partEntry
@@ -21,7 +21,8 @@ type partEntry struct {
 	part uint64
 }
 
-// change makes some parts the current ones, and returns the entries that must go.
+// change switches the state to the version of the project that consists of parts. It returns the
+// names of the entries that must be removed.
 func (s *projectState) change(ctx context.Context, a *tasks.Attempt, parts []*tasks.Content) (outdated []string, _ error) {
 	current := make(map[uint64]*laidout.List, len(parts))
 	for _, part := range parts {
@@ -52,7 +53,8 @@ func (s *projectState) change(ctx context.Context, a *tasks.Attempt, parts []*ta
 	return outdated, nil
 }
 
-// addEntries returns the names of the entries that differ from the earlier ones.
+// addEntries records the entries of a new part, and marks the new or changed ones as missing. It
+// returns the names that must be removed before they are written.
 func (s *projectState) addEntries(list *laidout.List, part uint64) (outdated []string) {
 	for i := range list.Entries {
 		e := &list.Entries[i]
@@ -71,8 +73,9 @@ func (s *projectState) addEntries(list *laidout.List, part uint64) (outdated []s
 	return outdated
 }
 
-// UpdateProject brings the project, if there is one, to the state that an attempt has. It precedes Place. After an error the
-// directory must serve no call.
+// UpdateProject updates the project's files to the version that an attempt needs. It does nothing
+// without a project. Call it before Place. After an error, the directory must not serve any more
+// calls.
 func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 	if r.project == nil {
 		return nil
@@ -109,7 +112,8 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 	})
 }
 
-// removeAll removes entries. A directory goes before those in it, which a link may have replaced.
+// removeAll removes the named entries. It removes a directory before the entries in it, because a
+// link may have replaced that directory.
 func (r *Resident) removeAll(names []string) error {
 	slices.Sort(names)
 	for _, name := range names {

@@ -12,7 +12,8 @@ import (
 
 const maxUnpackedListBytes = 16 << 20
 
-// readUnpacked returns the stamps of opaque.UnpackedName and of the files that it lists. Without that file it returns nil.
+// readUnpacked records the current state of the list file opaque.UnpackedName and of the files that
+// it lists. It returns nil if the list doesn't exist.
 func (r *Resident) readUnpacked() map[string]changes.Stamp {
 	f, err := r.work.OpenFile(opaque.UnpackedName, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe
 	if err != nil {
@@ -23,7 +24,7 @@ func (r *Resident) readUnpacked() map[string]changes.Stamp {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
-	list, _ := io.ReadAll(io.LimitReader(f, maxUnpackedListBytes)) // after an error, the rest can be outputs
+	list, _ := io.ReadAll(io.LimitReader(f, maxUnpackedListBytes)) // after an error, the remaining files may be treated as outputs
 
 	stamps := map[string]changes.Stamp{}
 	for name := range strings.SplitSeq(string(list)+opaque.UnpackedName, "\x00") {
@@ -34,7 +35,8 @@ func (r *Resident) readUnpacked() map[string]changes.Stamp {
 	return stamps
 }
 
-// isAsUnpacked reports whether a file is a module of the caller that no call has written.
+// isAsUnpacked reports whether a file is one of the caller's unpacked modules, and no call has
+// modified it.
 func (r *Resident) isAsUnpacked(name string) bool {
 	stamp, isUnpacked := r.unpacked[name]
 	if !isUnpacked {

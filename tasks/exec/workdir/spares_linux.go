@@ -13,19 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// restTime is the age from which a spare directory is lent. Some file systems store times in
-// whole seconds. After restTime, every change gives the directory a new time.
+// restTime is how old a spare directory must be before it is lent. Some file systems store times in
+// whole seconds, so only after restTime is every change certain to give the directory a new time.
 const restTime = 2 * time.Second
 
-// Spares are work directories that attempts use one after another, as long as each leaves
-// them unchanged. Otherwise, a third of the time of a short program would be spent on making and
-// removing its directories, and attempts that do so at the same time would wait for each other.
+// Spares is a pool of empty work directories that attempts reuse, as long as each attempt leaves
+// its directory unchanged. Without it, a short program would spend a third of its time on creating
+// and removing directories, and attempts that do so at the same time would wait for each other.
 //
-// A directory that was changed is removed. The kernel stores the time of each change to a
-// directory, of its contents, owner, mode and attributes, and no program can set that time.
+// A directory that was changed is removed. Changes are detected by its ctime, which the kernel
+// updates on every change to a directory's contents, owner, mode or attributes, and which no
+// program can set.
 type Spares struct {
 	root string        // constant
-	user *process.User // constant; nil: the agent's own
+	user *process.User // constant; nil for the agent's user
 
 	// mu guards the fields below. It is not held over I/O.
 	mu         sync.Mutex
@@ -40,7 +41,7 @@ type spare struct {
 	of    *Spares
 	dir   Dir // each attempt gets a copy
 	made  time.Time
-	state [2]unix.Stat_t // of the directory and the one for TMPDIR, when they were new
+	state [2]unix.Stat_t // the state of the directory and of its TMPDIR when they were new
 }
 
 // NewSpares returns spare directories below root, which must exist. They are for attempts that
@@ -75,7 +76,7 @@ func (s *Spares) lend() *Dir {
 	}
 
 	if !sp.unchanged() {
-		sp.giveBack() // an error: it is removed with root
+		sp.giveBack() // anything left is removed along with the root
 		return nil
 	}
 
@@ -110,8 +111,8 @@ func (s *Spares) make(n int) *spare {
 	return sp
 }
 
-// addIdle adds a directory to the idle ones. If sp is nil, addIdle lowers the number of directories, since
-// one could not be made or was changed.
+// addIdle adds a directory to the idle list. A nil sp stands for a directory that couldn't be
+// created or was changed, and only lowers the total.
 func (s *Spares) addIdle(sp *spare) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

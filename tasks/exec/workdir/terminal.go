@@ -18,6 +18,7 @@ func addTerminal(s *process.Spec, a *tasks.Attempt) {
 	s.Terminal = process.NewTerminal(t.Rows, t.Columns)
 	s.Stdin = keys.NewReader(s.Stdin.(io.ReadCloser), s.Terminal.Resize)
 
-	// The first output tells the submitter that keys now reach the program, and the program may print nothing.
+	// The submitter takes the first output as the sign that keystrokes now reach the program. The
+	// program may never print anything, so send some output here.
 	s.Terminal.Started = func() { io.WriteString(a.Stdout, "\r") }
 }

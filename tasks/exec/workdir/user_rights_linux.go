@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// asUser calls do with the rights that a user has to files; nil is the agent's own user. do must
-// not leave its goroutine, because only this thread gets the rights.
+// asUser calls do with the file permissions of the user u, or the agent's own if u is nil. Only
+// do's thread gets those permissions, so do must not hand work to another goroutine.
 func asUser(u *process.User, do func() error) error {
 	if u == nil {
 		return do()
@@ -18,7 +18,7 @@ func asUser(u *process.User, do func() error) error {
 
 	done := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // without an unlock, so that the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
 		err := takeRights(u)
 		if err == nil {
 			err = do()
@@ -28,8 +28,8 @@ func asUser(u *process.User, do func() error) error {
 	return <-done
 }
 
-// takeRights gives this thread the rights of a user to files, and only those. The user cannot send
-// signals to the thread, as it could after setuid(2).
+// takeRights gives this thread the file permissions of u, and nothing else of that user. In
+// particular, the user can't send signals to the thread, as it could after setuid(2).
 func takeRights(u *process.User) error {
 	groups := make([]int, len(u.Groups))
 	for i, g := range u.Groups {
@@ -40,7 +40,7 @@ func takeRights(u *process.User) error {
 	}
 
 	unix.SetfsgidRetGid(int(u.GID))
-	unix.SetfsuidRetUid(int(u.UID)) // this also takes root's right to read everything
+	unix.SetfsuidRetUid(int(u.UID)) // this also drops root's permission to read everything
 
 	// These calls report no errors, so the ids are read back.
 	gid, _ := unix.SetfsgidRetGid(-1)

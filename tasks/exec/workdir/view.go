@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Environments runs attempts that have a Setup or an Image, as Run does for others. Package environment has it.
+// Environments runs the attempts that have a Setup or an Image, as Run does for other attempts.
+// Package environment implements it.
 type Environments interface {
 	Run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome
 }
@@ -26,8 +27,9 @@ func runInEnvironment(ctx context.Context, cfg *Config, a *tasks.Attempt, do fun
 	return cfg.Environments.Run(ctx, a, do)
 }
 
-// SetupApart returns a copy of t, which has a Setup, in which the setup has files of its own. The
-// inputs of the result are only those that are laid on top.
+// SetupApart returns a copy of t in which the setup's inputs are separate from the task's. If they
+// weren't already, all inputs are moved to the setup. The result's own inputs are only the ones
+// that go on top of the setup's files. t must have a Setup.
 func SetupApart(t *tasks.Task) tasks.Task {
 	own := *t
 	if t.Setup.Apart {
@@ -45,18 +47,23 @@ func SetupApart(t *tasks.Task) tasks.Task {
 	return own
 }
 
-// View describes a directory that shows prepared files below the inputs of an attempt. An input replaces a
-// prepared file or link of the same name, and so does a directory above an input. Two directories are merged.
-// So no input is written through a prepared link.
+// View describes a work directory that combines prepared files, such as a setup's, with an
+// attempt's inputs on top. An input replaces a prepared file or link with the same name, and so
+// does an input's parent directory. Two directories with the same name are merged. So no input is
+// ever written through a prepared link.
 type View struct {
-	// Path is the directory to make. Its parent belongs to the agent. Empty: a new one below Config.Root.
+	// Path is the directory to create. Its parent must belong to the agent. If Path is empty, a new
+	// directory below Config.Root is used.
 	Path string
-	// Shown is the path at which programs see the directory, and their HOME. Default: the directory's own path.
+	// Shown is the path at which programs see the directory, and is their HOME. It defaults to the
+	// directory's real path.
 	Shown string
-	// Sub is the name of the directory in it that has the inputs and outputs. Empty: the directory itself.
+	// Sub is the name of the subdirectory that contains the inputs and outputs. If it is empty,
+	// they are in the directory itself.
 	Sub string
 
-	// Below has the directories of the prepared files, which are copied. A later one covers the earlier ones.
+	// Below lists the directories from which the prepared files are copied. Later directories
+	// override earlier ones.
 	Below []string
 	// Mounted is the name of a directory in Below that stays empty, because the caller mounts it. It may be empty.
 	Mounted string
@@ -66,12 +73,14 @@ type View struct {
 	// Unmount is called before the directory is removed. It is set together with Merged.
 	Unmount func()
 
-	// Keep leaves the directory in place, so that it can be Below of other views.
+	// Keep leaves the directory in place after the attempt, so that other views can list it in
+	// Below.
 	Keep bool
-	// InputList is a file with the inputs that the prepared files began with. RunIn writes it with Keep, and reads it otherwise.
+	// InputList is the path of a file that lists the inputs from which the prepared files were
+	// built. RunIn writes it if Keep is set, and otherwise reads it.
 	InputList string
 
-	isAhead bool // the directory is only laid out ahead of its attempt, which is not worth a wait for disk space
+	isAhead bool // the directory is only being filled ahead of its attempt, so don't wait for disk space
 }
 
 // The names in the scratch directory of a view.
@@ -83,16 +92,17 @@ const (
 // view is a View in use.
 type view struct {
 	View
-	scratch *Dir           // has TMPDIR
+	scratch *Dir           // contains TMPDIR
 	project *tasks.Project // may be nil
 
-	setupInputs placedInputs // of InputList; nil: it is not read yet
-	inputNames  []string     // see Dir.InputNames
-	warnings    []string     // see Dir.Warn
-	moved       []string     // the outputs that have left the upper layer
+	setupInputs placedInputs // the contents of InputList, or nil until it is read
+	inputNames  []string     // returned by Dir.InputNames
+	warnings    []string     // recorded by Dir.Warn
+	moved       []string     // the outputs that were moved out of the overlay's upper layer
 }
 
-// RunIn is Run in a View. It ignores the task's Setup and Image.
+// RunIn runs an attempt as Run does, but in the directory that v describes. It ignores the task's
+// Setup and Image.
 func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	d, err := createView(cfg, a, v)
 	if err != nil {
@@ -149,7 +159,8 @@ func (d *Dir) makeView() error {
 	return os.Mkdir(d.path, tree.ParentMode)
 }
 
-// Scratch returns a directory of the agent that is removed with the view. It is only for a Dir of RunIn.
+// Scratch returns a directory that belongs to the agent and is removed along with the view. Call it
+// only on a Dir that RunIn created.
 func (d *Dir) Scratch() string { return d.view.scratch.path }
 
 func (d *Dir) isOfSetup() bool { return d.view != nil && d.view.Keep }
@@ -192,7 +203,8 @@ func (d *Dir) completeView(ctx context.Context) error {
 	return nil
 }
 
-// copyBelow copies the prepared files whose names are free.
+// copyBelow copies the prepared files into the directory, except where an input already has the
+// name.
 func (d *Dir) copyBelow(ctx context.Context, base *os.Root) error {
 	if !d.layout.lacksBelow() {
 		return nil
@@ -221,8 +233,8 @@ func (d *Dir) removeView() error {
 	return errors.Join(err, d.view.scratch.Remove())
 }
 
-// leaveOverlay brings the outputs from an overlay to a plain directory, which replaces d. The outputs are then
-// collected as in a copy.
+// leaveOverlay moves or copies the outputs out of an overlay into a plain directory, and makes d
+// refer to that directory. They can then be collected as usual. It does nothing without an overlay.
 func (d *Dir) leaveOverlay(ctx context.Context, t *tasks.Task) error {
 	v := d.view
 	if v == nil || v.Merged == nil {

@@ -16,16 +16,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// underlay copies prepared files to a directory, with their modes, times and hard links. It leaves out those
-// whose names are taken there, and it follows no symbolic link on either side.
+// underlay copies prepared files into a directory, with their modes, times and hard links. It skips
+// files whose names already exist in the destination, and follows no symbolic link on either side.
 type underlay struct {
 	ctx  context.Context
 	to   *os.Root
-	user *process.User // owns the prepared files; nil: the agent's own
+	user *process.User // the owner of the prepared files, or nil for the agent's user
 
-	// These two are set to get the outputs of a task from its overlay.
+	// These two are set when underlay is used to extract a task's outputs from its overlay.
 	patterns []string                // only the files that match are copied
-	move     func(name string) error // is tried before a copy
+	move     func(name string) error // tried first; the file is copied if this fails
 
 	omitted string                 // a file that no pattern selects
 	emptied string                 // a directory whose entries are not copied
@@ -83,7 +83,7 @@ func (c *underlay) match(from *os.Root) {
 		},
 	}
 	for _, pattern := range c.patterns {
-		glob.Match(pattern) // an error: the collector reports it
+		glob.Match(pattern) // the collector reports any error
 	}
 }
 
@@ -151,7 +151,7 @@ func (c *underlay) copyDir(from, to *os.Root, name string, all bool) error {
 
 	source, err := from.OpenRoot(base)
 	if errors.Is(err, fs.ErrPermission) && c.move != nil { // the task has removed the right to read it
-		from.Chmod(base, 0o700) // an error: the next step fails
+		from.Chmod(base, 0o700) // if this fails, so does the next step
 		source, err = from.OpenRoot(base)
 	}
 	if err != nil {
@@ -219,7 +219,8 @@ func (c *underlay) copyFile(from, to *os.Root, name string, kind fs.FileMode) er
 	}
 
 	if first := c.links.First(st, name); first != "" {
-		// An error: the mode of a directory forbids the link, or the file system has none.
+		// Fall back to copying if a directory's mode forbids the link, or the file system has no
+		// hard links.
 		if err := c.to.Link(filepath.FromSlash(first), filepath.FromSlash(name)); err == nil {
 			return nil
 		}

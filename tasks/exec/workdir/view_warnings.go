@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Warn records a warning about the prepared files, and ignores "". It is only for a Dir of RunIn.
+// Warn records a warning about the prepared files, unless it is empty. Call it only on a Dir that
+// RunIn created.
 func (d *Dir) Warn(warning string) {
 	if warning != "" {
 		d.view.warnings = append(d.view.warnings, warning)

@@ -21,29 +21,29 @@ const tmpName = ".tmp"
 type Dir struct {
 	path string
 	base string        // the directory that Create made: path or, after Sub, a directory above path
-	root *os.Root      // of path; opened on first use, by Sub at once
-	user *int          // the user that Give gave it to; nil: the agent's own
+	root *os.Root      // path as an os.Root; opened on first use, or at once by Sub
+	user *int          // the uid that Give made the owner, or nil for the agent's user
 	ran  *process.Spec // the program that Run has run, or nil
-	cfg  *Config       // of Run
-	link string        // of Shortcut to base; empty: none
+	cfg  *Config       // the Config that Run was called with
+	link string        // the Shortcut link that points to base, or ""
 
-	carrier  *carrier         // of a task with a checkpoint, or nil
-	placed   placedInputs     // by Place
+	carrier  *carrier         // nil unless the task has a checkpoint
+	placed   placedInputs     // the inputs' original state, recorded by Place
 	layout   *layout          // may be nil
-	covered  coverage         // by Place, in a project
-	parts    []*tasks.Content // of the project that it began with
-	baseline *projectBaseline // nil: the directory returns no changes
+	covered  coverage         // in a project, the names that other inputs occupy; set by Place
+	parts    []*tasks.Content // the project parts that the directory started with
+	baseline *projectBaseline // nil unless changes to a project are returned
 	caches   *homeLinks       // may be nil
-	view     *view            // of RunIn, or nil
-	ofCall   bool             // it receives the own inputs of a call, while a process runs in it; see Resident
+	view     *view            // nil unless RunIn created the directory
+	ofCall   bool             // the Dir receives one call's inputs, in a Resident's directory
 	unlisted string           // a name at the top that a topWalk skips; may be empty
 
-	keepsChanges  bool   // Collect makes project.KeptChanges
-	beforeKeeping func() // is called when Collect has found changes for that; may be nil
+	keepsChanges  bool   // Collect is packing the output project.KeptChanges
+	beforeKeeping func() // called once Collect has found changes to pack; may be nil
 
-	spare        *spare // nil: the directory was made for this attempt
+	spare        *spare // nil unless the directory was lent by Spares
 	hasElsewhere bool   // Elsewhere was called
-	hasFailed    bool   // its program; set by CollectInto
+	hasFailed    bool   // the program failed; set by CollectInto
 }
 
 // Create makes the work directory of an attempt below root, and root itself if it
@@ -258,7 +258,7 @@ func give(dir *os.Root, uid, gid int) error {
 // CheckDir checks Task.Dir, an absolute path. It returns an error with the code BadInput if a command
 // cannot run in that directory on this machine.
 func CheckDir(dir string) error {
-	if !filepath.IsAbs(dir) { // it is one of another system
+	if !filepath.IsAbs(dir) { // it may be an absolute path on another operating system
 		return process.BadInput("%s isn't an absolute path on this worker (%s); hint: use -where with facts.os to choose other workers", dir, runtime.GOOS)
 	}
 

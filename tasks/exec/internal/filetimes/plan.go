@@ -29,17 +29,18 @@ const (
 type File struct {
 	Name  string
 	Size  int64
-	Sum   uint32 // of the contents
+	Sum   uint32 // checksum of the contents
 	IsDir bool
-	Sent  int64 // its time on the submitter's host
+	Sent  int64 // its modification time on the submitter's host
 
 	// Plan sets the other fields.
-	Shown     int64 // its time on this worker
+	Shown     int64 // the modification time that it gets on this worker
 	EditedAt  int64 // when this version of the file first reached the worker; 0 unless it came as an edit
-	Unordered bool  // Shown doesn't follow the order of Sent
+	Unordered bool  // Shown is exempt from following the order of the Sent times
 }
 
-// Part is a part of an upload, see package project. Parts with the same ID have the same files.
+// Part is one of the parts into which package project splits an upload. Parts with the same ID
+// contain the same files.
 type Part struct {
 	ID    string
 	Files []File
@@ -63,15 +64,17 @@ type Result struct {
 type Record struct {
 	SentAt  int64 // of the last job
 	Parts   []Part
-	Results map[string]Result // the latest for each name
+	Results map[string]Result // the latest result for each file name
 
 	// LastEnd is the latest time at which a task can have written anything.
 	LastEnd int64
-	// Ends has the last end of a task for each Job.Began, since the last Plan.
+	// Ends maps each Job.Began to the latest time at which a task of that job ended. Plan clears
+	// it.
 	Ends map[int64]int64
 }
 
-// NoteEnd records the end of a task whose job had began as its Job.Began.
+// NoteEnd records that a task ended at the time end, and the files that it wrote. began is the
+// Job.Began of its job.
 func (r *Record) NoteEnd(began, end int64, results map[string]Result) {
 	if r.Ends == nil {
 		r.Ends = map[int64]int64{}
@@ -85,7 +88,7 @@ func (r *Record) NoteEnd(began, end int64, results map[string]Result) {
 	maps.Copy(r.Results, results)
 }
 
-// Plan chooses File.Shown for all files of a job, and makes that job the last one of r.
+// Plan chooses File.Shown for every file of a job, and then records that job as the latest one.
 func (r *Record) Plan(job Job) {
 	earlier := map[string]File{}
 	for _, part := range r.Parts {
@@ -146,8 +149,8 @@ func (r *Record) planUnchanged(f, before *File) {
 	}
 }
 
-// planChanged plans a file that is new, or whose time or contents differ from the last job's. isReplaced says that
-// the last job had other contents under its name.
+// planChanged plans a file that is new, or whose time or contents differ from the last job's.
+// isReplaced is true if the last job had a file of that name with different contents.
 func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 	f.Shown = f.Sent
 	f.EditedAt = 0
@@ -169,14 +172,16 @@ func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 	default:
 		r.planEdit(f, job)
 
-		// An older version that was restored with its time, as by mv or cp -p, must not make all the files that
-		// were saved after it look edited too. In a repeated old job, they may be the sources of this one.
+		// An older version that was restored with its old time, as by mv or cp -p, must not make
+		// every file that was saved after it look edited too. If this job is a repeat of an older
+		// one, however, those files may be the sources from which f was built.
 		f.Unordered = isBackdated && job.SentAt >= r.SentAt
 	}
 }
 
-// followRestored keeps the order among the changed files if some were restored with old times. An unpacked release may
-// have a new grammar, for example, and a generated parser with a later time that is just as old.
+// followRestored preserves the order of the changed files' times when some of them were restored
+// with old times. For example, an unpacked release may contain a new grammar and a parser generated
+// from it. Both have old times, but the parser must stay newer than the grammar.
 func (r *Record) followRestored(changed []*File, job *Job) {
 	var oldest *File
 	for _, f := range changed {
@@ -195,28 +200,31 @@ func (r *Record) followRestored(changed []*File, job *Job) {
 	keepOrder(later)
 }
 
-// isBackdated reports whether a changed file has a time from before the last job, so that nobody has just saved it.
+// isBackdated reports whether a changed file's time is earlier than the last job, which means that
+// the user can't have just saved it.
 func (r *Record) isBackdated(f *File) bool { return f.Sent < r.SentAt-maxRounding }
 
 func (r *Record) planEdit(f *File, job *Job) {
 	if f.Sent <= r.LastEnd || f.Sent > job.Began {
 		f.Shown = r.LastEnd + step
 	}
-	if !f.IsDir { // the delivery of any result changes directories
+	if !f.IsDir { // a directory's time changes whenever a result is downloaded into it
 		f.EditedAt = job.Began
 	}
 }
 
-// isDeliveredAs reports whether f is this result. An edit would have a later time.
+// isDeliveredAs reports whether the uploaded file f is this result, unchanged since it was
+// downloaded. An edit would have given it a later time.
 func (result Result) isDeliveredAs(f *File) bool {
 	return f.Size == result.Size && f.Sent <= result.Delivered && f.Sent > result.Delivered-maxRounding
 }
 
-// keepOrder moves files later until each is newer than all files with an earlier uploaded time.
+// keepOrder raises the files' Shown times until each file is newer than all files with an earlier
+// Sent time. It sorts files by Sent.
 func keepOrder(files []*File) {
 	slices.SortFunc(files, func(a, b *File) int { return cmp.Compare(a.Sent, b.Sent) })
 
-	var ofEarlier, ofAll *File // the newest so far, of the files with an earlier uploaded time and of all files
+	var ofEarlier, ofAll *File // the newest file so far: among those with an earlier Sent, and among all
 	for i, f := range files {
 		if i > 0 && f.Sent > files[i-1].Sent {
 			ofEarlier = ofAll

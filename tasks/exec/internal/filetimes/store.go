@@ -68,7 +68,8 @@ func (s Store) Load(now time.Time) *Record {
 	return r
 }
 
-// Save replaces the record and the events by r. It doesn't sync, because the caches that r describes aren't synced either.
+// Save replaces the stored record with r, and clears the event log. It doesn't sync, because the
+// caches that r describes aren't synced either.
 func (s Store) Save(r *Record) error {
 	var data bytes.Buffer
 	if err := gob.NewEncoder(&data).Encode(r); err != nil {

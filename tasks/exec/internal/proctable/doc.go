@@ -1,5 +1,6 @@
-// Package proctable knows which processes of a Linux host have started since a given moment. All tasks share one table, so a
-// search for the survivors of a task visits neither older processes nor those of other tasks.
+// Package proctable tracks which processes on a Linux host have started since a given moment.
+// Workers use it to search for survivors, which are processes that a task has left running. All
+// tasks share one table, so a search can skip older processes and the processes of other tasks.
 //
 //	start := proctable.Now()
 //	// run the task
@@ -7,20 +8,25 @@
 //
 // # Updates
 //
-// The kernel assigns process ids in rising order. So an update usually reads the latest id, and adds the ids since the previous
-// update without a look at /proc. It lists /proc instead if it cannot be sure of these ids:
+// The kernel assigns process ids in increasing order. So an update usually just reads the latest id
+// and adds all the ids since the previous update, without listing /proc. It lists /proc only if it
+// can't rely on that range of ids:
 //
-//   - The kernel does not show its counters, or /proc belongs to another namespace.
+//   - The kernel doesn't expose its counters, or /proc belongs to another namespace.
 //   - There are more than 1,000 new ids.
-//   - The ids may have gone full circle. Time rules that out for a quarter of a second, or longer with a high kernel.pid_max.
-//     After that, the number of forks in /proc/stat must be small, and must explain all new ids.
+//   - The ids may have wrapped all the way around. That takes at least a quarter of a second, or
+//     longer with a high kernel.pid_max. After that time, the range is trusted only if the number
+//     of forks in /proc/stat is small and accounts for all the new ids.
 //
-// It also lists /proc once a minute, and when the table has doubled, to forget the processes that have ended.
+// It also lists /proc once a minute, and whenever the table has doubled in size, to forget the
+// processes that have ended.
 //
-// In doubt, a process counts as new. The inode number of its directory in /proc tells a process from an earlier one with its id.
+// In case of doubt, a process is treated as new. The inode number of its directory in /proc
+// distinguishes a process from an earlier one with the same id.
 //
 // # Claims
 //
-// The first search that meets a process finds out to which running programs it belongs, and stores that as its Claim. Later
-// searches use the claim, so each process is read once, however many tasks end beside it.
+// The first search that encounters a process works out which running programs it belongs to, and
+// stores the answer as its Claim. Later searches use the claim, so each process is examined only
+// once, however many tasks end while it runs.
 package proctable

@@ -2,14 +2,14 @@ package proctable
 
 import "time"
 
-// maxIDsPerSecond is more than any kernel assigns.
+// maxIDsPerSecond is an upper bound on how many process ids any kernel can assign in a second.
 const maxIDsPerSecond = 1 << 17
 
-// census is a reading of the kernel's slower counters.
+// census is a reading of the kernel's process counters, which are slower to read than the last id.
 type census struct {
-	limit int // here the ids wrap around; 0: unknown
-	tasks int // ids in use, with those of threads
-	forks int // since the boot, with threads
+	limit int // the value at which ids wrap around, or 0 if unknown
+	tasks int // ids in use, including thread ids
+	forks int // forks since boot, including new threads
 }
 
 // idTracker follows the kernel's assignment of process ids.
@@ -18,19 +18,20 @@ type idTracker struct {
 	readCensus func() census
 	clock      func() time.Duration
 
-	last int // 0: unknown
+	last int // the last id that was read, or 0 if unknown
 
 	census   census
 	censusAt time.Duration
-	assigned int // ids since the census
+	assigned int // ids assigned since the census
 }
 
 func newIDTracker() idTracker {
 	return idTracker{readLast: readLastID, readCensus: readCensus, clock: Clock}
 }
 
-// next returns the ids that were assigned since its previous call, and whether these are certainly all. If not, it returns the
-// latest ids, whose processes a listing may not show yet.
+// next returns the ids that the kernel has assigned since the previous call, and whether that list
+// is certain to be complete. If it isn't, next returns the most recent ids, because their processes
+// may not appear in a listing of /proc yet.
 func (t *idTracker) next() (ids []int, areAll bool) {
 	before := t.last
 	now := t.clock()
@@ -62,7 +63,7 @@ func (t *idTracker) next() (ids []int, areAll bool) {
 	return t.latest(count), areAll
 }
 
-// latest returns up to count ids that end with the last one.
+// latest returns up to count of the most recently assigned ids, ending with t.last.
 func (t *idTracker) latest(count int) []int {
 	ids := make([]int, 0, count)
 	for id := t.last - count + 1; id <= t.last; id++ {
@@ -76,18 +77,21 @@ func (t *idTracker) latest(count int) []int {
 	return ids
 }
 
-// fastestCircle returns the least time in which the kernel can assign all free ids.
+// fastestCircle returns the shortest time in which the kernel could assign all free ids and so wrap
+// all the way around.
 func (c census) fastestCircle() time.Duration {
 	return time.Duration(c.limit-c.tasks) * time.Second / maxIDsPerSecond
 }
 
-// explains reports whether the ids have only advanced by assigned until a later census, and have not also gone full circle.
+// explains reports whether the forks between c and a later census prove that the last id advanced
+// by only assigned, without also wrapping all the way around.
 func (c census) explains(later census, assigned int) bool {
 	if c.limit == 0 || c.limit != later.limit {
 		return false
 	}
 
-	// A fork that fails uses an id too, but is not counted. Many of them show as ids without forks.
+	// A failed fork uses up an id too, but isn't counted. Many failed forks would show up as more
+	// new ids than forks.
 	forks := later.forks - c.forks
 	return assigned <= forks && forks < (c.limit-c.tasks)/2
 }

@@ -13,12 +13,12 @@ import (
 // forkPatience is how long an id without a process stays in the table. A fork gets its id before its process is visible.
 const forkPatience = 5 * time.Second
 
-// Process is an entry of the table. Several goroutines may use it.
+// Process is an entry in the table. It is safe for concurrent use.
 type Process struct {
 	PID int // constant
 
-	moment Moment        // constant; the update that has added it
-	added  time.Duration // constant; by Clock
+	moment Moment        // constant; the update that added the entry
+	added  time.Duration // constant; when the entry was added, according to Clock
 
 	inode      uint64 // guarded by table.mu; 0: unknown
 	isReplaced bool   // guarded by table.mu; a newer entry has its id
@@ -30,19 +30,22 @@ type Process struct {
 	dir     string
 }
 
-// Program stands for a program of a task, from before its start until its processes have been killed.
+// Program represents one of a task's programs, from just before it starts until its processes have
+// been killed.
 type Program struct {
 	hasEnded atomic.Bool
 }
 
-// End makes the remaining processes of the program survivors, which all searches examine.
+// End marks the program as ended. Its remaining processes become survivors, which every search
+// examines.
 func (p *Program) End() { p.hasEnded.Store(true) }
 
-// Claim says to which programs a process belongs. It is constant.
+// Claim records which programs a process belongs to. It must not be changed once it is stored.
 type Claim struct {
 	Programs []*Program // usually one, or none
 
-	// CPUTime is the processor time of a process without Programs. Once that rises, the process may have got another environment.
+	// CPUTime is the processor time that the process had used, and is set only if Programs is
+	// empty. Once the process has used more, its environment may have changed.
 	CPUTime time.Duration
 }
 
@@ -52,7 +55,8 @@ func (p *Process) Claim() *Claim { return p.claim.Load() }
 // SetClaim stores a claim for later searches.
 func (p *Process) SetClaim(c *Claim) { p.claim.Store(c) }
 
-// IsOfRunningProgram reports whether the process is known to belong to programs that all still run. It makes no system call.
+// IsOfRunningProgram reports whether the process is known to belong to at least one program, and
+// all of its programs are still running. It makes no system call.
 func (p *Process) IsOfRunningProgram() bool {
 	c := p.Claim()
 	if c == nil {
@@ -82,8 +86,8 @@ func CPUTime(pid int) (time.Duration, bool) {
 	return time.Duration(t.Nano()), err == nil
 }
 
-// exists reports whether the id is that of a process, which may be dead but not reaped. If none can appear any more, it marks the
-// entry for removal.
+// exists reports whether a process with this id exists, even one that is dead but not yet reaped.
+// If the process has gone, or can no longer appear, it marks the entry for removal.
 func (p *Process) exists() bool {
 	if p.isGone.Load() {
 		return false
@@ -102,7 +106,8 @@ func (p *Process) exists() bool {
 	return false
 }
 
-// isProcess reports false for an unused id, and for that of a further thread.
+// isProcess reports whether pid identifies a process. It is false for an unused id, and for the id
+// of a thread other than the main thread.
 func isProcess(pid int) bool {
 	if !isOwnProc() {
 		return inodeOf(pid) != 0
@@ -110,7 +115,8 @@ func isProcess(pid int) bool {
 	return unix.Tgkill(pid, pid, 0) != unix.ESRCH
 }
 
-// Clock returns the monotonic time of the kernel, which also passes in a synctest bubble.
+// Clock returns the kernel's monotonic time. Unlike time.Now, it follows real time inside a
+// synctest bubble.
 func Clock() time.Duration {
 	var now unix.Timespec
 	unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // cannot fail for this clock

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// keptFile stays open, so that processes are also found when no more files can be opened, for example because there are too many
-// processes.
+// keptFile is a file that is opened once and kept open. This lets a search work even when no more
+// files can be opened, for example because there are too many processes.
 type keptFile struct {
 	path string
 
@@ -31,7 +31,8 @@ var (
 	lastIDFile = keptFile{path: "/proc/sys/kernel/ns_last_pid"}
 )
 
-// use calls do with the open file. If that cannot be opened, it does nothing, and the next call tries again.
+// use calls do with the file's descriptor, opening the file if necessary. If the file can't be
+// opened, use does nothing, and the next call tries again.
 func (f *keptFile) use(do func(fd int)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -47,7 +48,8 @@ func (f *keptFile) use(do func(fd int)) {
 	do(f.fd)
 }
 
-// Open opens the files that the table keeps, while files are available. After an error they are opened later.
+// Open opens the files in /proc that the table needs. Call it early, before file descriptors can
+// run out. A file that fails to open is tried again when it is used.
 func Open() {
 	procDir.use(func(int) {})
 	lastIDFile.use(func(int) {})
@@ -73,7 +75,8 @@ func readLastID() (id int, ok bool) {
 	return id, id > 0
 }
 
-// readCensus returns the zero value after an error.
+// readCensus reads the kernel's process counters. It returns the zero value if any of them can't be
+// read.
 func readCensus() census {
 	limit, hasLimit := numberAfter("", "/proc/sys/kernel/pid_max")
 	tasks, hasTasks := numberAfter("/", "/proc/loadavg")

@@ -14,16 +14,17 @@ const (
 	maxNewIDs = 1000
 	// maxListingAge is the time after which an update lists /proc in any case.
 	maxListingAge = time.Minute
-	// maxRounds bounds how often a search continues with the processes that have started during it.
+	// maxRounds limits how many times a search goes on to examine processes that started during the
+	// search.
 	maxRounds = 100
 )
 
 // Moment is a point in the order in which processes start. The zero value is before all processes.
 type Moment uint64
 
-// table has an entry for each process, and for each id that may soon have one.
+// table has an entry for each process, and for each new id whose process may not be visible yet.
 type table struct {
-	list    func() map[int]uint64 // constant; see listInodes
+	list    func() map[int]uint64 // constant; listInodes, except in tests
 	inodeOf func(pid int) uint64  // constant
 
 	// mu guards the fields below. It is held while /proc is listed, so searches that wait need no listing of their own.
@@ -31,10 +32,10 @@ type table struct {
 	ids     idTracker
 	now     Moment
 	byPID   map[int]*Process
-	ordered []*Process // by their moments
+	ordered []*Process // sorted by moment
 
-	listedAt   time.Duration // by Clock
-	listedSize int           // of byPID, after the latest listing
+	listedAt   time.Duration // time of the latest listing, according to Clock
+	listedSize int           // len(byPID) after the latest listing
 	isComplete bool          // the latest listing has succeeded
 }
 
@@ -52,7 +53,8 @@ func Now() Moment { return host.present() }
 // cannot be listed.
 func Since(m Moment) (processes iter.Seq[*Process], isComplete bool) { return host.since(m) }
 
-// All is Since for all processes, from a new listing.
+// All lists /proc afresh and returns all processes. Like the sequence from Since, it also yields
+// processes that start while it is being read.
 func All() iter.Seq[*Process] {
 	host.mu.Lock()
 	host.isComplete = false
@@ -106,12 +108,12 @@ func (t *table) since(m Moment) (iter.Seq[*Process], bool) {
 	}, first.isComplete
 }
 
-// batch has the entries between two moments.
+// batch contains the entries that were added between two moments.
 type batch struct {
 	processes  []*Process
 	until      Moment
 	isComplete bool
-	lastID     int // that the kernel had assigned; 0: unknown
+	lastID     int // the last id that the kernel had assigned, or 0 if unknown
 }
 
 func (t *table) batchAfter(m Moment) batch {
@@ -134,7 +136,7 @@ func (t *table) updateLocked() {
 	needsListing := !areAll || !t.isComplete || isBloated || isStale
 
 	for _, pid := range ids {
-		// After going round, the kernel skips the ids that are still in use.
+		// After wrapping around, the kernel skips the ids that are still in use.
 		if known := t.byPID[pid]; known == nil || known.inode == 0 || !known.hasInode(t.inodeOf(pid)) {
 			t.addLocked(pid)
 		}
@@ -144,14 +146,17 @@ func (t *table) updateLocked() {
 	}
 }
 
-// hasInode reports whether a process is certainly the one with an inode number.
+// hasInode reports whether p is certainly the process whose directory in /proc has the given inode
+// number.
 func (p *Process) hasInode(inode uint64) bool {
 	const unknownInode = 1 // the kernel lists this number if it is short of memory
 
 	return inode > unknownInode && inode == p.inode && !p.isGone.Load()
 }
 
-// isListedAs reports whether an entry is that of a listed process. Before its first listing, only its id can tell.
+// isListedAs reports whether p is the process that a listing of /proc found with the given inode
+// number. If p hasn't been listed before, only its id can be compared, and the answer depends on
+// trustsID.
 func (p *Process) isListedAs(inode uint64, trustsID bool) bool {
 	if p.inode == 0 {
 		return trustsID && !p.isGone.Load()
@@ -171,7 +176,8 @@ func (t *table) addLocked(pid int) *Process {
 	return p
 }
 
-// listLocked compares the table with /proc. knowsAllIDs says that no id was reused unnoticed since the previous listing.
+// listLocked lists /proc and updates the table to match. knowsAllIDs is true if no id can have been
+// reused unnoticed since the previous listing.
 func (t *table) listLocked(knowsAllIDs bool) {
 	inodes := t.list()
 	t.isComplete = len(inodes) > 0
@@ -188,7 +194,7 @@ func (t *table) listLocked(knowsAllIDs bool) {
 
 	for pid, p := range t.byPID {
 		if _, isListed := inodes[pid]; !isListed {
-			p.exists() // marks it if it is gone; hidepid only hides it
+			p.exists() // marks the entry if the process is gone, and not just hidden by hidepid
 		}
 	}
 	t.dropGoneLocked(0)
@@ -197,7 +203,7 @@ func (t *table) listLocked(knowsAllIDs bool) {
 	t.listedSize = len(t.byPID)
 }
 
-// dropGoneLocked removes the entries that are gone or replaced, from an index of t.ordered on.
+// dropGoneLocked removes the entries in t.ordered[start:] that are gone or have been replaced.
 func (t *table) dropGoneLocked(start int) {
 	kept := slices.DeleteFunc(t.ordered[start:], func(p *Process) bool {
 		if p.isReplaced {
