@@ -18,9 +18,9 @@ type MountRules struct {
 	Private []string
 }
 
-// hostDirs checks a task's mounts against the rules, and returns the directories to mount. Its
-// error comes from process.MountFailure, so it normally stops this worker from getting the run's
-// other tasks.
+// hostDirs checks a task's mounts against the rules, and returns the directories to mount. After an
+// error, this worker gets no more tasks of the run, unless it was only short of files or memory
+// (process.MountFailure).
 func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
 	var dirs []sandbox.HostDir
 	for _, m := range t.Mounts {

@@ -49,7 +49,8 @@ type Request struct {
 	Plan  *Plan // nil if the attempt writes its inputs into a directory of its own
 	Bytes int64 // size of the inputs; used only if Plan is nil
 
-	// Attempt is the attempt that needs the directory. It is read only until Admit returns.
+	// Attempt is the attempt that needs the directory. The cache doesn't use it after Admit has
+	// returned.
 	Attempt *tasks.Attempt
 
 	// These fields choose what happens if the disk lacks space. By default, the attempt waits and

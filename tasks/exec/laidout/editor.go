@@ -167,8 +167,8 @@ func (e *editor) addLinked(names map[string]bool) {
 	}
 }
 
-// remove deletes the entries in present from the disk, with everything below them. It drops the
-// entries in both present and absent from the records.
+// remove deletes the entries in present from the disk, with everything below them. It drops those
+// entries from the records, and the entries in absent too.
 func (e *editor) remove(present, absent map[string]bool) error {
 	if len(present)+len(absent) == 0 {
 		return nil

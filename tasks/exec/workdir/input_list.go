@@ -9,7 +9,6 @@ import (
 
 // writeInputList writes the file View.InputList. Each input has a record with its mode, size, hash
 // and name, separated by spaces and ended by a NUL byte.
-
 func writeInputList(path string, placed placedInputs) error {
 	var list []byte
 	for name, state := range placed {

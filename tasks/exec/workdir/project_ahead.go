@@ -77,8 +77,8 @@ func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 	return &own
 }
 
-// layOut unpacks an attempt's inputs into a directory, and leaves it in Config.Layouts for a later
-// attempt. It does nothing if that cache wouldn't keep the directory.
+// layOut unpacks an attempt's inputs into a directory, and leaves it idle in Config.Layouts, ready
+// to be reused. It does nothing if that cache wouldn't keep the directory.
 func (c *Config) layOut(ctx context.Context, a *tasks.Attempt) error {
 	view := View{Sub: ProjectName, isAhead: true}
 	d, err := createView(c, a, view)

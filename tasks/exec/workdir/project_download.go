@@ -40,8 +40,9 @@ type sentTrees struct {
 // holdSentTrees downloads an attempt's trees, and keeps them in the cache until release is called.
 // They are needed again when the attempt ends, and the master may be unreachable by then.
 //
-// If useFirst isn't nil and the download is slow, it is called with the number of leading trees
-// that are complete, each time that number grows, until it returns an error.
+// If useFirst isn't nil and the download is slow, useFirst is called with the number of leading
+// trees that are complete whenever that number has grown, as long as some trees are still missing.
+// It isn't called again after it returns an error.
 func holdSentTrees(ctx context.Context, a *tasks.Attempt, openings int, useFirst func(count int) error) (release func(), err error) {
 	s := &sentTrees{contents: partsOf(a.Task), openings: openings, arrived: make(chan struct{}, 1)}
 	for _, layer := range sentLayers(a.Task) {

@@ -18,7 +18,6 @@ import (
 // may keep a file, such as a log or database, open between calls. If that file were replaced, the
 // new one would get none of its writes. So the file is renamed while the project is updated, and
 // then gets the new contents and its name back.
-
 const waitingPrefix = ".scagent-open-"
 
 // setAsideOpenFiles renames the files at or below name that the process relies on, so that they
