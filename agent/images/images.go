@@ -1,5 +1,5 @@
-// Package images lets a Go program name container images. It is apart from package agent, so that programs without images
-// do not link a client for registries.
+// Package images lets a Go program run tasks in container images. It is separate from package
+// agent, so that programs that don't use images don't link a registry client.
 //
 //	job, err := a.Jobs().Submit(ctx, agent.JobSpec{Task: task, Image: images.Named("python:3.12")})
 package images
@@ -12,8 +12,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Named is an image as scagent submit -image names it: a reference in a registry, an archive of docker save, or a
-// directory with an OCI layout. Registries get the credentials of docker login or podman login.
+// Named identifies an image in the same way as scagent submit -image: by a registry reference, the
+// path of a docker save archive, or a directory with an OCI layout. Registries are accessed with
+// the credentials from docker login or podman login.
 //
 // Named("mine") is a snapshot of the programs of this host, which must run Linux.
 type Named string
@@ -27,8 +28,8 @@ func (n Named) Fetch(ctx context.Context, platforms []string, to schema.LayerSto
 	return source.Fetch(ctx, platforms, to)
 }
 
-// Resolve is the value of agent.Config.ResolveImage with which clients of the program's HTTP API can name images too. It
-// uses no credentials and opens no image file.
+// Resolve fetches an image from a registry. Assign it to agent.Config.ResolveImage to let clients
+// of the program's HTTP API use images too. It uses no credentials and never opens image files.
 func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
 	return image.Resolve(ctx, reference, platforms, to)
 }

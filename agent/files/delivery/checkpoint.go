@@ -17,9 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A checkpoint replaces an earlier one of its job whole. If anything else is in its way, it gets a directory of its own.
+// A checkpoint replaces an earlier checkpoint of the same job as a whole. If any other file is in
+// the way, the checkpoint is written to a separate directory instead.
 
-// The names in the temporary directory of a checkpoint.
+// These are the entries of a checkpoint's temporary directory: the downloaded checkpoint, and the
+// local file or directory that is being replaced.
 const (
 	arrivedName  = "new"
 	replacedName = "old"
@@ -72,24 +74,26 @@ func (r *Receiver) deliverCheckpoint(ctx context.Context, t *api.TaskStatus, dir
 	return notes, nil
 }
 
-// stagedCheckpoint is a checkpoint in a temporary directory.
+// stagedCheckpoint is a checkpoint that is downloaded to a temporary directory before it is moved
+// into place.
 type stagedCheckpoint struct {
-	root  *os.Root // of the directory that gets it
-	stage string   // in root
+	root  *os.Root // the destination directory
+	stage string   // the temporary directory, relative to root
 
-	tops  []string // its outermost files and directories
-	files []string // those that are wanted
-	moved []string // paths
+	tops  []string // the checkpoint's outermost files and directories
+	files []string // the files that Config.Only selects
+	moved []string // the paths moved into place so far, which need a sync
 
-	earlier map[string]string // see ledger.Ledger.Checkpoint
+	earlier map[string]string // fingerprints of the job's previously fetched checkpoint, by name
 }
 
-// arrived returns the path in root of a file of the checkpoint.
+// arrived returns the path, relative to root, of the downloaded copy of the named file.
 func (c *stagedCheckpoint) arrived(name string) string {
 	return filepath.Join(c.stage, arrivedName, name)
 }
 
-// unpack downloads the checkpoint of t, and leaves the files that r wants.
+// unpack downloads the checkpoint of t into the temporary directory, and deletes the files that r
+// doesn't want. It fills in c.files and c.tops.
 func (c *stagedCheckpoint) unpack(ctx context.Context, r *Receiver, t *api.TaskStatus) (notes []note.Note, err error) {
 	copied := &api.TaskStatus{
 		ID:      t.ID,
@@ -138,13 +142,14 @@ func (c *stagedCheckpoint) unpack(ctx context.Context, r *Receiver, t *api.TaskS
 	return notes, nil
 }
 
-// has reports whether something may be at a path in root.
+// has reports whether name exists in root. If Lstat fails for another reason, it assumes so.
 func (c *stagedCheckpoint) has(name string) bool {
 	_, err := c.root.Lstat(name)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// mustStay reports whether the checkpoint may not take a name.
+// mustStay reports whether the local file or directory called name must not be replaced by the
+// checkpoint.
 func (c *stagedCheckpoint) mustStay(name string) bool {
 	if c.isBehindReturnedLink(name) {
 		return true
@@ -159,7 +164,8 @@ func (c *stagedCheckpoint) mustStay(name string) bool {
 	return decide.Checkpoint(func(f decide.Fact) bool { return holds[f] }).Action != decide.Write
 }
 
-// isBehindReturnedLink reports whether the way to a name has a link that a task has returned.
+// isBehindReturnedLink reports whether one of name's parent directories is a symbolic link that
+// came from a task.
 func (c *stagedCheckpoint) isBehindReturnedLink(name string) bool {
 	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
 		if st, err := c.root.Lstat(dir); err == nil && isReturnedLink(st) {
@@ -169,7 +175,9 @@ func (c *stagedCheckpoint) isBehindReturnedLink(name string) bool {
 	return false
 }
 
-// moveIn gives the files their own names. If they are the whole checkpoint, the unchanged rest of the earlier one goes.
+// moveIn moves the staged files to their final names. isWhole means that no pattern has filtered
+// the checkpoint. In that case, moveIn also removes the entries of the previous checkpoint that the
+// new one lacks, unless they were changed locally.
 func (c *stagedCheckpoint) moveIn(isWhole bool) error {
 	for name, written := range c.earlier {
 		isOutdated := isWhole && !slices.Contains(c.tops, name)
@@ -190,7 +198,7 @@ func (c *stagedCheckpoint) moveIn(isWhole bool) error {
 	return nil
 }
 
-// replace renames a file or directory, and removes what had its new name.
+// replace renames a file or directory, and removes whatever was at the new path before.
 func (c *stagedCheckpoint) replace(from, to string) error {
 	if err := c.root.MkdirAll(filepath.Dir(to), 0o777); err != nil {
 		return err

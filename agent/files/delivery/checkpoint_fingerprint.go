@@ -18,7 +18,8 @@ func fingerprint(root *os.Root, name string) string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// describeFiles writes a line for each file at the path below in top. It follows no link.
+// describeFiles writes a line about the file at top/below, or about every file under it if it is a
+// directory. It doesn't follow symbolic links.
 func describeFiles(to io.Writer, root *os.Root, top, below string) error {
 	name := filepath.Join(top, below)
 	info, err := root.Lstat(name)

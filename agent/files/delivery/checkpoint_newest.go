@@ -9,13 +9,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// maxCheckpointTries is how often a fetch asks for a checkpoint that newer ones keep replacing.
+// maxCheckpointTries limits how many times a fetch tries to download a task's checkpoint while
+// newer checkpoints keep replacing it.
 const maxCheckpointTries = 5
 
 // HasCheckpoint reports whether a copy of the task's checkpoint is saved.
 func HasCheckpoint(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
 
-// writeNewestCheckpoint writes the checkpoint of t. If another one has replaced it meanwhile, it writes that and updates t.
+// writeNewestCheckpoint writes the checkpoint of t. If the task has saved a newer checkpoint in the
+// meantime, it updates t and writes the newer one.
 func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus) (notes []note.Note, err error) {
 	for tries := 1; ; tries++ {
 		notes, err := f.writeCheckpoint(ctx, *t)
@@ -25,7 +27,7 @@ func (f *Fetch) writeNewestCheckpoint(ctx context.Context, t *api.TaskStatus) (n
 		}
 
 		now, err := f.Agent.Checkpoints(ctx, t.ID)
-		if err != nil || len(now) == 0 || !HasCheckpoint(now[0]) { // without one, the task has succeeded
+		if err != nil || len(now) == 0 || !HasCheckpoint(now[0]) { // no checkpoint means that the task has succeeded
 			return nil, err
 		}
 		*t = now[0]
@@ -41,7 +43,7 @@ func (f *Fetch) writeCheckpoint(ctx context.Context, t api.TaskStatus) (notes []
 		dir = filepath.Join(f.Receiver.cfg.Dir, dir)
 	}
 
-	t.Worker = t.Checkpoint.Worker // a task that waits has none
+	t.Worker = t.Checkpoint.Worker // a waiting task has no worker
 	dir = filepath.Join(dir, f.Receiver.layout.directory(&api.StreamEvent{Index: t.Index, Result: &t}))
 	return f.Receiver.deliverCheckpoint(ctx, &t, dir)
 }

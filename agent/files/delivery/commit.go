@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// commit gives the received files their names.
+// commit moves the staged files to their destinations.
 func (d *outputs) commit() {
 	d.committed = true
 
@@ -26,12 +26,13 @@ func (d *outputs) commit() {
 	d.syncChangedInputs()
 	d.each(d.move, func(f *arrival) bool { return f.Mode.IsRegular() })
 
-	// Links come last, because each may replace one through which files arrive.
+	// Symbolic links come last, because a new link may replace one that the paths of other files
+	// pass through.
 	d.each(d.moveLink, isSymbolicLink)
 }
 
-// syncChangedInputs syncs the results that will replace their inputs, of which no copy is saved. A power cut could
-// otherwise lose both versions.
+// syncChangedInputs syncs the staged results that are about to replace their own input files. No
+// backup of those inputs is made, so a power cut could otherwise lose both versions.
 func (d *outputs) syncChangedInputs() {
 	var changed []*arrival
 	var paths []string
@@ -50,7 +51,8 @@ func (d *outputs) syncChangedInputs() {
 	}
 }
 
-// makeDirectory makes an empty directory. Others are made for their contents, which may have places elsewhere.
+// makeDirectory creates a directory that the task returned empty. Other directories are created
+// only when a file needs them, because their contents may be mapped to other paths.
 func (d *outputs) makeDirectory(f *arrival) error {
 	if _, err := d.paths.make(f.to); err != nil {
 		return err
@@ -63,11 +65,12 @@ func (d *outputs) makeDirectory(f *arrival) error {
 	return nil
 }
 
-// finish removes the temporary directories, and then gives the task's directories their modes and times.
+// finish removes the temporary directories, and then sets the modes and times of the directories
+// that the task returned.
 func (d *outputs) finish() {
 	d.remove()
 
-	// A directory comes after those in it, because its mode may forbid access to them.
+	// Subdirectories come before their parent, because the parent's mode may forbid access to them.
 	dirs := slices.DeleteFunc(slices.Clone(d.files), func(f *arrival) bool { return !f.Mode.IsDir() })
 	slices.SortFunc(dirs, func(a, b *arrival) int { return strings.Compare(b.Name, a.Name) })
 	for _, f := range dirs {
@@ -75,8 +78,8 @@ func (d *outputs) finish() {
 	}
 }
 
-// finishDirectory sets the mode and the time of a directory. It ignores errors, because results may arrive in the
-// directory of another user.
+// finishDirectory sets the mode and the time of a directory. It ignores errors, because the
+// directory may belong to another user.
 func (d *outputs) finishDirectory(f *arrival) {
 	at := f.to.path
 	mode, isDir := d.paths.modeOf(f.to)
@@ -84,13 +87,14 @@ func (d *outputs) finishDirectory(f *arrival) {
 		return
 	}
 
-	// The usual mode is no choice of the task, so the umask applies. An existing directory keeps its mode.
+	// If a new directory has the default mode, the task didn't choose it, so the local umask
+	// applies. An existing directory keeps its mode.
 	isNew := d.paths.made[at]
 	if isNew && f.Mode.Perm() != tree.ParentMode {
 		mode = mode&^fs.ModePerm | f.Mode.Perm()
 	}
 
-	if now, err := os.Lstat(at); err == nil && now.Mode() != mode { // a chmod can clear the set-gid bit
+	if now, err := os.Lstat(at); err == nil && now.Mode() != mode { // a needless chmod could clear the set-gid bit
 		os.Chmod(at, mode)
 	}
 	if isNew || d.committed && f.isWanted && !d.task.Reused {

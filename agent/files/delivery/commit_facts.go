@@ -18,11 +18,12 @@ import (
 // sentInputs says when and from where the inputs of a task were read.
 type sentInputs struct {
 	tasks.Sent
-	isGuessed bool      // the task has no record, so the current directory is assumed
-	started   time.Time // of the task, by the worker's clock
+	isGuessed bool      // the sources weren't recorded, so the current directory is assumed
+	started   time.Time // when the task started, by the worker's clock
 }
 
-// sentInputsOf returns the inputs of a task. sent may be nil.
+// sentInputsOf returns when and from where the inputs of t were read. If sent is nil, it assumes
+// that they were read from the current directory when the task was queued.
 func sentInputsOf(t *api.TaskStatus, sent *tasks.Sent) (in sentInputs) {
 	if t.StartedAt != nil {
 		in.started = t.StartedAt.Time
@@ -38,13 +39,14 @@ func sentInputsOf(t *api.TaskStatus, sent *tasks.Sent) (in sentInputs) {
 	return in
 }
 
-// subject is a result of -out about which package decide is asked.
+// subject is an -out file together with the local file at its destination. It answers the questions
+// that package decide asks about them.
 type subject struct {
 	local.Comparison
 	*arrival
 	d *outputs
 
-	wasEdit bool // isEdit before the present file has gone
+	wasEdit bool // the result of isEdit, taken before the local file is replaced
 }
 
 func (d *outputs) subjectOf(f *arrival) *subject {
@@ -81,13 +83,14 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.isUnchangedInput()
 	case decide.SeemsEdited:
 		return s.Present != nil && s.mayBeEdited() && s.differs()
-	case decide.IsNewer: // a task may give a file an old time, so its start counts too
+	case decide.IsNewer: // a task can backdate a file, so compare with its start too
 		return s.Present != nil && s.Present.ModTime().After(s.ModTime) && s.Present.ModTime().After(s.d.inputs.started)
 	}
 	return s.Holds(fact)
 }
 
-// wasSent asks the sources if the worker is too old to say.
+// wasSent reports whether the result was also one of the task's inputs. Old workers don't report
+// that, so it falls back to checking the recorded sources of the inputs.
 func (s *subject) wasSent() bool {
 	switch {
 	case s.Sent != nil, s.Change == tree.Unchanged:
@@ -98,7 +101,8 @@ func (s *subject) wasSent() bool {
 	return !s.d.inputs.isGuessed && s.isSource()
 }
 
-// isAsSent asks the time if the worker has no sum of the input.
+// isAsSent reports whether the local file is unchanged since it was uploaded as an input. It
+// compares checksums if the worker sent one, and times otherwise.
 func (s *subject) isAsSent() bool {
 	if s.Sent != nil && s.Sent.Sum != "" {
 		return s.Present.Is(s.Sent)
@@ -106,27 +110,32 @@ func (s *subject) isAsSent() bool {
 	return s.Present != nil && s.wasSent() && s.isSource() && !s.holds(decide.ChangedSinceSent)
 }
 
-// replacesFileOfUser reports whether the present file is an input that no job has made.
+// replacesFileOfUser reports whether the local file is an unchanged input that belongs to the user,
+// as opposed to the result of an earlier job.
 func (s *subject) replacesFileOfUser() bool { return !s.Holds(decide.MadeByJob) && s.isAsSent() }
 
-// isEdit returns ledger.Maker.IsEdit for the arriving version.
+// isEdit reports whether the result is an edited version of one of the user's files. See
+// ledger.Maker.IsEdit.
 func (s *subject) isEdit() bool {
 	return s.wasSent() && !(s.Holds(decide.MadeByJob) && s.isAsSent())
 }
 
-// isUnchangedInput asks the time if the worker does not know: an input has the time of its source, which is before the task began.
+// isUnchangedInput reports whether the result is an input that the task didn't change. If the
+// worker can't tell, the modification time decides: an input keeps the time of its source file,
+// which is earlier than the start of the task.
 func (s *subject) isUnchangedInput() bool {
 	isOld := s.ModTime.Before(s.d.inputs.At) && s.ModTime.Before(s.d.inputs.started)
 	return s.Change == tree.Unchanged || s.Change == tree.ChangeUnknown && s.isInTree && isOld
 }
 
-// mayBeEdited reports whether a difference between an unchanged input and the file here is an edit. The file may also be
-// the result of another task, which the input has to replace.
+// mayBeEdited reports whether the user may have edited the local file, given that the task returned
+// its input unchanged. A difference between the two isn't proof, because the local file could also
+// be another task's result, which the input must replace.
 func (s *subject) mayBeEdited() bool {
 	in, here := &s.d.inputs, s.Present
 
 	switch isSource := s.isSource(); {
-	case s.Change != tree.Unchanged: // it may also be an old file that the task has unpacked or renamed
+	case s.Change != tree.Unchanged: // it could also be an old file that the task unpacked or renamed
 		return isSource && here.LastChange().After(in.At)
 	case isSource && (!in.isGuessed || here.ModTime().After(s.ModTime)):
 		return true
@@ -134,14 +143,16 @@ func (s *subject) mayBeEdited() bool {
 	return here.HasTimeOfWrite() && here.ModTime().After(in.At)
 }
 
-// differs reports whether the present file has other contents, or has got another mode since the submission.
+// differs reports whether the local file's contents differ from the result, or its mode differs and
+// the file has changed since the job was submitted.
 func (s *subject) differs() bool {
 	here := s.Present
 	hasNewMode := here.Mode().IsRegular() && here.Mode() != s.Mode && here.LastChange().After(s.d.inputs.At)
 	return hasNewMode || !here.Equals(s.Arriving)
 }
 
-// isSource reports whether an input with the name of the result was read from the present file.
+// isSource reports whether the local file is the one that was uploaded as the input with the
+// result's name.
 func (s *subject) isSource() bool {
 	return slices.ContainsFunc(s.d.inputs.Sources, func(source tasks.Source) bool {
 		below := s.Name

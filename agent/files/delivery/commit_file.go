@@ -12,12 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// move gives a staged file or link its place, unless the file there must stay.
+// move moves a staged file or link to its destination, unless package decide says that the local
+// file must stay.
 func (d *outputs) move(f *arrival) error {
 	switch f.staged {
 	case "":
 		return fmt.Errorf("%s: the worker didn't send its contents", f.to.path)
-	case f.to.path: // see keepIfPresent
+	case f.to.path: // keepIfPresent found the right contents already in place
 		d.countWritten(f)
 		return nil
 	}
@@ -69,10 +70,10 @@ func (d *outputs) addNote(code note.Code, format string, a ...any) {
 	d.notes = append(d.notes, note.New(code, format, a...))
 }
 
-// change carries out a decision after which the place has the result.
+// change carries out a decision that updates the destination: Write, Append, Refresh or Save.
 func (d *outputs) change(s *subject, decision decide.Decision) error {
 	dropsFile := decision.Action == decide.Write && s.Present != nil && !s.Present.IsDir()
-	if dropsFile && !s.Present.IsCurrent() { // comparing takes a while
+	if dropsFile && !s.Present.IsCurrent() { // it changed while it was being compared
 		decision = decide.Decision{Action: decide.Save, Reason: decide.Edited}
 	}
 	s.wasEdit = s.isEdit()
@@ -95,7 +96,7 @@ func (d *outputs) change(s *subject, decision decide.Decision) error {
 	return d.write(s)
 }
 
-// fit gives a staged file the group and the ACL of its place.
+// fit gives a staged file the group and the ACL that it should have at its destination.
 func (d *outputs) fit(s *subject) error {
 	if !s.Mode.IsRegular() {
 		return nil
@@ -103,7 +104,9 @@ func (d *outputs) fit(s *subject) error {
 	return d.rights.Fit(s.staged, s.to.path, s.Present, s.Sent != nil && s.Sent.Mode != s.Mode)
 }
 
-// refresh gives the present file the mode and the time of the result. A link that was sent stays the user's.
+// refresh gives a local file that already has the right contents the result's mode and time. A
+// symbolic link is left alone, so that a link that the user uploaded isn't marked as coming from a
+// task.
 func (d *outputs) refresh(s *subject) error {
 	if s.Present.IsLink() {
 		return nil
@@ -111,7 +114,7 @@ func (d *outputs) refresh(s *subject) error {
 
 	hasOtherNames := tree.Linked(s.Present.FileInfo) || tree.Linked(s.Arriving.FileInfo)
 	if !hasOtherNames || s.Present.HasWriter() {
-		if err := d.setMetadata(s); err == nil { // otherwise it belongs to another user
+		if err := d.setMetadata(s); err == nil { // this fails if another user owns the file
 			d.notePlaced(s)
 			return nil
 		}
@@ -150,13 +153,13 @@ func (d *outputs) save(s *subject, decision decide.Decision) error {
 }
 
 func (d *outputs) write(s *subject) error {
-	if d.task.Reused && s.Mode.IsRegular() { // with its old time, make would miss the change
-		os.Chtimes(s.staged, time.Now(), time.Now()) // the rename reports a missing file
+	if d.task.Reused && s.Mode.IsRegular() { // with the result's old time, make would miss the change
+		os.Chtimes(s.staged, time.Now(), time.Now()) // if the file is missing, the rename reports it
 		s.Arriving = local.At(local.Paths{}, s.staged)
 	}
 
 	if isSymbolicLink(s.arrival) && s.Present != nil && s.Present.IsDir() {
-		os.Remove(s.to.path) // it may be empty
+		os.Remove(s.to.path) // a link may replace an empty directory
 	}
 	if err := os.Rename(s.staged, s.to.path); err != nil {
 		return err

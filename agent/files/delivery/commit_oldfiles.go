@@ -9,8 +9,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// noteOldFiles says once if a returned directory has files here that the task's directory lacked. A later step would
-// take them for results. Only the first task that returns a directory counts, because the others find its files.
+// noteOldFiles warns, once per Receiver, if a directory that the task returned already contains
+// local files that the task didn't produce. A later step could mistake them for results. Each
+// directory is checked only for the first task that returns it, because later tasks would find that
+// task's files there.
 func (d *outputs) noteOldFiles() {
 	r := d.r
 	if r.saidOldFiles || len(r.cfg.Only) > 0 {
@@ -32,9 +34,10 @@ func (d *outputs) noteOldFiles() {
 	}
 }
 
-// oldFilesIn returns the visible entries that a directory has only here.
+// oldFilesIn returns the entries of the local directory that the task didn't return, apart from
+// hidden ones.
 func (d *outputs) oldFilesIn(dir *arrival) (old tree.NameList) {
-	entries, _ := os.ReadDir(dir.to.path) // it is usually new
+	entries, _ := os.ReadDir(dir.to.path) // it usually doesn't exist yet
 	for _, e := range entries {
 		if d.byName[path.Join(dir.Name, e.Name())] == nil && !strings.HasPrefix(e.Name(), ".") {
 			old.Add(e.Name())

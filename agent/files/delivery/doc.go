@@ -1,14 +1,18 @@
-// Package delivery writes the results of tasks on this host, for all commands and for the Go API. It is not part of the
-// stable API.
+// Package delivery downloads the result files of tasks and writes them on this host, for all
+// commands and for the Go API. It is one of scagent's building blocks, and isn't meant for direct
+// use, though its exported names stay compatible.
 //
-// A result never destroys bytes that exist nowhere else, and nothing counts as delivered before it is on the disk.
+// The package gives two guarantees. A result never destroys data that exists nowhere else, and a
+// file isn't recorded as delivered until it has been synced to disk.
 //
 // A Receiver takes these steps for each task:
 //
-//  1. It finds the path of each result (place.go).
-//  2. It reads all files into temporary directories, each on the disk of its destination (stage.go).
-//  3. It asks package decide what happens to each file, and does that. The files of -out arrive one by one (commit.go).
-//     The changes of a project go to package inplace, which can finish them after a crash (project.go).
-//  4. It hands the delivery to package ledger, which syncs the files and then records them.
-//  5. It sends the agent a receipt (receipt.go).
+//  1. It works out the local path of each result (place.go).
+//  2. It stages the files: it downloads each one into a temporary directory on the same disk as its
+//     destination (stage.go).
+//  3. It asks package decide what to do with each file, and does it. -out files are moved into
+//     place one by one (commit.go). The changes to a project are applied by package inplace, which
+//     can finish them after a crash (project.go).
+//  4. It passes the delivery to package ledger, which syncs the files and then records them.
+//  5. It sends the agent a receipt, which allows the agent to delete its copies (receipt.go).
 package delivery

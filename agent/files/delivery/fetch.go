@@ -12,31 +12,36 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// FetchAgent answers the questions of a Fetch. Both client.Client and the job service implement it.
+// FetchAgent is the part of the agent's API that a Fetch uses. Both client.Client and the job
+// service implement it.
 type FetchAgent interface {
 	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error)
-	// Checkpoints returns the tasks of a job that have a checkpoint, or one such task.
+	// Checkpoints returns the tasks of job id that have a checkpoint. id may also identify a single
+	// task.
 	Checkpoints(ctx context.Context, id tasks.ID) ([]schema.TaskStatus, error)
 }
 
-// Fetch writes the files that a job has made so far, for scagent fetch and for the Go API. Call WriteResults, and after
-// its success WriteCheckpoints. An error for one task does not stop the others.
+// Fetch downloads the files that a job has produced so far, for scagent fetch and for the Go API.
+// Call WriteResults first and, if it succeeds, WriteCheckpoints. An error for one task does not
+// stop the others.
 type Fetch struct {
-	Job      tasks.ID // or one task
+	Job      tasks.ID // the ID of a job, or of a single task
 	Agent    FetchAgent
-	Results  *jobstream.Events // of Job
+	Results  *jobstream.Events // the event stream of Job
 	Receiver *Receiver
 
 	// Write writes the files of one result with Receiver, and reports their notes.
 	Write func(context.Context, *schema.StreamEvent) error
-	// Waiting is called for each new reason to wait for a lost temporary file.
+	// Waiting is called while the fetch waits for lost temporary files, once for each distinct
+	// reason.
 	Waiting func(why string)
 
 	recoveries int
 }
 
-// WriteResults writes the files of each result, and has lost temporary files made again. It calls report after each
-// event, with the error for its files. It closes Results, and returns an error if they end early.
+// WriteResults writes the files of each result. If temporary files were lost, it asks the agent to
+// make them again and waits for them. After each event, it calls report with any error from writing
+// that event's files. It closes Results, and returns an error if the stream breaks.
 func (f *Fetch) WriteResults(ctx context.Context, report func(*schema.StreamEvent, error)) error {
 	defer f.Results.Close()
 
@@ -46,7 +51,7 @@ func (f *Fetch) WriteResults(ctx context.Context, report func(*schema.StreamEven
 			return err
 		}
 
-		if f.Receiver.layout == nil { // the checkpoints of a job without results need it too
+		if f.Receiver.layout == nil { // checkpoints need the layout even if there are no results
 			job := f.Results.Stream.Submitted()
 			f.Receiver.layout = newLayout(&job)
 		}

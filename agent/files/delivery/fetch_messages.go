@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// NothingFetched returns the error of a fetch that has found no file to write. made has the files of the job.
+// NothingFetched returns the error for a fetch that found no file to write. patterns are the
+// patterns that the user asked for, and made lists the files that the job produced.
 func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tree.NameList) error {
 	open := run.Queued + run.Running
 	later := ""
@@ -29,14 +30,15 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 		return fmt.Errorf("job %s hasn't produced any files yet%s", id.Short(), later)
 	case run.Retries != nil:
 		return fmt.Errorf("job %s has no files to fetch; note: only each task's latest retry is fetched", id.Short())
-	case run.Done < run.Count: // it may have -out
+	case run.Done < run.Count: // the job may have -out, but a task didn't succeed
 		return fmt.Errorf("job %s has no files to fetch; hint: see how it ended with: scagent status %s", id.Short(), id.Short())
 	}
 	return fmt.Errorf("job %s has no files to fetch; hint: to keep a job's files, list them with -out when you submit it", id.Short())
 }
 
-// ExplainEarlierFiles returns the notes and the error of writing the files of a task, if -key has selected the earlier
-// job of that task.
+// ExplainEarlierFiles adjusts the notes and the error from writing a task's files, for the case
+// that -key matched an earlier job instead of starting a new one. It explains that the agent has
+// already removed the files, or that the job produced none.
 func ExplainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string, error) {
 	var rejected *api.Error
 	if errors.As(err, &rejected) && rejected.Code == api.CodeUnknownBlob {

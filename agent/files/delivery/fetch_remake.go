@@ -13,17 +13,18 @@ import (
 )
 
 const (
-	// maxRecoveries is how often one fetch waits for lost files.
+	// maxRecoveries limits how many times one fetch waits for lost files to be made again.
 	maxRecoveries = 10
 	// maxRemakeBlobs is how many hashes fit into one request.
 	maxRemakeBlobs = 100_000
 )
 
-// remakePauses separate the questions about files that are being made again.
+// remakePauses are the delays between polls while lost files are being made again.
 var remakePauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 2 * time.Second}
 
-// recoverTemp handles the error of writing the files of a task. If a temporary file was missing, it waits until all those
-// that the fetch still needs are available, and returns nil. Results then returns the task once more.
+// recoverTemp handles failure, the error from writing the files of t. If a temporary file was lost
+// or unreachable, it waits until all the temporary files that the fetch still needs are available,
+// and returns nil. Results will then yield the task again. Any other failure is returned unchanged.
 func (f *Fetch) recoverTemp(ctx context.Context, t *schema.TaskStatus, failure error) error {
 	if !missesTemp(failure) || f.recoveries >= maxRecoveries {
 		return failure
@@ -53,8 +54,9 @@ func missesTemp(err error) bool {
 	return rejected.Code == schema.CodeTempLost || rejected.Code == schema.CodeTempUnreachable
 }
 
-// neededBlobs returns the selected temporary files of t, and of the tasks that the fetch has not reached. One round then
-// makes all that are lost.
+// neededBlobs returns the hashes of the selected temporary files of t and of the tasks that the
+// fetch hasn't reached yet. Asking for them together lets a single retry round remake all the lost
+// ones.
 func (f *Fetch) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs []string, _ error) {
 	rest := f.Results.Rest()
 	defer rest.Close()
@@ -78,7 +80,8 @@ func (f *Fetch) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs []
 	return blobs, nil
 }
 
-// await returns when the newest results of the job name available versions of some files.
+// await asks the agent to remake any of the given files that are lost, and polls until the job's
+// newest results refer to available versions of them.
 func (f *Fetch) await(ctx context.Context, blobs []string) error {
 	said := map[string]bool{}
 	awaited := 0

@@ -16,22 +16,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// outputs is the delivery of the files of -out, for one task without a project. It is the site of its stage.
+// outputs delivers the -out files of one task that has no project. It implements site.
 type outputs struct {
 	*stage
 	plan Plan
 
-	naming   tasks.Origin // has the patterns that decide the names of a failed task's files
-	patterns []string     // of which a name must match one; none: they are not known
+	naming   tasks.Origin // its patterns decide which files of a failed task get a suffix
+	patterns []string     // each file must match one of these; empty if they are unknown
 	inputs   sentInputs
 	paths    *pathFinder
 
-	committed bool // the transfer is complete
+	committed bool // commit has run, so the download was complete
 	done      ledger.Delivery
 	rights    local.Rights
 	placed    local.Placed
 	decided   note.Decided
-	partial   string // the last path that got the suffix of a failed task
+	partial   string // the last path that was given tree.FailedSuffix
 }
 
 func newOutputs(r *Receiver, t *api.TaskStatus, p Plan) *outputs {
@@ -99,7 +99,7 @@ func (d *outputs) record(isComplete bool) {
 	d.r.ledger.Record(d.done)
 }
 
-// bin returns the bin that all tasks of the receiver share.
+// bin returns the place where replaced files are saved. All tasks of the Receiver share it.
 func (d *outputs) bin() *saved.Bin {
 	if d.r.bin == nil {
 		d.r.bin = saved.NewBin(d.r.cfg.Dir, d.inputs.At)
@@ -118,20 +118,21 @@ func (d *outputs) admit(f *arrival) error {
 		return fmt.Errorf("%.200q: worker %s sent this file, but it matches none of the job's outputs", f.Name, d.task.Worker)
 	}
 
-	if f.Mode.IsDir() && f.Mode&0o200 == 0 { // an earlier run may have delivered it so
+	if f.Mode.IsDir() && f.Mode&0o200 == 0 { // an earlier delivery may have left it read-only
 		d.paths.unlock(f.to)
 	}
 	return nil
 }
 
-// isValue reports whether f is the value of a call, and no file for the user.
+// isValue reports whether f holds the return value of a function call, rather than an output file.
 func (d *outputs) isValue(f *arrival) bool {
 	return d.task.Kind.HasCallee() && f.Name == opaque.ResultName
 }
 
-// wasAskedFor reports whether a pattern of the job selects a name.
+// wasAskedFor reports whether one of the job's output patterns selects name. It returns true if the
+// patterns are unknown.
 func (d *outputs) wasAskedFor(name string) bool {
-	asText := string([]rune(name)) // as in the patterns from agents up to release 5, which replace bytes that are not UTF-8
+	asText := string([]rune(name)) // agents up to release 5 replace invalid UTF-8 in patterns like this
 	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
 	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
 }

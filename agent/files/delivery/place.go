@@ -12,44 +12,53 @@ import (
 // Plan says where the files of one task belong.
 type Plan struct {
 	Places []Place
-	// Sub is the directory for files without a place: absolute, or relative to the output directory.
+	// Sub is the directory for the files that Places doesn't cover. It is absolute, or relative to
+	// the output directory.
 	Sub string
-	// ValueFile is the path for the value of a call that has travelled as a file. Empty: it is not written.
+	// ValueFile is where to write the return value of a function call, if the worker sent it as a
+	// file. If ValueFile is empty, the value isn't written.
 	ValueFile string
 
-	// Outputs and Always are the patterns of -out and -out-always, and Sent has the sources of the inputs. The default of
-	// each is what the result says.
+	// Outputs and Always are the -out and -out-always patterns, and Sent says where the inputs were
+	// read from. Each defaults to the value recorded in the task's result.
 	Outputs, Always []string
 	Sent            *tasks.Sent
 
-	// Own says that this user has submitted the job. Files from a trusted worker then follow all links of the user.
+	// Own says that this user submitted the job. If the worker is also trusted, files may then be
+	// written through any of the user's symbolic links.
 	Own bool
-	// Confined says that other files follow no link out of the output directory, even if a pattern names it.
+	// Confined forbids writing through a symbolic link that leads out of the output directory, even
+	// if a pattern names the link. It doesn't apply if Own is set and the worker is trusted.
 	Confined bool
 
-	// JoblogRow is for a task whose project has a Joblog, see inplace.DeliveredRows.
+	// JoblogRow is the task's row for the job log, if its project has a Joblog. See
+	// inplace.DeliveredRows.
 	JoblogRow string
 
 	isAlways bool // the task has failed, and all its changes are wanted
-	isTemp   bool // the files are those of -out-temp
+	isTemp   bool // the files are -out-temp files
 }
 
-// Place is the path of a result in the work directory, and its path here.
+// Place maps a result's path in the task's work directory (Name) to a path on this host (Here).
 type Place struct{ Name, Here string }
 
-// The rule for a symbolic link on the way to a result:
+// These rules apply if the path to a result passes through a symbolic link:
 //
-//   - A link that a task has returned (place_links.go) gives way to a later directory of that name. If the user asks for
-//     a result below such a link, it leads neither out of the output directory nor to a file that exists.
-//   - A link that the user has made is followed.
-//   - For a worker with only a token, and for the job of another owner, a link in the part of the path that the worker
-//     chose must lead to a directory below the part that was named.
+//   - A link that came from a task, called a returned link (place_links.go), is replaced if a later
+//     task returns a directory of that name. If the user asks for a result below a returned link,
+//     the link is followed, but it must not lead out of the output directory or to an existing
+//     file.
+//   - A link that the user made is followed.
+//   - Links are restricted if the worker has only a worker token, or if the job belongs to someone
+//     else. A link in the part of the path that the worker chose must then point to a directory
+//     below the part that the job named.
 
-// destination is the path of a result here.
+// destination is the local path of a result, with the counts needed to apply the rules for symbolic
+// links.
 type destination struct {
 	path     string
-	returned int // number of elements at the end of path that the task has returned: a match and what is below it
-	confined int // number of elements at the end of path that must stay below the others
+	returned int // how many trailing path elements came from the task: a pattern's match and below
+	confined int // how many trailing path elements must not lead out of the directory above them
 }
 
 // parent returns the directory that contains d.
@@ -57,7 +66,8 @@ func (d destination) parent() destination {
 	return destination{filepath.Dir(d.path), max(d.returned-1, 0), max(d.confined-1, 0)}
 }
 
-// destinationOf returns the path for the result called name. isPartial says that it has the suffix of a failed task.
+// destinationOf returns the local path for the result called name. isPartial reports that the path
+// was given tree.FailedSuffix, because the task didn't succeed.
 func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPartial bool) {
 	below := tree.ArrivalName(name, d.task.State, &d.naming)
 	isPartial = below != name
@@ -81,7 +91,7 @@ func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPart
 	return to, isPartial
 }
 
-// subDir returns the directory for the files without a place.
+// subDir returns the directory for the files that Plan.Places doesn't cover.
 func (d *outputs) subDir() string {
 	if filepath.IsAbs(d.plan.Sub) {
 		return d.plan.Sub
@@ -89,7 +99,8 @@ func (d *outputs) subDir() string {
 	return filepath.Join(d.r.cfg.Dir, d.plan.Sub)
 }
 
-// destination returns ledger.Delivery.Destination: the absolute path of each pattern of the task.
+// destination returns the value for ledger.Delivery.Destination: the absolute local path of each of
+// the task's output patterns, separated by NUL bytes.
 func (d *outputs) destination() string {
 	patterns := d.task.Origin.Unescaped().Outputs
 	if len(patterns) == 0 {
@@ -107,19 +118,20 @@ func (d *outputs) destination() string {
 	return strings.Join(paths, "\x00")
 }
 
-// absolute returns the same path whatever link has led the shell to the current directory.
+// absolute makes a path absolute. It resolves symbolic links in the current directory's path, so
+// the result doesn't depend on how the shell got there.
 func (r *Receiver) absolute(at string) string {
 	if filepath.IsAbs(at) {
 		return filepath.Clean(at)
 	}
 
 	if r.currentDir == "" {
-		r.currentDir, _ = tree.RealPath(".") // without it, no relative path can be written
+		r.currentDir, _ = tree.RealPath(".") // if this fails, so does writing to a relative path
 	}
 	return filepath.Join(r.currentDir, at)
 }
 
-// placeOf returns the place of a result, or else that of the nearest directory above it.
+// placeOf returns the entry of Plan.Places for name, or else for the nearest directory above it.
 func (d *outputs) placeOf(name string) (nearest Place, found bool) {
 	for _, p := range d.plan.Places {
 		covers := name == p.Name || strings.HasPrefix(name, p.Name+"/")
@@ -131,7 +143,8 @@ func (d *outputs) placeOf(name string) (nearest Place, found bool) {
 	return nearest, found
 }
 
-// confinedElements returns destination.confined for the result called name. below is its path in its place.
+// confinedElements computes destination.confined for the result called name. below is the result's
+// path relative to its Place, or to Plan.Sub if it has none.
 func (d *outputs) confinedElements(name, below string) int {
 	switch {
 	case d.plan.Own && d.task.TrustedWorker:
@@ -149,7 +162,8 @@ func countElements(name string) int {
 	return strings.Count(name, "/") + 1
 }
 
-// chosenElements returns the number of elements of name after the longest beginning that a pattern spells out.
+// chosenElements returns how many trailing path elements of name the worker was free to choose.
+// These are the elements after the longest prefix that one of the patterns spells out literally.
 func chosenElements(name string, patterns []string) int {
 	elements := strings.Split(name, "/")
 	named := 0

@@ -14,23 +14,24 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// pathFinder finds and makes the directories for one task's results, by the rule in place.go.
+// pathFinder finds and creates the directories for one task's results. It enforces the rules for
+// symbolic links that are described in place.go.
 type pathFinder struct {
-	top string // the output directory, which may be any link
+	top string // the output directory, which may itself be a link to anywhere
 
-	known    map[destination]directory // only those that exist
-	made     map[string]bool           // by path
-	unlocked map[string]fs.FileMode    // the earlier modes of directories that were read-only
+	known    map[destination]directory // a cache of the directories found to exist
+	made     map[string]bool           // the paths of the directories that make has created
+	unlocked map[string]fs.FileMode    // the original modes of directories that unlock made writable
 	notes    []note.Note
 }
 
-// directory is an existing directory. Its paths have no links.
+// directory describes an existing directory. Symbolic links are resolved in real, named and linked.
 type directory struct {
 	real   string
-	named  string   // the directory at or above it that confined elements must not leave
-	linked []string // the directories on the way that the user has linked into the results
+	named  string   // the directory, at or above real, that confined path elements must stay in
+	linked []string // targets of the user's links inside the results that the path passes through
 
-	returnedLink string // a returned link on the way, as the user names it; empty: there is none
+	returnedLink string // the path of a link from a task that the path passes through, or ""
 	isAncestor   bool   // the wanted directory does not exist, and this is the nearest one above it
 }
 
@@ -43,7 +44,8 @@ func newPathFinder(top string) *pathFinder {
 	}
 }
 
-// find returns the directory at a destination, or else the nearest one above it. It makes only the output directory.
+// find returns the directory at a destination or, if that doesn't exist, its nearest existing
+// ancestor. The only directory that it creates is the output directory.
 func (p *pathFinder) find(at destination) (dir directory, err error) {
 	if dir, isKnown := p.known[at]; isKnown {
 		return dir, nil
@@ -65,13 +67,14 @@ func (p *pathFinder) find(at destination) (dir directory, err error) {
 	return dir, nil
 }
 
-// resolveDetours returns the real path of a directory such as link/../out, which is not where its cleaned name says.
+// resolveDetours returns the real path of a directory such as link/../out, where cleaning the path
+// as text would give the wrong location. Other paths are returned unchanged.
 func resolveDetours(dir string) string {
 	if tree.WithoutDetours(dir) == dir {
 		return dir
 	}
 
-	top, _ := openTop(dir) // the first file reports an error
+	top, _ := openTop(dir) // an error is reported when the first file is written
 	return cmp.Or(top.real, dir)
 }
 
@@ -84,7 +87,7 @@ func openTop(dir string) (directory, error) {
 	return directory{real: real, named: real}, err
 }
 
-// findInParent takes the last step of find.
+// findInParent finds the parent of at, and then resolves the last path element within it.
 func (p *pathFinder) findInParent(at destination) (directory, error) {
 	dir, err := p.find(at.parent())
 	if err != nil || dir.isAncestor {
@@ -108,7 +111,8 @@ func (p *pathFinder) findInParent(at destination) (directory, error) {
 	return dir, nil
 }
 
-// followReturned returns the target of a returned link in dir, below which the user has asked for a result.
+// followReturned follows a link in dir that came from a task, because the user asked for a result
+// below it. The target must be inside the output directory, or inside one of dir.linked.
 func (p *pathFinder) followReturned(dir directory, link destination) (directory, error) {
 	top, err := p.find(destination{path: p.top})
 	if err != nil {
@@ -134,11 +138,13 @@ func returnedLinkError(link, problem string) error {
 		link, problem, tasks.QuoteWord(link))
 }
 
-// ErrLinkNotFollowed is the error for a link of the user that a result may not pass.
+// ErrLinkNotFollowed is returned if a result would have to be written through one of the user's
+// symbolic links, and isn't allowed to follow that link.
 var ErrLinkNotFollowed = errors.New("this symbolic link points outside the output directory; note: such links are followed only for your own jobs on " +
 	"trusted workers; hint: use another output directory")
 
-// follow returns the target of the user's link in dir.
+// follow returns the directory that a link in dir points to. It fails with ErrLinkNotFollowed if
+// the link is confined and leads out of dir.named.
 func (p *pathFinder) follow(dir directory, link destination) (directory, error) {
 	if st, err := os.Stat(link.path); err != nil || !st.IsDir() {
 		return dir, fmt.Errorf("%s: not a directory or a link to one; hint: move it out of the way", link.path)
@@ -182,8 +188,8 @@ func (p *pathFinder) make(at destination) (directory, error) {
 	return p.find(at)
 }
 
-// modeOf returns the mode that a directory had before unlock. isDir is false if the destination is anything else, even
-// a link to a directory.
+// modeOf returns the mode that a directory had before unlock changed it. isDir is false if the
+// destination is missing or isn't a directory, which includes a link to a directory.
 func (p *pathFinder) modeOf(at destination) (mode fs.FileMode, isDir bool) {
 	if dir, err := p.find(at); err != nil || dir.isAncestor {
 		return 0, false
@@ -201,6 +207,6 @@ func (p *pathFinder) unlock(at destination) {
 	const usable = 0o700
 	if mode, isDir := p.modeOf(at); isDir && mode&usable != usable {
 		p.unlocked[at.path] = mode
-		os.Chmod(at.path, mode|usable) // after an error, the files report it
+		os.Chmod(at.path, mode|usable) // if this fails, writing the files reports the error
 	}
 }

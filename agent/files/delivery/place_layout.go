@@ -12,13 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// FollowedPlace is the key of tasks.Origin.Places for the -out-dir of a followed submit. No file has this name.
+// FollowedPlace is the key in tasks.Origin.Places that holds the -out-dir of a job submitted in the
+// foreground. It can't collide with a file name.
 const FollowedPlace = "/followed"
 
-// layout gives the tasks of a stored job their directories.
+// layout decides which subdirectory receives the files of each task of a stored job.
 type layout struct {
 	labels  *label.Workers
-	several bool // the files of each task get a directory
+	several bool // the job is for several workers, so each gets its own directory
 }
 
 func newLayout(s *api.Submitted) *layout {
@@ -34,7 +35,10 @@ func (l *layout) directory(e *api.StreamEvent) string {
 	return l.labels.Directory(e)
 }
 
-// allow returns the path here for one that the submitter has chosen. That of another host stays below the output directory.
+// allow checks a path that the job's submitter chose, and returns the path to use on this host. If
+// the job was submitted on another host, the path must stay inside the output directory. A path
+// that doesn't is made relative if the user chose the output directory or uses the Go API, and is
+// an error otherwise.
 func (r *Receiver) allow(at string) (string, error) {
 	switch {
 	case r.cfg.Job.IsFromHere, filepath.IsLocal(at):
@@ -43,16 +47,16 @@ func (r *Receiver) allow(at string) (string, error) {
 		return "", fmt.Errorf("a result belongs in %s on the host that submitted the job; hint: fetch it on that host, or use -out-dir", printable.Text(at))
 	}
 
-	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..
+	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // drops any leading ..
 	return at[1:], nil
 }
 
-// planOf returns the plan for the places that a result names.
+// planOf builds the Plan for a result from the paths recorded in its tasks.Origin.Places.
 func (r *Receiver) planOf(e *api.StreamEvent) (Plan, error) {
 	t := e.Result
-	origin := t.Origin.Unescaped() // an older agent sends none
+	origin := t.Origin.Unescaped() // older agents don't send an Origin
 	var places []Place
-	sub := "" // for files without a place
+	sub := "" // becomes Plan.Sub
 	for name, at := range origin.Places {
 		if name == FollowedPlace && r.cfg.Purpose.UsesFollowedPlace(r.cfg.DirIsChosen) {
 			name = ""

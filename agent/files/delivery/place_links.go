@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// returnedMark is the fraction of a second in the time of each symbolic link that a task has returned. A link has no
-// other place for a mark, and this one stays when the directory is moved, or used from another host.
+// returnedMark identifies the symbolic links that came from a task: it is the fractional second of
+// their modification time. A link has nowhere else to store a mark, and this one survives when the
+// directory is moved, or used from another host.
 const returnedMark = 44_201_700 * time.Nanosecond
 
 // isReturnedLink reports whether a file is a symbolic link that a task has returned.
@@ -20,8 +21,8 @@ func isReturnedLink(st fs.FileInfo) bool {
 	return st.Mode().Type() == fs.ModeSymlink && time.Duration(st.ModTime().Nanosecond()) == returnedMark
 }
 
-// markReturned marks a link whose time is made, and reports whether the file system has stored the mark. Only tests
-// replace it.
+// markReturned sets a link's time to made, with returnedMark as the fractional second, and reports
+// whether the file system stored the mark. Only tests replace it.
 var markReturned = func(link string, made time.Time) bool {
 	if made.IsZero() {
 		made = time.Now()
@@ -32,7 +33,8 @@ var markReturned = func(link string, made time.Time) bool {
 	return err == nil && isReturnedLink(st)
 }
 
-// moveLink makes a symbolic link at its destination, unless it would lead away from the results.
+// moveLink creates a symbolic link at its destination. It fails if the link would point outside the
+// results.
 func (d *outputs) moveLink(f *arrival) error {
 	dir, err := d.paths.make(f.to.parent())
 	if err != nil {
@@ -45,7 +47,8 @@ func (d *outputs) moveLink(f *arrival) error {
 		return err
 	}
 
-	// Without the mark, a later run would follow the link, and all links behind it.
+	// A later delivery would take an unmarked link for the user's own and follow it, along with any
+	// links behind it. So check where it finally leads.
 	reaches := filepath.Join(dir.real, target)
 	if !isMarked {
 		reaches = resolveDirectory(reaches)
@@ -57,11 +60,12 @@ func (d *outputs) moveLink(f *arrival) error {
 			f.to.path, f.Target)
 	}
 
-	defer clear(d.paths.known) // the link may replace one on the way to them
+	defer clear(d.paths.known) // the link may replace one on the path to a cached directory
 	return d.move(f)
 }
 
-// resolveDirectory returns a path without the links on its way, unless it is a file. Its last elements need not exist.
+// resolveDirectory resolves the symbolic links in a path whose last elements need not exist. The
+// path of an existing file that isn't a directory is returned unchanged.
 func resolveDirectory(name string) string {
 	if st, err := os.Stat(name); err == nil && !st.IsDir() {
 		return name
@@ -74,7 +78,7 @@ func resolveDirectory(name string) string {
 	return filepath.Join(resolveDirectory(filepath.Dir(name)), filepath.Base(name))
 }
 
-// linkBounds returns the real paths at or below which the target of a link in dir may be.
+// linkBounds returns the real paths that a link in dir is allowed to point to or into.
 func (d *outputs) linkBounds(dir directory) (bounds []string) {
 	add := func(dir, name string) {
 		if resolved, err := tree.RealPath(dir); err == nil {

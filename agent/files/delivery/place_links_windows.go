@@ -4,5 +4,5 @@ import (
 	"time"
 )
 
-// setLinkTime does nothing, so returned links have no mark on Windows.
+// setLinkTime does nothing on Windows, so links that came from a task aren't marked there.
 func setLinkTime(string, time.Time) {}

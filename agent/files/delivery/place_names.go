@@ -16,21 +16,22 @@ import (
 // localSystem is the system whose rules apply to the names of results. Only tests change it.
 var localSystem = runtime.GOOS
 
-// localNames gives each result a path of its own on a system that allows fewer names than the worker's, or that
-// ignores case. Paths are slash-separated. On other systems it changes and stores nothing. The zero value is ready.
+// localNames gives each result a distinct, valid path on a system that ignores case, or forbids
+// some names that the worker allows. On other systems it leaves paths unchanged and stores nothing.
+// Paths are slash-separated. The zero value is ready to use.
 type localNames struct {
-	given  map[string]string    // the local path, by the wanted one
-	owners map[string]nameOwner // by the folded local path
-	notes  []note.Note          // on the names that have changed since takeNotes
+	given  map[string]string    // maps each wanted path to its local path
+	owners map[string]nameOwner // keyed by fold of the local path
+	notes  []note.Note          // about the names changed since the last takeNotes
 }
 
-// nameOwner is the result that has a local path.
+// nameOwner identifies the result that was assigned a local path.
 type nameOwner struct {
 	wanted string
 	isDir  bool
 }
 
-// fold returns the same text for all spellings of a path that are one file.
+// fold normalizes a path so that all spellings that refer to the same file compare equal.
 func fold(name string) string {
 	if localSystem == "darwin" { // its file systems also ignore how an accent is encoded
 		name = norm.NFC.String(name)
@@ -38,8 +39,8 @@ func fold(name string) string {
 	return strings.ToUpper(name)
 }
 
-// local returns the path for a result that wants a clean path. Directories whose names collide become one, because
-// that loses no file.
+// local returns the path to use for a result whose intended path is wanted, which must be clean.
+// Colliding files are numbered. Colliding directories are merged, because that loses no file.
 func (n *localNames) local(wanted string, isDir bool) string {
 	dir, element := path.Split(wanted)
 	isNameless := element == "" || element == "." || element == ".."
@@ -83,13 +84,15 @@ func (n *localNames) local(wanted string, isDir bool) string {
 	return local
 }
 
-// numbered returns a name with a number before its extension. The user has no file with such a name.
+// numbered inserts a number before a name's extension, as in a.scagent-2.txt. The user's own files
+// don't have such names.
 func numbered(name string, number int) string {
 	extension := path.Ext(name)
 	return fmt.Sprintf("%s.scagent-%d%s", strings.TrimSuffix(name, extension), number, extension)
 }
 
-// inDir returns the path of this system for a result. dir is a path of this system, and name is relative to it.
+// inDir returns the local path for the result called name in dir. name is slash-separated and
+// relative, while dir and the returned path use this system's format.
 func (n *localNames) inDir(dir, name string, isDir bool) string {
 	if name == "" && !filename.IgnoresCase(localSystem) {
 		return dir

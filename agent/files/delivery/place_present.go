@@ -14,16 +14,18 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// PresentFile is an output that lies in its place here.
+// PresentFile is a task's output that already exists at its destination on this host.
 type PresentFile struct {
 	Path string
 	tasks.Content
 }
 
-// FindPresent returns those single files of a result that are where its command has written them, with their contents.
+// FindPresent returns the outputs of a result that are still where they were downloaded to, with
+// unchanged contents. It considers only regular files that are stored as separate blobs, and not
+// the files in a tree.
 func FindPresent(job *api.Submitted, e *api.StreamEvent, sumOf SumOfFile) (found []PresentFile) {
 	r := New(Config{Purpose: decide.Attaching, Dir: ".", Job: Job{Submitted: job, IsFromHere: true}})
-	plan, _ := r.planOf(e) // all places of this host are allowed
+	plan, _ := r.planOf(e) // with IsFromHere, every path is allowed
 	d := newOutputs(r, e.Result, plan)
 
 	for _, out := range e.Result.Outputs {
@@ -44,7 +46,7 @@ func FindPresent(job *api.Submitted, e *api.StreamEvent, sumOf SumOfFile) (found
 	return found
 }
 
-// Upload gives the agent the content, unless it has that.
+// Upload sends the file's content to the agent, unless the agent already has it.
 func (f PresentFile) Upload(ctx context.Context, c *client.Client) error {
 	if _, err := c.PutBlobAgain(ctx, f.Blob); err == nil {
 		return nil

@@ -17,10 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// OtherPlaceError says that the changes of a job are not applied here.
+// OtherPlaceError says that a job's changes weren't applied, because its project is in another
+// directory or belongs to another user.
 type OtherPlaceError struct {
-	Path  string // of the project
-	Owner string // empty: this user
+	Path  string // the project's directory
+	Owner string // the job's owner, or empty if that is this user
 	Job   tasks.ID
 
 	Always bool // the changes of failed tasks are wanted too
@@ -39,7 +40,8 @@ func (e *OtherPlaceError) Error() string {
 	return fmt.Sprintf("the job's changes belong to %s download its new and changed files with: %s -out-dir DIR %s", where, fetch, e.Job.Short())
 }
 
-// deliverChanges applies the changes of a task with a project. It receives all of them before it applies any.
+// deliverChanges applies a task's changes to its project. It downloads all of them before it
+// applies any.
 func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan) (notes []note.Note, err error) {
 	to, isCopy, err := r.directoryFor(t, p)
 	if err != nil {
@@ -53,7 +55,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 	}
 	defer func() { t.Outputs = append(t.Outputs, value...) }()
 
-	if !isCopy { // the agent may no longer have the files of a pending delivery
+	if !isCopy { // finish interrupted deliveries first: the agent may no longer have their files
 		if notes, err = inplace.Finish(ctx, to.Top()); err != nil {
 			return notes, err
 		}
@@ -62,7 +64,7 @@ func (r *Receiver) deliverChanges(ctx context.Context, t *api.TaskStatus, p Plan
 		r.tally.Earlier++
 		return notes, err
 	}
-	if !slices.ContainsFunc(t.Outputs, isTree) { // the worker has failed while it collected them
+	if !slices.ContainsFunc(t.Outputs, isTree) { // the worker failed while collecting the changes
 		return notes, nil
 	}
 
@@ -97,7 +99,8 @@ func isValue(out api.OutputStatus) bool { return out.Name == opaque.ResultName }
 
 func hasOnlyValue(t *api.TaskStatus) bool { return len(t.Outputs) == 1 && isValue(t.Outputs[0]) }
 
-// deliverValue takes the value of a call from the outputs of t, and writes it to Plan.ValueFile.
+// deliverValue removes the return value of a function call from t.Outputs, and writes it to
+// Plan.ValueFile if that is set. It returns the removed output.
 func (r *Receiver) deliverValue(ctx context.Context, t *api.TaskStatus, p Plan) (taken []api.OutputStatus, err error) {
 	i := slices.IndexFunc(t.Outputs, isValue)
 	if i < 0 {
@@ -109,13 +112,14 @@ func (r *Receiver) deliverValue(ctx context.Context, t *api.TaskStatus, p Plan) 
 	t.Outputs = slices.Delete(t.Outputs, i, i+1)
 
 	if p.ValueFile != "" {
-		call.State = tasks.StateDone // the file gets no suffix
+		call.State = tasks.StateDone // so that the file doesn't get tree.FailedSuffix
 		_, err = r.deliverOutputs(ctx, &call, p)
 	}
 	return call.Outputs, err
 }
 
-// directoryFor returns the directory that gets the changes of a task. isCopy says that the user has asked only for its files.
+// directoryFor returns the directory that receives a task's changes. isCopy reports that the user
+// asked only for a copy of the new and changed files, so nothing is removed.
 func (r *Receiver) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Directory, isCopy bool, _ error) {
 	sent := t.Origin.Project
 	dir := p.Sub
@@ -136,20 +140,22 @@ func (r *Receiver) directoryFor(t *api.TaskStatus, p Plan) (_ *inplace.Directory
 		return nil, false, &OtherPlaceError{Path: sent.Path, Job: r.shownID(t), Always: r.cfg.Always}
 	}
 
-	// The job may name a directory that no command would have sent.
+	// Don't trust the path in the job: it could be a directory that scagent refuses to use as a
+	// project.
 	if _, err := projectdir.Locate(sent.Path, ""); err != nil {
 		return nil, false, err
 	}
 	return r.openState(sent), isCopy, nil
 }
 
-// projectState is a project as it was sent at one time.
+// projectState is one uploaded version of a project, with the Directory that applies changes to it.
 type projectState struct {
 	sent *tasks.Project
 	dir  *inplace.Directory
 }
 
-// maxProjectStates bounds the memory of an executor, which sends its project again and again. An older state is opened anew.
+// maxProjectStates limits how many project versions a Receiver keeps open. It bounds the memory of
+// an executor, which uploads its project again and again. An older version is reopened if needed.
 const maxProjectStates = 16
 
 func (r *Receiver) openState(sent *tasks.Project) *inplace.Directory {
@@ -179,7 +185,8 @@ func (r *Receiver) openAside(dir string, sent *tasks.Project) *inplace.Directory
 	return r.asides[dir]
 }
 
-// noteChangedMeanwhile names the files that look newer than the results for the last state of a project.
+// noteChangedMeanwhile returns a warning about local files that changed while the job was running,
+// and so look newer than its results. It checks only the last project version that was opened.
 func (r *Receiver) noteChangedMeanwhile() []note.Note {
 	if len(r.states) == 0 {
 		return nil

@@ -20,7 +20,8 @@ import (
 
 func isKeptChanges(out api.OutputStatus) bool { return out.Name == project.KeptChanges }
 
-// keptChangesOf returns nil if a task has none. An agent up to release 7 lists them among the outputs.
+// keptChangesOf returns the output in which a failed task's changes to its project are stored, or
+// nil if there is none. Agents up to release 7 list it among the ordinary outputs.
 func keptChangesOf(t *api.TaskStatus) *api.OutputStatus {
 	if i := slices.IndexFunc(t.Outputs, isKeptChanges); i >= 0 && hasProject(t) {
 		kept := t.Outputs[i]
@@ -29,7 +30,8 @@ func keptChangesOf(t *api.TaskStatus) *api.OutputStatus {
 	return t.KeptChanges
 }
 
-// selectChanges leaves a failed task the outputs that are to be delivered, and reports whether these are all its changes.
+// selectChanges reduces the outputs of a failed project task to the ones that should be delivered.
+// It reports whether those are all of the task's changes, as with -always.
 func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlways bool) {
 	if !hasProject(t) || t.State == tasks.StateDone {
 		return false
@@ -40,7 +42,7 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlwa
 	t.KeptChanges = nil
 
 	switch {
-	case kept == nil && t.Reason == tasks.Failed: // its program has succeeded, so the worker has collected its changes
+	case kept == nil && t.Reason == tasks.Failed: // the program itself succeeded, so the worker collected its changes
 		return r.cfg.Always && r.cfg.Purpose == decide.Fetching
 	case kept == nil:
 		return t.Origin.Always && t.Reason == tasks.Exit
@@ -56,7 +58,8 @@ func (r *Receiver) selectChanges(ctx context.Context, t *api.TaskStatus) (isAlwa
 	return true
 }
 
-// noteKeptChanges prepares the one note of a job on the changes of its failed tasks.
+// noteKeptChanges prepares a note that the changes of a failed task weren't applied. There is only
+// one such note per job, and takeKeptNote returns it.
 func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept *api.OutputStatus) {
 	if r.keptNote != nil {
 		return
@@ -99,8 +102,10 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 	r.keptNote = &note.Note{Code: note.KeptChanges, Text: text}
 }
 
-// listChanges returns the names in kept changes, as far as it can read them. It omits hidden files and caches.
-// dropped is the worker's note about the files that exceeded the limit, if there is one.
+// listChanges returns the names of the files in kept, the stored changes of a failed task, as far
+// as it can read them. It omits hidden files and caches. isPartial reports that some changes
+// weren't stored. dropped is the worker's note about the files that exceeded the limit, if there is
+// one.
 func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool, dropped string) {
 	content, err := r.openContent(ctx, task, kept)
 	if err != nil {
@@ -141,7 +146,8 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 	return names, isPartial, dropped
 }
 
-// isByproduct reports whether a file of a project is hidden, or lies in a cache. caches remembers the directories that are known.
+// isByproduct reports whether a project file is hidden, or is inside a directory with a
+// CACHEDIR.TAG. caches remembers the answer for each directory.
 func isByproduct(top, name string, caches map[string]bool) bool {
 	if strings.Contains("/"+name, "/.") {
 		return true
@@ -169,7 +175,8 @@ func (r *Receiver) takeKeptNote() []note.Note {
 	return []note.Note{taken}
 }
 
-// refusePart is called for the changes of a failed task that must not be applied in place. Only fetch fails for that.
+// refusePart explains why the changes of a failed task, which may be incomplete, weren't applied to
+// the project. The explanation is an error for scagent fetch, and a note otherwise.
 func (r *Receiver) refusePart(t *api.TaskStatus) ([]note.Note, error) {
 	why := "only some of them were kept"
 	switch t.Reason {

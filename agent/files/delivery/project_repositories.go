@@ -13,8 +13,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// screenRepositories drops all from the arriving repositories that is not data, see package gitdir. It does not rely on the
-// worker for that. The entry of a .git itself stays only if that cannot arrive, and package inplace then reports it.
+// screenRepositories drops everything except repository data, as defined by package gitdir, from
+// the .git directories that a task returned. It doesn't trust the worker to have done so. The entry
+// for a .git itself is kept only if that repository can't be delivered, so that package inplace
+// reports it.
 func (p *projectSite) screenRepositories(s *stage) error {
 	s.formers = slices.DeleteFunc(s.formers, func(f *tree.Former) bool { return !p.admitsFormer(f) })
 
@@ -33,7 +35,8 @@ func (p *projectSite) screenRepositories(s *stage) error {
 	return nil
 }
 
-// admitsFormer lets a task remove a whole repository, or references. Objects stay, because reflogs here may need them.
+// admitsFormer filters a task's removals inside git repositories. A task may remove a whole
+// repository or references, but not objects, because local reflogs may need them.
 func (p *projectSite) admitsFormer(f *tree.Former) bool {
 	repository, below := gitdir.Split(f.Name)
 	switch {
@@ -51,7 +54,7 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 
 	for _, f := range files {
 		_, below := gitdir.Split(f.Name)
-		isOfOlderWorker := len(files) == 1 && f.Mode.IsDir() // which returns no entries
+		isOfOlderWorker := len(files) == 1 && f.Mode.IsDir() // older workers return a .git without its contents
 		f.isWanted = below == "" && (isOwn || isOfOlderWorker)
 
 		if (f.Mode.IsDir() || f.Mode.IsRegular()) && gitdir.KindOf(below, f.Mode.IsDir()) != gitdir.Other {
@@ -59,7 +62,8 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 		}
 	}
 
-	// An older keeper that took over has forgotten which repositories may return.
+	// OwnRepositories is empty if an older keeper took over the job and lost the list of which
+	// repositories may be returned. Add the .git entry so that the skipped repository is reported.
 	if len(p.origin.Project.OwnRepositories) == 0 && len(data) > 0 {
 		s.add(tree.Entry{Name: repository, Mode: fs.ModeDir})
 	}
@@ -81,7 +85,9 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 	return nil
 }
 
-// fitsPlace reports whether some data are a whole repository for a free place, or fit the one that is there.
+// fitsPlace reports whether the returned repository data can be applied. If there is no local
+// repository, data must be a complete one. Otherwise the local repository must accept changes, and
+// neither side may use reftable.
 func (p *projectSite) fitsPlace(repository string, data map[string]*arrival) bool {
 	here, err := os.Lstat(filepath.Join(p.top, repository))
 	if err != nil {
@@ -93,7 +99,8 @@ func (p *projectSite) fitsPlace(repository string, data map[string]*arrival) boo
 	return here.IsDir() && !hasTable && gitdir.TakesChanges(p.origin.Project, repository)
 }
 
-// rewriteConfig stages the allowed settings in a new file, because the worker's may have a further name.
+// rewriteConfig replaces a staged git config with one that has only the allowed settings. It writes
+// a new file, because the worker's file may be hard-linked under another name.
 func (s *stage) rewriteConfig(f *arrival) error {
 	const maxBytes = 1 << 20
 

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// projectSite is the site of the changes of one task. They share a temporary directory at the top of the project.
+// projectSite implements site for one task's changes to a project. All files are staged in one
+// temporary directory at the top of the project.
 type projectSite struct {
 	top       string
 	origin    tasks.Origin
@@ -25,7 +26,8 @@ type projectSite struct {
 	omittedLinks tree.NameList
 }
 
-// admit selects only the files of -out-always after a failure. A task may fail after its worker has packed all its changes.
+// admit drops everything but the -out-always files if the task failed, unless isAlways is set. The
+// worker can't be relied on for that, because a task may fail after all its changes were packed.
 func (p *projectSite) admit(f *arrival) error {
 	selects := func(pattern string) bool { return tree.Selects(pattern, f.Name) }
 	if p.hasFailed && !p.isAlways && !slices.ContainsFunc(p.origin.OutputsAlways, selects) {
@@ -52,7 +54,7 @@ func (p *projectSite) stageDir(s *stage) (string, error) {
 	return s.dirIn(top)
 }
 
-// stageChanges receives the changes. It fails unless all have arrived.
+// stageChanges downloads the task's changes into s. It fails unless all of them were staged.
 func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Changes, error) {
 	if err := s.receive(ctx); err != nil {
 		return nil, err
@@ -77,7 +79,8 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	return c, err
 }
 
-// stageLink leaves a link out if the disk has none. No later delivery could bring it, so the other changes do not wait.
+// stageLink stages a symbolic link, or skips it if the file system doesn't support links. A retry
+// wouldn't help in that case, so the other changes are still applied.
 func (p *projectSite) stageLink(s *stage, f *arrival) error {
 	_, err := s.stageLink(f, filepath.FromSlash(f.Target))
 	if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, syscall.EPERM) {

@@ -12,25 +12,27 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A receipt lets the agent remove files. Without one, or after an error, it keeps them as long as their job.
+// A receipt tells the agent that files were delivered, so that it may delete its copies. If no
+// receipt is sent, or sending fails, the agent keeps the files as long as their job.
 
 // receiptTaker is a Source that takes receipts.
 type receiptTaker interface {
 	SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error)
 }
 
-// receiptTimeout bounds the receipt for one task.
+// receiptTimeout limits how long sending the receipt for one task may take.
 const receiptTimeout = 2 * time.Second
 
-// needsTaskReceipt reports whether a task of a followed job has files that the agent stores.
+// needsTaskReceipt reports whether to send a receipt for t once its files are written. That applies
+// to a task of a foreground job whose files the agent stores.
 func (r *Receiver) needsTaskReceipt(t *api.TaskStatus) bool {
 	isDetached := r.cfg.Followed.IsDetached
 	switch {
 	case r.cfg.Purpose != decide.Following, isDetached != nil && isDetached():
 		return false
-	case keptChangesOf(t) != nil: // they would go too
+	case keptChangesOf(t) != nil: // the agent would delete the kept changes too
 		return false
-	case len(t.Temp) > 0: // a later job that takes files of -out-temp needs the others too
+	case len(t.Temp) > 0: // a later job that uses the -out-temp files needs the others too
 		return false
 	}
 	return slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
@@ -49,7 +51,8 @@ func (r *Receiver) queueTaskReceipt(ctx context.Context, task tasks.ID) {
 	}})
 }
 
-// sendRunReceipt sends a receipt if the written files are all that an ended run has made.
+// sendRunReceipt sends a receipt for a whole job, if the job has ended and all of its files were
+// written.
 func (r *Receiver) sendRunReceipt(ctx context.Context, run *api.RunSummary) {
 	agent, takesReceipts := r.cfg.Agent.(receiptTaker)
 	job := r.cfg.Job.Submitted
@@ -59,7 +62,7 @@ func (r *Receiver) sendRunReceipt(ctx context.Context, run *api.RunSummary) {
 	switch {
 	case !takesReceipts, !isWholeRun, run.FinishedAt == nil:
 	case r.hasLargeValue, projectLacksChanges:
-	case r.tally.LeftTemp: // a later job that takes these files needs the others too
+	case r.tally.LeftTemp: // a later job that uses the -out-temp files needs the others too
 	default:
 		succeeded := run.Found || run.Done == run.Count
 		agent.SendReceipt(ctx, job.Run, schema.Receipt{OtherUser: r.isOthers}, succeeded)

@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Source is the agent from which the files of tasks come.
+// Source is the agent from which a Receiver downloads files.
 type Source interface {
 	GetBlob(ctx context.Context, hash string) (io.ReadCloser, error)
 	GetFileFrom(ctx context.Context, task tasks.ID, hash string, offset int64) (io.ReadCloser, error)
@@ -31,23 +31,25 @@ type Source interface {
 type Config struct {
 	Agent   Source
 	Purpose decide.Purpose
-	// Resumer continues a file whose transfer breaks. nil: the break is an error.
+	// Resumer resumes interrupted downloads. If it is nil, an interruption is an error.
 	Resumer *jobstream.Resumer
 
 	Dir string // the output directory
-	// DirIsChosen: the user has named Dir, so the changes of a project remove nothing.
+	// DirIsChosen says that the user specified Dir. A project's changes then remove no files.
 	DirIsChosen bool
-	Only        []string // patterns of the wanted files; none: all
+	Only        []string // patterns that select the files to write; empty selects all
 
-	// Always applies the kept changes of failed tasks, see project.KeptChanges.
+	// Always also applies the changes of failed tasks, which are stored with the job (see
+	// project.KeptChanges).
 	Always bool
 
-	// Claims gets the path of each written file, unless it is nil. Receivers that share it do not replace the results of
-	// each other, if they differ in Claimant.
+	// Claims, if not nil, maps the path of each written file to the Claimant of the Receiver that
+	// wrote it. Receivers that share the map and have different Claimants don't overwrite each
+	// other's results.
 	Claims   map[string]tasks.ID
 	Claimant tasks.ID
 
-	// Followed is for decide.Following, and Job for all other purposes.
+	// Followed is used if Purpose is decide.Following, and Job is used for all other purposes.
 	Followed Followed
 	Job      Job
 }
@@ -56,13 +58,15 @@ type Config struct {
 type Followed struct {
 	// ID is the ID that messages show for the job. Zero means the ID of its run.
 	ID tasks.ID
-	// IsElsewhere: its tasks may belong to another agent of the pool.
+	// IsElsewhere says that the job's tasks may belong to another agent in the pool.
 	IsElsewhere bool
-	// EndsWithCommand: no later command can reach it.
+	// EndsWithCommand says that the job won't be available to later commands, such as fetch.
 	EndsWithCommand bool
-	// IsDetached reports whether the agent must keep the files by now. nil: it need not.
+	// IsDetached reports whether the job has been detached, in which case the agent must keep its
+	// files. A nil func means false.
 	IsDetached func() bool
-	// SumOf saves the reading of files that a reused result may find in its place. It may be nil.
+	// SumOf, if not nil, returns the checksum of a local file. It lets the caller avoid rereading
+	// files when a reused result is compared with them.
 	SumOf SumOfFile
 }
 
@@ -73,39 +77,39 @@ type Receiver struct {
 	ledger  *ledger.Ledger
 	layout  *layout // nil until the job is known
 	tally   Tally
-	counted map[tasks.ID]bool // in Tally.Tasks
+	counted map[tasks.ID]bool // the tasks included in Tally.Tasks
 
-	hasLargeValue bool       // the agent treats it as a file, but it is not written
-	keptNote      *note.Note // see noteKeptChanges
+	hasLargeValue bool       // a return value that the agent stores as a file wasn't written
+	keptNote      *note.Note // the note about a failed task's changes; set at most once
 	isOthers      bool       // the job belongs to another user
 
-	bin        *saved.Bin // for the files of -out; nil until it is needed
+	bin        *saved.Bin // saves the files that -out files replace; created on first use
 	repeats    repeats
-	currentDir string // see absolute
+	currentDir string // the real path of ".", cached by absolute
 
-	swept        map[string]bool // directories from which sweep has removed the files of killed runs
+	swept        map[string]bool // directories already cleared of killed commands' temporary files
 	states       []projectState
-	asides       map[string]*inplace.Directory // by path
-	returnedDirs map[string]bool               // see noteOldFiles
+	asides       map[string]*inplace.Directory // directories outside the project that receive its files, by path
+	returnedDirs map[string]bool               // directories that noteOldFiles has checked
 	saidOldFiles bool
-	names        localNames // of the results so far
+	names        localNames // the local names given to results so far
 }
 
 // Tally counts what a Receiver has done.
 type Tally struct {
-	Written int // files
+	Written int // files written
 	Kept    int // edited files that were not replaced
-	Tasks   int // of a stored job, whose files were written
+	Tasks   int // tasks of a stored job whose files were written
 
 	ProjectTasks int
-	Earlier      int // of these, tasks whose changes had arrived before
-	Removed      int // files
+	Earlier      int // ProjectTasks whose changes had already been applied
+	Removed      int // files removed
 
-	Made     tree.NameList // all files of a stored job, also those that no pattern selects
-	LeftTemp bool          // files of -out-temp have stayed on their workers, for lack of a pattern
+	Made     tree.NameList // all files that a stored job produced, whether selected or not
+	LeftTemp bool          // -out-temp files weren't downloaded, because no pattern was given
 }
 
-// New returns a receiver.
+// New returns a Receiver with the given configuration.
 func New(c Config) *Receiver {
 	r := &Receiver{
 		cfg:          c,
@@ -115,7 +119,7 @@ func New(c Config) *Receiver {
 		returnedDirs: map[string]bool{},
 	}
 
-	if _, err := os.Lstat(filepath.Join(c.Dir, projectdir.OwnCacheName)); err == nil { // an earlier command has saved a file there
+	if _, err := os.Lstat(filepath.Join(c.Dir, projectdir.OwnCacheName)); err == nil { // an earlier command saved files in Dir
 		r.ledger.UseProject(c.Dir)
 	}
 	if c.Job.Submitted != nil {
@@ -127,8 +131,9 @@ func New(c Config) *Receiver {
 // Tally returns the counts so far.
 func (r *Receiver) Tally() Tally { return r.tally }
 
-// Receive writes the files of a task. If their transfer fails, it writes none. A file that cannot be written does not stop
-// the others: the first such error is returned, and later ones are notes. In t.Outputs, a tree is replaced by its files.
+// Receive writes the files of a task. If the download fails, it writes none. A file that cannot be
+// written does not stop the others: the first such error is returned, and later ones become notes.
+// If t.Outputs contains a tree, Receive replaces it with the tree's entries.
 func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (notes []note.Note, err error) {
 	needsReceipt := r.needsTaskReceipt(t)
 
@@ -161,20 +166,22 @@ func (r *Receiver) deliverOnce(ctx context.Context, t *api.TaskStatus, p Plan) (
 
 func hasProject(t *api.TaskStatus) bool { return t.Origin != nil && t.Origin.Project != nil }
 
-// idOf returns the id that a result has in its own round.
+// idOf returns the ID under which the ledger records t: the ID of the retry that produced the
+// result, or else the task's own ID.
 func idOf(t *api.TaskStatus) tasks.ID { return cmp.Or(t.Retry, t.ID) }
 
 // WasDelivered reports whether a command of this user has written the files of a task anywhere.
 func (r *Receiver) WasDelivered(t *api.TaskStatus) bool { return r.ledger.Delivered(idOf(t)) }
 
-// Sync returns when all files so far are on the disk.
+// Sync waits until all files written so far are safely on disk.
 func (r *Receiver) Sync() error { return r.ledger.Sync() }
 
 // IsSynced reports whether Sync has nothing to do.
 func (r *Receiver) IsSynced() bool { return r.ledger.IsSynced() }
 
-// Finish syncs the files. If the caller has received all results of a stored run, it passes that run, and the agent
-// then gets a receipt.
+// Finish syncs the files, and returns the notes that concern the job as a whole. A caller that has
+// received all results of a stored job passes its summary as received, so that the agent gets a
+// receipt. Otherwise received is nil.
 func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note.Note, error) {
 	if err := r.Sync(); err != nil {
 		return nil, err
@@ -186,12 +193,14 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 	return slices.Concat(r.repeats.summary(), r.noteChangedMeanwhile(), r.takeKeptNote()), nil
 }
 
-// wants reports whether a pattern matches the path of a file or its last element.
-// shownID returns the ID by which the user knows the job of t. A job with a single task goes by that task's ID.
+// shownID returns the ID by which the user knows the job of t. A job with a single task goes by
+// that task's ID.
 func (r *Receiver) shownID(t *api.TaskStatus) tasks.ID {
 	return cmp.Or(r.cfg.Followed.ID, r.cfg.Job.ID, t.Run)
 }
 
+// wants reports whether Config.Only selects the named file. A pattern may match its path, its last
+// element or a parent directory.
 func (r *Receiver) wants(name string) bool { return tree.Selection(r.cfg.Only).Has(name) }
 
 func (r *Receiver) countWritten(paths ...string) {
@@ -205,7 +214,7 @@ func (r *Receiver) countWritten(paths ...string) {
 	}
 }
 
-// isClaimed reports whether another receiver has written a file.
+// isClaimed reports whether a Receiver with a different Claimant has written the file at path.
 func (r *Receiver) isClaimed(path string) bool {
 	claimant, found := r.cfg.Claims[path]
 	return found && claimant != r.cfg.Claimant

@@ -13,19 +13,21 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Job describes a stored job, whose results say where their files belong.
+// Job describes a job that the agent has stored. Its results record where their files should be
+// written.
 type Job struct {
-	ID        tasks.ID       // of the job, or of one task
-	Submitted *api.Submitted // may be nil for a Fetch of decide.Program
+	ID        tasks.ID       // the ID of the job, or of a single task
+	Submitted *api.Submitted // may be nil in a Fetch whose purpose is decide.Program
 
-	User       ownership.Identity // who receives the results
-	IsFromHere bool               // it was submitted on this host, so its paths apply here
+	User       ownership.Identity // the user who receives the results
+	IsFromHere bool               // the job was submitted on this host, so its paths are valid here
 
-	// JoblogRow returns Plan.JoblogRow. It may be nil.
+	// JoblogRow, if not nil, returns the value of Plan.JoblogRow for a result.
 	JoblogRow func(*api.StreamEvent) string
 }
 
-// ReceiveResult is Receive for the places that a result names. It also brings the selected files of -out-temp.
+// ReceiveResult writes the files of a result to the paths that were recorded with it. It also
+// downloads the -out-temp files that Config.Only selects. Errors are handled as in Receive.
 func (r *Receiver) ReceiveResult(ctx context.Context, e *api.StreamEvent) (notes []note.Note, err error) {
 	t := e.Result
 	r.hasLargeValue = r.hasLargeValue || len(t.Result) > tasks.MaxValueBytes
@@ -52,7 +54,8 @@ func (r *Receiver) ReceiveResult(ctx context.Context, e *api.StreamEvent) (notes
 	return r.repeats.filter(append(notes, tempNotes...)), cmp.Or(err, tempErr)
 }
 
-// Lacks reports whether a receiver that is decide.CatchingUp must write the files of a result.
+// Lacks reports whether the files of a result still have to be written to their destination. It is
+// meant for a Receiver whose purpose is decide.CatchingUp.
 func (r *Receiver) Lacks(e *api.StreamEvent) bool {
 	return decide.CatchUp(func(decide.Fact) bool { return r.wasDeliveredHere(e) }).Action == decide.Write
 }
@@ -60,13 +63,14 @@ func (r *Receiver) Lacks(e *api.StreamEvent) bool {
 func (r *Receiver) wasDeliveredHere(e *api.StreamEvent) bool {
 	t := e.Result
 	plan, err := r.planOf(e)
-	if err != nil || hasProject(t) { // a project has only one destination that counts
+	if err != nil || hasProject(t) { // for a project, only the project directory matters
 		return r.WasDelivered(t)
 	}
 	return r.ledger.DeliveredTo(idOf(t), newOutputs(r, t, plan).destination())
 }
 
-// countResult is called when the files of a tree have replaced it in t.
+// countResult adds the files of t to the tally. Call it after the delivery, which replaces a tree
+// in t.Outputs with its entries.
 func (r *Receiver) countResult(t *api.TaskStatus, writtenBefore int) {
 	for _, out := range slices.Concat(t.Outputs, t.Temp) {
 		if out.Name == opaque.ResultName {
@@ -99,7 +103,8 @@ func (r *Receiver) Owns(t *api.TaskStatus) bool {
 	return t.Owner != "" && r.cfg.Job.User.Owns(t.Owner, from)
 }
 
-// isOwnPlan returns Plan.Own. The files of a program follow no link out of its directory.
+// isOwnPlan returns the value of Plan.Own for t. It is always false for the Go API, whose files
+// must not follow links out of the output directory.
 func (r *Receiver) isOwnPlan(t *api.TaskStatus) bool {
 	return r.cfg.Purpose != decide.Program && r.Owns(t)
 }

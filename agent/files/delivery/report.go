@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// noteOfWorker returns a note in a tree. about is the entry that has come with it.
+// noteOfWorker converts a message that the worker embedded in a tree into a Note. about is the tree
+// entry that came with the message.
 func noteOfWorker(about *tree.Entry, text string) note.Note {
 	if about.Change == tree.Missing {
 		return note.Note{Code: note.Missing, Pattern: about.Name, Text: text}
@@ -26,12 +27,14 @@ func noteOfWorker(about *tree.Entry, text string) note.Note {
 	return note.Note{Code: note.LeftOut, Text: text}
 }
 
-// NotesBeyondNotice is NotesBeyondError for a caller that also prints the notice of the task.
+// NotesBeyondNotice is like NotesBeyondError, but also drops the notes that t.Notice already
+// contains. Use it if the notice is printed too.
 func NotesBeyondNotice(t *api.TaskStatus, notes []note.Note) []string {
 	return NotesBeyondError(t, slices.DeleteFunc(notes, func(n note.Note) bool { return strings.Contains(t.Notice, n.Text) }))
 }
 
-// NotesBeyondError returns the notes on the files of a task that its error does not imply, ready to be printed.
+// NotesBeyondError returns the texts of the notes about a task's files, ready to print. If the task
+// failed, it omits the notes that its error makes redundant.
 func NotesBeyondError(t *api.TaskStatus, notes []note.Note) (said []string) {
 	for _, n := range notes {
 		if t.State == tasks.StateDone || !errorImplies(t, n) {
@@ -41,8 +44,9 @@ func NotesBeyondError(t *api.TaskStatus, notes []note.Note) (said []string) {
 	return said
 }
 
-// errorImplies reports whether the error of a failed task contains a note, or is its cause. A missing file
-// of -out-always is always mentioned, because the file of an earlier run may be in its place.
+// errorImplies reports whether a failed task's error makes a note redundant, because it contains
+// the note's text or explains why an output is missing. A missing -out-always file is still
+// reported, because a file from an earlier job may be at its path.
 func errorImplies(t *api.TaskStatus, n note.Note) bool {
 	if strings.Contains(t.Error, n.Text) {
 		return true
@@ -50,27 +54,28 @@ func errorImplies(t *api.TaskStatus, n note.Note) bool {
 	return n.Code == note.Missing && !slices.Contains(t.Origin.Unescaped().OutputsAlways, n.Pattern)
 }
 
-// writeError is an error whose text may have names from a worker.
+// writeError wraps an error from writing a result. It makes the text safe to print, because the
+// file names in it may come from a worker.
 type writeError struct{ error }
 
 func (e writeError) Error() string { return "can't write " + printable.Text(e.error.Error()) }
 func (e writeError) Unwrap() error { return e.error }
 
-// failures has the files of a task that have not arrived.
+// failures collects the errors for the files of a task that couldn't be written.
 type failures struct {
 	errs     []error
 	reported map[string]bool // the texts of errs
 	unfit    NoRoomError
 }
 
-// fail leaves a file out.
+// fail records err for f, and excludes f from the remaining steps.
 func (l *failures) fail(f *arrival, err error) {
 	if !f.isWanted {
 		return
 	}
 	f.isWanted = false
 
-	if isUnfit := l.unfit.add(f.Name, err); isUnfit || l.reported[err.Error()] { // all files below a directory have its error
+	if isUnfit := l.unfit.add(f.Name, err); isUnfit || l.reported[err.Error()] { // all files in a directory can fail alike
 		return
 	}
 	if l.reported == nil {

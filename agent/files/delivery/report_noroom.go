@@ -10,7 +10,7 @@ import (
 
 // NoRoomError says that files of a task did not fit on a disk here. The other files of the task are complete.
 type NoRoomError struct {
-	names []string // in the work directory of the task
+	names []string // relative to the task's work directory
 	cause syscall.Errno
 }
 
@@ -36,7 +36,7 @@ func (e *NoRoomError) add(name string, err error) bool {
 	return true
 }
 
-// noRoomCause returns the cause of an error for lack of room, and otherwise 0.
+// noRoomCause returns ENOSPC or EDQUOT if err was caused by a full disk or quota, and 0 otherwise.
 func noRoomCause(err error) syscall.Errno {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		if errno.Is(err, cause) {

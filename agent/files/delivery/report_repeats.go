@@ -7,10 +7,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxDecidedNotes is how many notes of note.Decided a receiver passes on. Each task of a long list may have one.
+// maxDecidedNotes limits how many notes from note.Decided a Receiver reports, because every task of
+// a large job could produce one.
 const maxDecidedNotes = 100
 
-// repeats limits these notes.
+// repeats filters the notes from note.Decided. It drops duplicates, and only counts the notes
+// beyond maxDecidedNotes.
 type repeats struct {
 	said    map[string]bool
 	omitted int
@@ -35,7 +37,7 @@ func (r *repeats) admits(n note.Note) bool {
 	return true
 }
 
-// summary says once how many notes were omitted.
+// summary returns a note that says how many notes were omitted, if any, and resets the count.
 func (r *repeats) summary() []note.Note {
 	n := r.omitted
 	r.omitted = 0

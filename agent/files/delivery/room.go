@@ -12,13 +12,16 @@ import (
 )
 
 const (
-	// minCheckedBytes is the size from which the free space is checked before a transfer. Smaller ones are cheap to repeat.
+	// minCheckedBytes is the smallest download for which free space is checked in advance. Smaller
+	// downloads are cheap to repeat.
 	minCheckedBytes = 1 << 20
-	// bytesPerFile is what a disk needs for a file beside its contents, roughly.
+	// bytesPerFile estimates the disk space that a file needs in addition to its contents.
 	bytesPerFile = 4 << 10
 )
 
-// withRoom runs the delivery of a task. Saved files give way to its results.
+// withRoom calls deliver to write the files of t, and deletes backups of replaced files (see
+// package saved) if the results need the space. If the disk fills up anyway and more space can be
+// freed, it calls deliver once more.
 func (r *Receiver) withRoom(t *api.TaskStatus, deliver func() ([]note.Note, error)) (notes []note.Note, _ error) {
 	packed := slices.Clone(t.Outputs)
 	before := r.tally
@@ -35,7 +38,7 @@ func (r *Receiver) withRoom(t *api.TaskStatus, deliver func() ([]note.Note, erro
 	}
 
 	bin, dir := r.binFor(t)
-	listed := t.Outputs // the files of a tree have replaced it
+	listed := t.Outputs // deliver has replaced a tree with its entries
 	if freed := bin.MakeMoreRoom(dir, max(bytesOf(packed), bytesOf(listed))); freed == 0 {
 		return append(notes, first...), err
 	}
@@ -55,9 +58,10 @@ func bytesOf(outputs []api.OutputStatus) (bytes int64) {
 	return bytes
 }
 
-// binFor returns a bin that can make room for a task, and an existing directory on the disk of its results.
+// binFor returns the Bin to use for freeing space for t, and an existing directory on the disk that
+// receives its results.
 func (r *Receiver) binFor(t *api.TaskStatus) (*saved.Bin, string) {
-	dir, _ := filepath.Abs(r.cfg.Dir) // without a current directory, no room is made
+	dir, _ := filepath.Abs(r.cfg.Dir) // if this fails, no space is freed
 	for dir != filepath.Dir(dir) {
 		if _, err := os.Stat(dir); err == nil {
 			break

@@ -19,14 +19,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// stage receives all files of a task into temporary directories, before any takes its place.
+// stage downloads all files of a task into temporary directories, before any of them is moved to
+// its destination.
 type stage struct {
 	r      *Receiver
 	task   *api.TaskStatus
 	site   site
-	isTemp bool // the files are those of -out-temp
+	isTemp bool // the files are -out-temp files
 
-	files   []*arrival // in the order in which they have arrived
+	files   []*arrival // in the order received
 	byName  map[string]*arrival
 	formers []*tree.Former
 	dirs    map[string]string // temporary directories, by the directory that contains them
@@ -35,38 +36,39 @@ type stage struct {
 	failures
 }
 
-// site is where the files of a stage will go.
+// site tells a stage where its files will go. It is implemented by outputs and projectSite.
 type site interface {
-	// admit completes an arrival. After an error, the file is left out.
+	// admit checks a new arrival and fills in the fields that depend on the destination. If it
+	// returns an error, the file is skipped.
 	admit(f *arrival) error
 	// dirNear returns an existing directory on the disk of a file's destination.
 	dirNear(f *arrival) (string, error)
 }
 
-// arrival is a file, directory or link of a task.
+// arrival is a file, directory or link that a task returned, with its state during delivery.
 type arrival struct {
 	tree.Entry
 	isWanted bool   // it is selected, and nothing has failed for it
-	isInTree bool   // otherwise its Change is not known
+	isInTree bool   // it came in a tree; otherwise Entry.Change is unknown
 	staged   string // its temporary path, once its content is complete
 
-	// Only outside a project:
+	// The remaining fields aren't used for projects.
 	to        destination
-	isPartial bool // it gets the suffix of a failed task
+	isPartial bool // its path has tree.FailedSuffix
 }
 
 func newStage(r *Receiver, t *api.TaskStatus, s site) *stage {
 	return &stage{r: r, task: t, site: s, byName: map[string]*arrival{}, dirs: map[string]string{}}
 }
 
-// remove removes the temporary directories. After an error, a later run does.
+// remove removes the temporary directories. If that fails, a later command sweeps them up.
 func (s *stage) remove() {
 	for _, dir := range s.dirs {
 		os.RemoveAll(dir)
 	}
 }
 
-// receive reads the outputs of the task.
+// receive downloads and stages all outputs of the task.
 func (s *stage) receive(ctx context.Context) error {
 	outputs := s.task.Outputs
 	if i := slices.IndexFunc(outputs, isTree); i >= 0 {
@@ -93,7 +95,7 @@ func (s *stage) receive(ctx context.Context) error {
 
 func isTree(out api.OutputStatus) bool { return out.Type == api.TypeTree }
 
-// receiveTree reads a tree, and lists its entries as the outputs of the task.
+// receiveTree stages the files in a tree, and replaces the task's Outputs with the tree's entries.
 func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error {
 	s.task.Outputs = nil
 	content, err := s.r.openTree(ctx, s.task, packed)
@@ -153,7 +155,8 @@ func listedOutput(e *tree.Entry) api.OutputStatus {
 	return listed
 }
 
-// receiveSingle reads an output that travels by itself. A tree may have announced it.
+// receiveSingle stages an output whose content is sent separately, rather than inside a tree. The
+// tree may already have listed the file, with Apart set.
 func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error {
 	if err := tasks.CheckRemoteName(out.FullName()); err != nil {
 		return err
@@ -186,7 +189,8 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 	return s.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
 }
 
-// hasHardLinkTo reports whether a wanted file is a hard link to a single one. Only the listing of a reused result has such links.
+// hasHardLinkTo reports whether a wanted file is a hard link to f, which is downloaded separately.
+// Such links occur only in reused results.
 func (s *stage) hasHardLinkTo(f *arrival) bool {
 	return s.task.Reused && slices.ContainsFunc(s.files, func(link *arrival) bool { return link.isWanted && link.Same == f.Name })
 }
@@ -221,7 +225,8 @@ func entryOf(out *api.OutputStatus) tree.Entry {
 	return e
 }
 
-// add lists an entry.
+// add registers an entry with the stage and returns its arrival. If the site rejects the entry, add
+// records a failure instead.
 func (s *stage) add(e tree.Entry) *arrival {
 	e.Name = path.Clean(e.Name)
 	f := &arrival{Entry: e, isWanted: s.r.wants(e.Name)}
@@ -235,8 +240,9 @@ func (s *stage) add(e tree.Entry) *arrival {
 	return f
 }
 
-// stageFile writes the content of a file to a temporary path. It does so for an unwanted file too, because a wanted one
-// may be a hard link to it. It returns only the errors that end the transfer.
+// stageFile creates a temporary file for f, and calls fill to write its content. It stages unwanted
+// files too, because a wanted file may be a hard link to one. It returns only errors that must end
+// the download. Other errors, such as a full disk, are recorded for f alone.
 func (s *stage) stageFile(f *arrival, fill func(*os.File) error) error {
 	at, err := s.temporaryPath(f)
 	if err != nil {
@@ -250,7 +256,7 @@ func (s *stage) stageFile(f *arrival, fill func(*os.File) error) error {
 		return nil
 	}
 
-	os.Remove(at) // the next file may fit
+	os.Remove(at) // free the space, because the next file may fit
 	if noRoomCause(err) == 0 {
 		return err
 	}
@@ -268,7 +274,7 @@ func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
 	if err := fill(f); err != nil {
 		return err
 	}
-	if err := f.Chmod(e.Mode.Perm()); err != nil { // exactly, whatever the umask
+	if err := f.Chmod(e.Mode.Perm()); err != nil { // unlike OpenFile, Chmod ignores the umask
 		return err
 	}
 	if err := f.Close(); err != nil {
@@ -277,7 +283,8 @@ func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
 	return os.Chtimes(at, e.ModTime, e.ModTime)
 }
 
-// stageHardLink stages a further name of a received file. On another disk, that is a copy.
+// stageHardLink stages a hard link to a file that is already staged. If linking fails, for example
+// across disks, it copies the file.
 func (s *stage) stageHardLink(f *arrival) error {
 	same := s.byName[path.Clean(f.Same)]
 	if same == nil || same.staged == "" || !same.Mode.IsRegular() {
@@ -307,7 +314,7 @@ func (s *stage) stageHardLink(f *arrival) error {
 	})
 }
 
-// stageLink stages a symbolic link, and reports whether it has the mark of a returned one.
+// stageLink stages a symbolic link, and reports whether it could be marked as coming from a task.
 func (s *stage) stageLink(f *arrival, target string) (isMarked bool, err error) {
 	if f.staged, err = s.temporaryPath(f); err != nil {
 		return false, err
@@ -319,7 +326,7 @@ func (s *stage) stageLink(f *arrival, target string) (isMarked bool, err error) 
 	return markReturned(f.staged, f.ModTime), nil
 }
 
-// each does a step for the wanted files of a kind.
+// each calls step for every wanted file that satisfies isOfKind, and records any errors.
 func (s *stage) each(step func(*arrival) error, isOfKind func(*arrival) bool) {
 	for _, f := range s.files {
 		if !f.isWanted || !isOfKind(f) {
@@ -337,5 +344,5 @@ func isSymbolicLink(f *arrival) bool { return f.Mode.Type() == fs.ModeSymlink }
 // makeLink is os.Symlink. Only tests replace it.
 var makeLink = os.Symlink
 
-// umask is that of this process. Only tests change it.
+// umask is the umask of this process. Only tests change it.
 var umask = fsutil.Umask()

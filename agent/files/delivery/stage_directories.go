@@ -24,7 +24,7 @@ func (s *stage) temporaryPath(f *arrival) (string, error) {
 	return filepath.Join(dir, tree.TemporaryPrefix+rand.Text()), err
 }
 
-// dirIn returns the temporary directory of s in another one.
+// dirIn returns the stage's temporary directory inside parent, and creates it on first use.
 func (s *stage) dirIn(parent string) (string, error) {
 	if s.dirs[parent] == "" {
 		dir, err := s.r.makeTemporaryDir(parent)
@@ -56,8 +56,8 @@ func (r *Receiver) makeTemporaryDir(dir string) (string, error) {
 	return stage, nil
 }
 
-// sweep removes the temporary directories that killed runs of this host have left in dir. After an
-// error they stay.
+// sweep removes the temporary directories that killed commands on this host have left in dir. Their
+// names consist of the prefix ours, a process ID and a suffix. Errors are ignored.
 func sweep(dir, ours string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -69,7 +69,7 @@ func sweep(dir, ours string) {
 	}
 }
 
-// isRunning reports whether there is a process with the number.
+// isRunning reports whether a process with the given ID exists.
 func isRunning(pid int) bool {
 	p, err := os.FindProcess(pid)
 	return err == nil && !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)

@@ -12,12 +12,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// A file of a reused result is not touched if it is right already.
+// When a result is reused (-reuse), its files often exist locally already. The functions in this
+// file detect that, so that those files aren't touched.
 
-// maxComparedBytes is the size up to which a file of a tree is compared in memory, and not in a temporary copy.
+// maxComparedBytes is the largest file in a tree that is compared with the local file in memory.
+// Larger files are staged first.
 const maxComparedBytes = 1 << 20
 
-// mayBePresent reports whether f belongs to a reused result, and its destination has its mode and a size.
+// mayBePresent reports whether f belongs to a reused result, and the file at its destination
+// already has f's mode and the given size.
 func (s *stage) mayBePresent(f *arrival, size int64) bool {
 	if !s.task.Reused || !f.isWanted {
 		return false
@@ -27,7 +30,8 @@ func (s *stage) mayBePresent(f *arrival, size int64) bool {
 	return present != nil && present.Size() == size && present.HasMode(f.Mode)
 }
 
-// keepIfPresent reports whether the destination of f has a sum. That file then stands for the staged one.
+// keepIfPresent reports whether the file at f's destination has the checksum want. If so, it uses
+// that file as f's staged copy.
 func (s *stage) keepIfPresent(f *arrival, want digest.Sum) bool {
 	sumOf := s.r.cfg.Followed.SumOf
 	if sumOf == nil {
@@ -41,7 +45,8 @@ func (s *stage) keepIfPresent(f *arrival, want digest.Sum) bool {
 	return true
 }
 
-// receiveUnlessPresent reads a small file of a tree.
+// receiveUnlessPresent reads a small file from a tree into memory, and stages it unless the
+// destination already has the same contents.
 func (s *stage) receiveUnlessPresent(r *tree.Reader, f *arrival) error {
 	content := make([]byte, f.Size)
 	if _, err := io.ReadFull(r.File(&f.Entry), content); err != nil {

@@ -16,12 +16,14 @@ type selectingSource interface {
 	GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error)
 }
 
-// projectSource is a Source that needs only the new bytes of a project's results.
+// projectSource is a Source that can download a project's results by transferring only the new
+// bytes.
 type projectSource interface {
 	GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error)
 }
 
-// openTree returns a tree with at least the wanted files. An older agent sends all.
+// openTree opens a tree that contains at least the wanted files. Older agents can't filter a tree,
+// and send all of it.
 func (r *Receiver) openTree(ctx context.Context, task *schema.TaskStatus, packed *schema.OutputStatus) (io.ReadCloser, error) {
 	source, selects := r.cfg.Agent.(selectingSource)
 	if !selects || len(r.cfg.Only) == 0 || packed.Blob == "" {

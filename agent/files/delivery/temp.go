@@ -16,10 +16,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// TempPlace is the key in tasks.Origin.Places of the directory for the files of -out-temp. No file has this name.
+// TempPlace is the key in tasks.Origin.Places that holds the directory for -out-temp files. It
+// can't collide with a file name.
 const TempPlace = "/temp"
 
-// TempNote says that files of a job have stayed on their workers.
+// TempNote returns the message that a job's -out-temp files are still on their workers.
 func TempNote(id tasks.ID) string {
 	return fmt.Sprintf("the -out-temp files are still on their workers; hint: download them with: scagent fetch %s '*'", id.Short())
 }
@@ -49,8 +50,8 @@ func (r *Receiver) deliverTemp(ctx context.Context, e *api.StreamEvent) (notes [
 	return r.deliver(ctx, &selected, Plan{Sub: filepath.Join(sub, r.layout.directory(e)), Own: r.isOwnPlan(&selected), isTemp: true})
 }
 
-// verifiedFile compares a file with its hash before it returns the last bytes. The master only passes the files of -out-temp
-// on, so no other node has compared the data that arrives.
+// verifiedFile is a reader that checks a file against its hash before it returns the last bytes.
+// The master only relays -out-temp files, so nothing else verifies the downloaded data.
 type verifiedFile struct {
 	io.ReadCloser
 	left int64

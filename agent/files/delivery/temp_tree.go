@@ -19,8 +19,9 @@ type TreeSource interface {
 	GetTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error)
 }
 
-// receiveSmallTemp reads small temporary files as one tree, and returns the outputs that have not arrived. A failure of
-// the transfer is no error, because a request for a single file resumes, or gets the reason.
+// receiveSmallTemp downloads the small temporary files among outputs in one request, and returns
+// the outputs that are still missing. It ignores a failed transfer, because the caller then
+// requests each file separately, which either resumes or reports the cause.
 func (s *stage) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus) (rest []api.OutputStatus, failure error) {
 	isSmall := func(f api.OutputStatus) bool { return f.Type == "" && f.Blob != "" && f.Size <= tree.MaxBlobBytes }
 

@@ -23,7 +23,8 @@ const (
 
 var errNoImage = errors.New("not an image: expected an archive from docker save or podman save (plain or gzip), or an OCI layout")
 
-// files is a directory or an archive. It is safe for concurrent use.
+// files gives access to the files of an image in a directory or an archive. It is safe for
+// concurrent use.
 type files interface {
 	// open returns an error that wraps fs.ErrNotExist for a missing file.
 	open(name string) (r io.ReadCloser, size int64, err error)
@@ -122,7 +123,7 @@ func openArchive(ctx context.Context, file string) (*archive, error) {
 func (a *archive) makeSeekable(ctx context.Context) error {
 	original := a.file
 	buffered := bufio.NewReader(original)
-	magic, _ := buffered.Peek(len(gzipMagic)) // list rejects a shorter file
+	magic, _ := buffered.Peek(len(gzipMagic)) // list will reject a file that is too short
 	isCompressed := string(magic) == gzipMagic
 	if !isCompressed {
 		if _, err := original.Seek(0, io.SeekStart); err == nil {
@@ -187,7 +188,7 @@ func (a *archive) list() error {
 		switch header.Typeflag {
 		case tar.TypeReg:
 			a.members[name] = member{offset: offset, size: header.Size}
-		case tar.TypeSymlink: // docker save links equal layers
+		case tar.TypeSymlink: // docker save stores duplicate layers as links
 			a.members[name] = member{link: memberName(path.Join(path.Dir(name), header.Linkname))}
 		case tar.TypeLink:
 			a.members[name] = member{link: memberName(header.Linkname)}

@@ -22,7 +22,7 @@ import (
 
 const proxyRemedy = "check HTTPS_PROXY, HTTP_PROXY and NO_PROXY"
 
-// proxyRefusal is the status with which a proxy refuses a tunnel.
+// proxyRefusal is an error that holds the HTTP status with which a proxy refused a tunnel.
 type proxyRefusal int
 
 func (p proxyRefusal) Error() string { return fmt.Sprintf("%d %s", int(p), http.StatusText(int(p))) }
@@ -37,7 +37,8 @@ func trustingTransport(base *http.Transport, settings *trust.Settings) *http.Tra
 	return t
 }
 
-// checkTunnel replaces an error of net/http that does not mention the proxy.
+// checkTunnel returns a proxyRefusal if the proxy refused a CONNECT request. net/http's own error
+// for that doesn't mention the proxy.
 func checkTunnel(_ context.Context, _ *url.URL, _ *http.Request, answer *http.Response) error {
 	if answer.StatusCode != http.StatusOK {
 		return proxyRefusal(answer.StatusCode)
@@ -45,7 +46,8 @@ func checkTunnel(_ context.Context, _ *url.URL, _ *http.Request, answer *http.Re
 	return nil
 }
 
-// explainTLS returns nil unless one side has rejected the other in the handshake.
+// explainTLS returns an error with a hint if err means that one side rejected the other in the TLS
+// handshake. Otherwise it returns nil.
 func (r *registry) explainTLS(err error) error {
 	server := r.failedServer(err)
 	dir := trust.ThisHost().CertificateDir(r.settingsName())
@@ -109,7 +111,8 @@ func (r *registry) explainNetwork(err error) error {
 	return fmt.Errorf("can't reach %s: %s; hint: check the name and the network", server, cause)
 }
 
-// mayListenOnPort80 reports whether plain HTTP would use another port than the one that was tried.
+// mayListenOnPort80 reports whether the registry might serve plain HTTP on port 80, which wasn't
+// tried. That is possible if its name has no port and it isn't marked insecure.
 func (r *registry) mayListenOnPort80() bool {
 	return !r.settings.Insecure && !strings.Contains(r.host(), ":")
 }
@@ -119,7 +122,8 @@ func (r *registry) remedyForPlainHTTP() string {
 		r.settingsName(), r.ignoredSettings())
 }
 
-// ignoredSettings returns the end of a line that names the first unusable file, or "".
+// ignoredSettings returns a suffix for an error message that mentions the first unusable settings
+// file, or "" if there is none.
 func (r *registry) ignoredSettings() string {
 	if len(r.settings.Ignored) == 0 {
 		return ""
@@ -127,7 +131,7 @@ func (r *registry) ignoredSettings() string {
 	return " (ignored: " + tasks.OneLine(r.settings.Ignored[0].Error(), maxReasonBytes) + ")"
 }
 
-// failedServer names the server of the request that has failed.
+// failedServer returns the name, for use in messages, of the server whose request failed with err.
 func (r *registry) failedServer(err error) string {
 	var request *url.Error
 	if !errors.As(err, &request) {

@@ -1,15 +1,26 @@
-// Package image reads container images from registries and files, and gives their layers to an agent.
+// Package image reads container images from registries and files, and uploads their layers to an
+// agent.
 //
-// Parse decides whether a name stands for a registry or a file. Source.Fetch resolves it to a digest once, chooses the
-// variants for some platforms, and streams each layer that the agent lacks. A layer is checked against its digest on
-// the way, so a damaged or incomplete one is never stored.
+// Parse decides whether a name refers to a registry or a file. Source.Fetch then resolves the name
+// to a digest once, chooses the variants for the requested platforms, and streams each layer that
+// the agent lacks to a schema.LayerStore:
 //
-// Files are archives of docker save and podman save, OCI archives, each also compressed with gzip, and directories
-// with an OCI layout.
+//	source, err := image.Parse("python:3.12")
+//	if err != nil {
+//		return err
+//	}
+//	img, err := source.Fetch(ctx, []string{"linux/amd64"}, store)
 //
-// The name mine stands for the programs of this host, see package mine.
+// Each layer is checked against its digest while it is copied, so a damaged or incomplete layer is
+// never stored.
 //
-// A registry is trusted as Docker and podman trust it on this host; package trust reads their settings.
+// A file can be an archive from docker save or podman save, or an OCI archive, and may be
+// compressed with gzip. A directory with an OCI layout works too. The special name "mine" stands
+// for the programs installed on this host (see package mine).
 //
-// go-containerregistry parses references and manifests, finds credentials and logs in. No other package imports it.
+// Connections to a registry use the same certificates and insecure-registry settings as Docker and
+// podman on this host. Package trust reads those settings.
+//
+// The go-containerregistry library parses references and manifests, finds credentials and logs in.
+// No other package imports it.
 package image

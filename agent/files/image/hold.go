@@ -9,16 +9,19 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// renewInterval is well below the 10 minutes for which an agent keeps a layer that no task names.
+// renewInterval is how often held layers are renewed. It is well below the 10 minutes for which an
+// agent keeps a layer that no task uses.
 const renewInterval = 2 * time.Minute
 
-// heldLayers is a store that keeps renewing each layer that it has found or stored.
+// heldLayers wraps a LayerStore, and periodically renews every layer that it has found or stored so
+// that the agent doesn't delete it.
 type heldLayers struct {
 	store  schema.LayerStore
 	hashes sync.Map // the keys are strings
 }
 
-// holdLayers returns a view of a store whose layers stay until release, and some minutes longer.
+// holdLayers wraps store so that the layers found or stored through it are kept until release is
+// called, and for a few minutes afterwards.
 func holdLayers(ctx context.Context, store schema.LayerStore) (_ schema.LayerStore, release func()) {
 	h := &heldLayers{store: store}
 	ctx, cancel := context.WithCancel(ctx)
@@ -40,7 +43,7 @@ func (h *heldLayers) renew(ctx context.Context) {
 		}
 
 		for hash := range h.hashes.Range {
-			h.store.HasLayer(ctx, hash.(string)) // the submission reports a lost layer
+			h.store.HasLayer(ctx, hash.(string)) // a lost layer is reported when the job is submitted
 		}
 	}
 }

@@ -22,7 +22,8 @@ const layersAtOnce = 3
 
 var errDamaged = errors.New("the data is damaged: it doesn't match its digest; hint: push or save the image again")
 
-// Progress counts the layers that the agent lacked, and their bytes.
+// Progress reports how far an upload has got. It counts only the layers that the agent didn't
+// already have.
 type Progress struct {
 	Layers, LayersDone int
 	Bytes, BytesDone   int64
@@ -47,7 +48,7 @@ func (m *meter) add(layers int, bytes int64) {
 	}
 }
 
-// copyLayers gives a store the layers of an image that it lacks.
+// copyLayers copies the layers of image that the store doesn't have yet.
 func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.LayerStore, report func(Progress)) error {
 	to, release := holdLayers(ctx, to)
 	defer release()
@@ -76,7 +77,7 @@ func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.
 	return copies.Wait()
 }
 
-// missingLayers returns each layer that a store lacks once.
+// missingLayers returns the layers of image that store lacks, without duplicates.
 func missingLayers(ctx context.Context, image *tasks.Image, store schema.LayerStore) (missing []tasks.Content, err error) {
 	for _, variant := range image.Variants {
 		for _, layer := range variant.Layers {
@@ -108,7 +109,8 @@ func copyLayer(ctx context.Context, layer tasks.Content, from origin, to schema.
 	}
 	defer r.Close()
 
-	// A pipe separates the two sides, because an HTTP client may still read its body after it has returned.
+	// Use a pipe instead of passing the reader to PutLayer, because an HTTP client may still be
+	// reading the request body after it has returned.
 	checked := &checkedReader{r: r, layer: layer, sum: sha256.New(), meter: m}
 	body, pipe := io.Pipe()
 	stored := make(chan error, 1)
@@ -132,12 +134,13 @@ func copyLayer(ctx context.Context, layer tasks.Content, from origin, to schema.
 	return nil
 }
 
-// checkedReader reads a layer. It fails in place of io.EOF if size or digest are wrong.
+// checkedReader reads a layer and verifies it. If the size or the digest is wrong, it returns
+// errDamaged instead of io.EOF.
 type checkedReader struct {
 	r     io.Reader
 	layer tasks.Content
 	sum   hash.Hash
-	size  int64 // so far
+	size  int64 // bytes read so far
 	meter *meter
 }
 

@@ -16,10 +16,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// findLogin returns the user's credentials for a repository, or authn.Anonymous. absent is a credential helper that
-// the user's configuration names and that is not installed, or "". Many images need no login, so that is no error.
+// findLogin returns the user's credentials for a repository, or authn.Anonymous if there are none.
+// If the user's configuration refers to a credential helper that isn't installed, absent is its
+// name. That isn't an error, because many images need no login.
 //
-// The library reads podman's file only if Docker has none. A user of both tools may be logged in with either.
+// go-containerregistry reads podman's file only if Docker has none. findLogin checks both, because
+// someone who uses both tools may be logged in with either.
 func findLogin(ctx context.Context, repository name.Repository) (_ authn.Authenticator, absent string, _ error) {
 	login, err := authn.Resolve(ctx, authn.DefaultKeychain, repository)
 	absent = absentHelper(err)
@@ -39,7 +41,7 @@ func findLogin(ctx context.Context, repository name.Repository) (_ authn.Authent
 // helperNotFound matches the error for a credential helper that is not installed. The library keeps only its text.
 var helperNotFound = text.MustCompile(`"(docker-credential-[^"]+)": executable file not found`)
 
-// absentHelper returns the credential helper that err misses, or "".
+// absentHelper returns the name of the credential helper that err reports as not installed, or "".
 func absentHelper(err error) string {
 	if err == nil {
 		return ""
@@ -52,7 +54,8 @@ func absentHelper(err error) string {
 	return match[1]
 }
 
-// configurationFile returns the file that the library reads.
+// configurationFile returns the credentials file that go-containerregistry reads, for use in
+// messages.
 func configurationFile() string {
 	home, _ := os.UserHomeDir()
 	docker := filepath.Join(cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker")), "config.json")
@@ -85,7 +88,7 @@ func podmanFiles() []string {
 	return files
 }
 
-// nameInSettings returns the name of a repository's registry in the files of podman and in certs.d.
+// nameInSettings returns the name that podman's files and certs.d use for a repository's registry.
 func nameInSettings(repository name.Repository) string {
 	if host := repository.RegistryStr(); host != name.DefaultRegistry {
 		return host
@@ -93,7 +96,8 @@ func nameInSettings(repository name.Repository) string {
 	return "docker.io"
 }
 
-// podmanLogin returns the entry of a file for a repository, for one of its namespaces or for its registry.
+// podmanLogin returns the credentials in a podman auth file that best match a repository. It tries
+// the repository itself, then each parent namespace, and then the registry.
 func podmanLogin(file string, repository name.Repository) (authn.Authenticator, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 const (
 	// maxDocumentBytes limits a manifest, an index and a configuration.
 	maxDocumentBytes = 16 << 20
-	// maxIndexDepth limits how deep indexes contain each other.
+	// maxIndexDepth limits how deeply indexes can be nested.
 	maxIndexDepth = 4
 	// noPlatform is the platform of attestations in an index.
 	noPlatform = "unknown/unknown"
@@ -30,21 +30,23 @@ const (
 
 // origin is an open registry or file.
 type origin interface {
-	// describe returns the image without its name, or an error if it has none of the platforms.
+	// describe returns the image, with Name left empty. It fails if the image supports none of the
+	// platforms.
 	describe(ctx context.Context, platforms []string) (*tasks.Image, error)
 	// openBlob opens a layer or a configuration by its SHA-256. It does not check the content.
 	openBlob(ctx context.Context, hash string) (io.ReadCloser, error)
 	io.Closer
 }
 
-// manifests is an origin in the format of OCI or of Docker's registry.
+// manifests is an origin that has manifests: a registry or an OCI layout.
 type manifests interface {
 	origin
-	// openManifest is openBlob for a manifest or an index. The error is fs.ErrNotExist if a file leaves it out.
+	// openManifest opens a manifest or an index by its SHA-256. The error is fs.ErrNotExist if an
+	// image file doesn't include it.
 	openManifest(ctx context.Context, hash string) (io.ReadCloser, error)
 }
 
-// manifest is the manifest of an image, or an index of such.
+// manifest is an image manifest, or an index that lists other manifests.
 type manifest struct {
 	SchemaVersion int             `json:"schemaVersion"`
 	Manifests     []v1.Descriptor `json:"manifests"`
@@ -52,10 +54,11 @@ type manifest struct {
 	Layers        []v1.Descriptor `json:"layers"`
 	ArtifactType  string          `json:"artifactType"`
 
-	level string // of the processor, as an index lists it
+	level string // the CPU variant, such as v7, from the index entry
 }
 
-// artifactType returns the type of a signature, an SBOM or the like. It returns "" for an image. m has a Config.
+// artifactType returns the media type if m describes an artifact such as a signature or an SBOM,
+// and "" if it describes an image. m.Config must not be nil.
 func (m *manifest) artifactType() string {
 	if !m.Config.MediaType.IsConfig() {
 		return cmp.Or(m.ArtifactType, string(m.Config.MediaType), "unknown")
@@ -70,7 +73,7 @@ func (m *manifest) artifactType() string {
 
 func isTar(layer v1.Descriptor) bool { return strings.Contains(string(layer.MediaType), ".tar") }
 
-// configuration has the parts of an image's configuration that count here.
+// configuration holds the fields of an image's configuration that scagent uses.
 type configuration struct {
 	OS           string `json:"os"`
 	Architecture string `json:"architecture"`
@@ -104,7 +107,8 @@ func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth
 		s.visited = map[string]bool{}
 	}
 
-	// The lowest level comes first, so that the manifests of unused levels are not read.
+	// Visit the lowest CPU variant first, so that the manifests of variants that won't be used
+	// aren't read.
 	entries := slices.Clone(m.Manifests)
 	slices.SortStableFunc(entries, func(a, b v1.Descriptor) int { return strings.Compare(levelOf(a), levelOf(b)) })
 
@@ -136,7 +140,8 @@ func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth
 	return nil
 }
 
-// offerIfPresent notes the platform of an entry of an index, unless a file leaves out its manifest.
+// offerIfPresent records that the image supports the platform of an index entry, unless the image
+// is a file that doesn't include the entry's manifest.
 func (s *selection) offerIfPresent(from manifests, entry v1.Descriptor) {
 	if l, isFile := from.(*layout); isFile && !l.has(entry.Digest.Hex) {
 		return
@@ -184,7 +189,7 @@ func (s *selection) addManifest(ctx context.Context, from manifests, m *manifest
 	return s.add(&config, layers)
 }
 
-// readDocument reads the JSON with a digest into v.
+// readDocument opens the JSON document with the given digest, verifies it, and decodes it into v.
 func readDocument(ctx context.Context, open func(context.Context, string) (io.ReadCloser, error), digest v1.Hash, v any) error {
 	if digest.Algorithm != "sha256" {
 		return fmt.Errorf("unsupported digest %.80q: expected sha256", digest)

@@ -18,9 +18,11 @@ import (
 // maxReasonBytes limits the reason that a registry gives.
 const maxReasonBytes = 500
 
-// explain turns the error of a request into a line with a remedy. missing completes "HOST has no".
+// explain turns a request's error into a message with a hint. For a 404, the message is "HOST has
+// no" followed by missing.
 func (r *registry) explain(err error, missing string) error {
-	// The first contact may try HTTPS and HTTP. A server with TLS refuses the latter, which is not the cause.
+	// Check for TLS errors first. The first request may try both HTTPS and HTTP, and a TLS server's
+	// refusal of plain HTTP isn't the real cause.
 	if distrust := r.explainTLS(err); distrust != nil {
 		return distrust
 	}
@@ -40,7 +42,7 @@ func (r *registry) explainRefusal(refusal *transport.Error, missing string) erro
 	}
 
 	server := r.host()
-	isStorage := false // a redirection has led to a server that gets no login
+	isStorage := false // redirected to a server that isn't sent the credentials
 	if req := refusal.Request; req != nil {
 		server = r.server(req.URL.Host)
 		isStorage = req.Response != nil && server != r.host()
@@ -67,7 +69,8 @@ func (r *registry) explainRefusal(refusal *transport.Error, missing string) erro
 	return fmt.Errorf("%s; hint: check the name, or ask the registry's operator", answer)
 }
 
-// server names a host that was asked: the registry, or its service for tokens or layers.
+// server describes host for a message. host is the registry itself, or a server that it uses for
+// tokens or layers.
 func (r *registry) server(host string) string {
 	if host == r.host() {
 		return host
@@ -82,7 +85,8 @@ func (r *registry) remedyForLimit() string {
 	return "wait, or log in for a higher limit with: docker login " + r.host()
 }
 
-// explainRefusedLogin allows for registries that give the same answer for an image that does not exist.
+// explainRefusedLogin returns the error for a 401 or 403 response. The message mentions a missing
+// image too, because some registries give the same response for that.
 func (r *registry) explainRefusedLogin(reason string) error {
 	cause := r.host() + " requires a login or has no such image" + reason
 
@@ -112,15 +116,17 @@ func reasonOf(refusal *transport.Error) string {
 	return tasks.OneLine(reason, maxReasonBytes)
 }
 
-// bodyOf returns an answer that lacks the form of the distribution specification. The library shows it only in its text.
+// bodyOf returns the body of an error response that isn't in the distribution specification's
+// format. go-containerregistry exposes that body only through the error text.
 func bodyOf(refusal transport.Error) string {
 	refusal.Request = nil
 	_, body, _ := strings.Cut(refusal.Error(), ": ")
 	return strings.TrimSpace(body)
 }
 
-// messageIn returns a plain text, or the message in the JSON of a token service or the XML of an object store.
-// Other fields may repeat a signature. A web page or an invalid document has no message.
+// messageIn extracts the message from an error response, which may be plain text, a token service's
+// JSON or an object store's XML. It ignores other fields, because they may echo a signature. It
+// returns "" for a web page or an invalid document.
 func messageIn(body string) string {
 	var fields struct{ Message, Details string }
 

@@ -16,20 +16,21 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// manifestTypes is the header Accept of a request for a manifest.
+// manifestTypes is the Accept header for manifest requests.
 const manifestTypes = string(types.OCIImageIndex + "," + types.DockerManifestList + "," + types.OCIManifestSchema1 + "," + types.DockerManifestSchema2)
 
-// registry is a repository to which the user is logged in. Its fields are constant.
+// registry is an origin that reads from a repository in a registry. Its fields don't change after
+// openRegistry returns.
 type registry struct {
 	reference name.Reference
 	client    *http.Client // nil until the login has succeeded
 	anonymous bool         // the user's credentials must not be used
 	hasLogin  bool         // the user has credentials for it
 
-	absentHelper string // see findLogin
+	absentHelper string // a configured credential helper that isn't installed, or ""
 
 	settings    *trust.Settings
-	connections *http.Transport // nil: the caller has another kind of transport
+	connections *http.Transport // nil if Source.Transport isn't an *http.Transport
 }
 
 func openRegistry(ctx context.Context, s *Source) (origin, error) {
@@ -66,7 +67,8 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 	return r, nil
 }
 
-// logIn sets r.client. The library finds out whether the registry speaks HTTPS, and corrects the scheme of each request.
+// logIn authenticates with the registry and sets r.client. go-containerregistry detects whether the
+// registry speaks HTTPS, and corrects the scheme of each request.
 func (r *registry) logIn(ctx context.Context, login authn.Authenticator, base http.RoundTripper) error {
 	var options []name.Option
 	if r.settings.Insecure {
@@ -128,7 +130,8 @@ func (r *registry) openBlob(ctx context.Context, hash string) (io.ReadCloser, er
 	return r.download(ctx, "blobs/sha256:"+hash, "such part of the image; hint: push the image again")
 }
 
-// download opens a path below the repository. missing completes the error "HOST has no".
+// download starts a resumable download of a path within the repository. For a 404, the error is
+// "HOST has no" followed by missing.
 func (r *registry) download(ctx context.Context, path, missing string) (io.ReadCloser, error) {
 	d := &download{
 		ctx:     ctx,
@@ -138,7 +141,8 @@ func (r *registry) download(ctx context.Context, path, missing string) (io.ReadC
 	return d.start()
 }
 
-// get asks for a path from an offset on. The registry may ignore the offset.
+// get requests a path within the repository, starting at offset. The registry may ignore the
+// offset.
 func (r *registry) get(ctx context.Context, path string, offset int64) (*http.Response, error) {
 	repository := r.reference.Context()
 	url := fmt.Sprintf("%s://%s/v2/%s/%s", repository.Scheme(), r.host(), repository.RepositoryStr(), path)

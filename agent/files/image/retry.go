@@ -17,17 +17,19 @@ import (
 )
 
 const (
-	// maxTries is how often a request is sent, and how often in a row a download may break without progress.
+	// maxTries limits how many times a request is sent, and how many times in a row a download may
+	// break without progress.
 	maxTries = 4
 	// maxPause limits the pause that a registry can ask for.
 	maxPause = 15 * time.Second
 	// maxSilence is how long a registry may send nothing.
 	maxSilence = 30 * time.Second
-	// maxRefusalBytes is how much of a refusal is read. The library drops the status of a long one.
+	// maxRefusalBytes limits how much of an error response is read. go-containerregistry would drop
+	// the status of a longer one.
 	maxRefusalBytes = 32 << 10
 )
 
-// retryPauses separate the tries.
+// retryPauses are the delays between tries.
 var retryPauses = backoff.Pauses{First: time.Second, Max: maxPause}
 
 var errSilent = errors.New("timed out waiting for data")
@@ -42,13 +44,15 @@ func isBreak(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "stream error") // HTTP/2 does not export the type
 }
 
-// pause waits before the try that follows a number of failures.
+// pause waits before the next try, with a delay that grows with failures. atLeast is the delay that
+// the registry asked for, which is honored up to maxPause.
 func pause(ctx context.Context, failures int, atLeast time.Duration) error {
 	wake.Wait(ctx, time.After(max(retryPauses.Nth(failures), min(atLeast, maxPause))))
 	return context.Cause(ctx)
 }
 
-// patientTransport repeats requests that fail for a passing reason, and ends those whose answer stalls.
+// patientTransport retries requests that fail for a temporary reason, and cancels requests whose
+// response stalls.
 type patientTransport struct{ base http.RoundTripper }
 
 func (t patientTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -61,7 +65,7 @@ func (t patientTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 
 		seconds := 0
 		if resp != nil {
-			seconds, _ = strconv.Atoi(resp.Header.Get("Retry-After")) // a date counts as 0
+			seconds, _ = strconv.Atoi(resp.Header.Get("Retry-After")) // the date form is treated as 0
 			resp.Body.Close()
 		}
 		if err := pause(req.Context(), try, time.Duration(seconds)*time.Second); err != nil {
@@ -102,7 +106,7 @@ func (t patientTransport) tryOnce(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// limitedBody is the beginning of an answer.
+// limitedBody is a response body that is cut off after a limit.
 type limitedBody struct {
 	io.Reader
 	io.Closer
@@ -140,13 +144,13 @@ func (b *watchedBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// download makes the requests and the pauses of a resume.Reader for one answer of a registry.
+// download supplies the callbacks with which a resume.Reader retries one download from a registry.
 type download struct {
 	ctx     context.Context
 	request func(offset int64) (*http.Response, error)
 	explain func(error) error
 
-	failures int // since the last new byte
+	failures int // failures since the last progress
 }
 
 // start makes the first request.
@@ -184,7 +188,8 @@ func (d *download) backOff(cause error) error {
 
 func (d *download) progress() { d.failures = 0 }
 
-// skippingBody drops the first bytes of an answer. It does so in Read, so a break among them is retried like any other.
+// skippingBody discards the first bytes of a response, for a registry that ignored the Range
+// header. It does so in Read, so that a connection that breaks during the skip is retried as usual.
 type skippingBody struct {
 	io.ReadCloser
 	skip int64

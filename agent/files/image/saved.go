@@ -21,11 +21,11 @@ const (
 	zstdMagic = "\x28\xb5\x2f\xfd"
 )
 
-// saved is an archive in the format of podman save, and of docker save before Docker 25. It has no manifests, so the
-// digest of its image is that of the configuration: the image ID.
+// saved is an archive in the format of podman save, and of docker save before Docker 25. The format
+// has no manifests, so the digest of the configuration (the image ID) serves as the image's digest.
 type saved struct {
 	files
-	paths map[string]string // of the layers, by their hashes; describe fills it
+	paths map[string]string // the path of each layer, by hash; filled in by describe
 }
 
 // savedImage is an entry of savedFile. Its fields are paths.
@@ -105,7 +105,8 @@ func (s *saved) describeLayer(name string, diffID v1.Hash) (tasks.Content, error
 		return tasks.Content{Blob: diffID.Hex, Size: size}, nil
 	}
 
-	// Tools that save compressed layers name them by their digest, against which they are then checked.
+	// Tools that save compressed layers name each file after its digest. The name can be used
+	// without reading the file, because the layer is checked against it when it is copied.
 	if named, _, _ := strings.Cut(path.Base(name), "."); tasks.IsHash(named) && named != diffID.Hex {
 		return tasks.Content{Blob: named, Size: size}, nil
 	}

@@ -12,28 +12,30 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// arm32 is the platform whose workers choose a level. Its lowest lacks hardware floats, and few packages exist for it.
+// arm32 is the only platform for which several CPU variants are kept, so that each worker can
+// choose. Its lowest variant lacks hardware floating point, and few packages exist for it.
 const arm32 = "linux/arm"
 
 var errSeveralImages = errors.New("it contains several images for one platform; hint: save only the one that the task needs")
 
-// selection collects the variants of an image for some platforms.
+// selection collects the variants of an image that match the wanted platforms.
 type selection struct {
 	wanted   []string
-	offered  []string // the platforms of the image, as far as they were seen
+	offered  []string // the image's platforms seen so far
 	found    []candidate
 	artifact string // the type of a manifest that was skipped, or ""
 
-	visited map[string]bool // the entries of indexes that were read, by digest and level
+	visited map[string]bool // the index entries already read, by digest and CPU variant
 }
 
-// candidate is a variant for one level of a processor.
+// candidate is an image variant together with the CPU variant (level) that it requires.
 type candidate struct {
 	tasks.ImageVariant
 	level string // such as v7, or ""
 }
 
-// levelAboveBase returns "" for the level that all processors of a platform have. Only some tools state it.
+// levelAboveBase normalizes a CPU variant. It returns "" for the baseline that every processor of
+// the platform supports, because only some tools spell that out.
 func levelAboveBase(platform, level string) string {
 	switch platform + "/" + level {
 	case "linux/amd64/v1", "linux/arm64/v8":
@@ -42,14 +44,14 @@ func levelAboveBase(platform, level string) string {
 	return level
 }
 
-// offer notes a platform of the image.
+// offer records that the image supports platform.
 func (s *selection) offer(platform string) {
 	if platform != noPlatform && !slices.Contains(s.offered, platform) {
 		s.offered = append(s.offered, platform)
 	}
 }
 
-// lacks reports whether a variant is still wanted.
+// lacks reports whether s still needs an image variant for the given platform and CPU variant.
 func (s *selection) lacks(platform, level string) bool {
 	level = levelAboveBase(platform, level)
 	for _, c := range s.found {
@@ -61,7 +63,7 @@ func (s *selection) lacks(platform, level string) bool {
 	return slices.Contains(s.wanted, platform)
 }
 
-// add adds the variant with a configuration and layers.
+// add records an image variant with the given configuration and layers.
 func (s *selection) add(config *configuration, layers []tasks.Content) error {
 	if len(layers) == 0 || len(layers) > tasks.MaxLayers {
 		return fmt.Errorf("it has %d layers: expected 1 to %d", len(layers), tasks.MaxLayers)
@@ -80,7 +82,9 @@ func (s *selection) add(config *configuration, layers []tasks.Content) error {
 	return nil
 }
 
-// merge adds what was found in another entry of the same file. A file may list an index, and also its manifests.
+// merge adds what other found in another entry of the same file. Identical variants are merged,
+// because a file may list both an index and its manifests. Different variants for the same platform
+// and level are an error.
 func (s *selection) merge(other *selection) error {
 	s.artifact = cmp.Or(s.artifact, other.artifact)
 	for _, platform := range other.offered {
@@ -116,12 +120,13 @@ func (s *selection) image(digest string) (*tasks.Image, error) {
 	image := &tasks.Image{Digest: digest}
 	slices.SortFunc(s.found, compareCandidates)
 	for _, c := range s.found {
-		// The lowest level stands for the platform, because it runs on the most processors.
+		// The lowest CPU variant is the platform's default, because it runs on the most processors.
 		if image.For(c.Platform) == nil {
 			image.Variants = append(image.Variants, c.ImageVariant)
 		}
 
-		// See tasks/internal/processor.
+		// Also list each 32-bit ARM variant under its full name, so that workers can choose (see
+		// tasks/internal/processor).
 		if c.Platform == arm32 && c.level != "" {
 			c.Platform += "/" + c.level
 			image.Variants = append(image.Variants, c.ImageVariant)

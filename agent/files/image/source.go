@@ -21,27 +21,31 @@ import (
 // Source is an image that has not been read yet.
 type Source struct {
 	name      string         // as the user typed it
-	reference name.Reference // nil: name is a path, or isMine
+	reference name.Reference // nil if name is a path, or if isMine is set
 	isMine    bool
 
 	// Anonymous forbids the use of the user's credentials.
 	Anonymous bool
-	// Transport reaches the registry. Default: http.DefaultTransport. The certificates of Docker and podman
-	// apply only to an *http.Transport, which is copied for that.
+	// Transport makes the requests to the registry, and defaults to http.DefaultTransport. Docker's
+	// and podman's certificates are used only if it is an *http.Transport, which is cloned to add
+	// them.
 	Transport http.RoundTripper
 	// Progress is called while layers are copied, by one goroutine at a time. It may be nil.
 	Progress func(Progress)
-	// Mine chooses the files of the image mine.
+	// Mine selects the files to include if the image is "mine", the snapshot of this host's
+	// programs.
 	Mine mine.Options
 }
 
-// registryPrefix marks a reference that would otherwise count as a path.
+// registryPrefix forces a name to be treated as a registry reference, even if it looks like a path.
 const registryPrefix = "docker://"
 
-// archiveEndings mark the name of a file.
+// archiveEndings are the extensions that identify a name as a file rather than a registry
+// reference.
 var archiveEndings = []string{".tar", ".tar.gz", ".tgz", ".tar.xz", ".tar.bz2", ".tar.zst", ".oci", ".sif", ".zip"}
 
-// Parse returns the source for a reference or a path. It asks no registry. A missing file is an error.
+// Parse returns the Source for a registry reference or a path, without contacting a registry. A
+// path that doesn't exist is an error.
 func Parse(text string) (*Source, error) {
 	if IsMine(text) {
 		return &Source{name: text, isMine: true}, nil
@@ -60,10 +64,11 @@ func Parse(text string) (*Source, error) {
 	return &Source{name: text}, nil
 }
 
-// IsMine reports whether a name stands for the programs of this host. A file or an OCI layout with that name has precedence.
+// IsMine reports whether text is the special image name "mine", which stands for the programs of
+// this host. It returns false if a file or an OCI layout with that name exists.
 func IsMine(text string) bool { return text == mine.Name && !isHere(text) }
 
-// ParseReference is Parse for a text that must not name a file.
+// ParseReference returns the Source for a registry reference. Unlike Parse, it rejects paths.
 func ParseReference(text string) (*Source, error) {
 	if hasFormOfPath(text) {
 		return nil, fmt.Errorf("image %.80q is a path, not a registry reference; hint: upload the file with scagent submit -image", text)
@@ -76,7 +81,7 @@ func ParseReference(text string) (*Source, error) {
 	return &Source{name: text, reference: reference}, nil
 }
 
-// hasFormOfPath reports whether a text names a file, whether that exists or not.
+// hasFormOfPath reports whether text looks like a path, whether or not the file exists.
 func hasFormOfPath(text string) bool {
 	if strings.HasPrefix(text, registryPrefix) {
 		return false
@@ -87,8 +92,9 @@ func hasFormOfPath(text string) bool {
 	return beginsAsPath || endsAsArchive || strings.HasSuffix(text, "/") || strings.Contains(text, `\`)
 }
 
-// isHere reports whether a text that could be a reference leads to a file, an OCI layout, or into a directory.
-// A plain directory such as python does not hide the image of that name.
+// isHere reports whether text, which could also be a registry reference, refers to something local:
+// a file, an OCI layout, or a path inside an existing directory. A plain directory such as python
+// does not hide the image of that name.
 func isHere(text string) bool {
 	if info, err := os.Stat(text); err == nil && !info.IsDir() {
 		return true
@@ -105,8 +111,9 @@ func isHere(text string) bool {
 	return err == nil && info.IsDir()
 }
 
-// Fetch returns the image with its variants for those of the platforms that it has, and gives the store their
-// layers. With a nil store it reads no layer from a registry.
+// Fetch resolves the image, and returns it with a variant for each of the given platforms that it
+// supports. It copies the layers of those variants to the store. If the store is nil, no layers are
+// downloaded from a registry.
 func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
 	image, err := s.fetch(ctx, platforms, to)
 	switch {
@@ -121,7 +128,7 @@ func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerS
 }
 
 func (s *Source) fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
-	if s.isMine { // the master leaves out the workers of other platforms
+	if s.isMine { // platforms isn't needed, because the master skips workers of other platforms
 		return mine.Fetch(ctx, s.Mine, to)
 	}
 

@@ -22,7 +22,9 @@ import (
 
 const sharedConflictsName = tree.TemporaryPrefix + "conflicts"
 
-// conflictsNameIn returns the directory in a project that has the versions which this user's deliveries could not place.
+// conflictsNameIn returns the name of the directory in a project that receives the files this
+// user's deliveries couldn't apply. The user ID is appended if another user owns the usual
+// directory.
 func conflictsNameIn(top string) string {
 	if exists(filepath.Join(top, sharedConflictsName)) && !isMine(filepath.Join(top, sharedConflictsName)) {
 		return ofThisUser(sharedConflictsName)
@@ -30,7 +32,8 @@ func conflictsNameIn(top string) string {
 	return sharedConflictsName
 }
 
-// OpenConflicts returns that directory if it exists, or else "".
+// OpenConflicts returns the path of the directory in p that holds the task files which couldn't be
+// applied because of conflicts, or "" if it doesn't exist.
 func OpenConflicts(p *tasks.Project) string {
 	for _, name := range []string{conflictsNameIn(p.Path), ofThisUser(sharedConflictsName)} {
 		if dir := filepath.Join(p.Path, name); exists(dir) {
@@ -47,7 +50,9 @@ func (v *delivery) conflictDir() string {
 	return v.conflicts
 }
 
-// clearStage keeps the files that have no place, and removes the stage. Whatever fails, the stage no longer blocks others.
+// clearStage moves the files that weren't applied to the conflicts directory, and removes the
+// stage. If a file can't be moved, it renames the whole stage instead, so that it doesn't block
+// later deliveries.
 func (v *delivery) clearStage() error {
 	var failure error
 	for i := range v.Entries {
@@ -57,7 +62,7 @@ func (v *delivery) clearStage() error {
 		}
 	}
 
-	v.disk.root.Remove(path.Join(v.stage, recordName)) // before the marker
+	v.disk.root.Remove(path.Join(v.stage, recordName)) // the record must be removed before the marker file
 	if failure == nil {
 		return v.disk.root.RemoveAll(v.stage)
 	}
@@ -71,7 +76,8 @@ func (v *delivery) clearStage() error {
 	return v.disk.root.Rename(v.stage, aside)
 }
 
-// keep moves a staged file to a private directory, because its own place may be private.
+// keep moves a staged file to the task's conflicts directory. Only the user can read that
+// directory, because the file's real destination may be private.
 func (v *delivery) keep(e *Entry) error {
 	if err := v.disk.openDir(path.Dir(v.conflictDir())); err != nil {
 		return err
@@ -86,7 +92,7 @@ func (v *delivery) keep(e *Entry) error {
 	return v.disk.moveIn(v.stagedName(e), v.substituteName(e))
 }
 
-// keptName returns the name of a staged file among the conflicts.
+// keptName returns the path that a staged file gets in the conflicts directory.
 func (v *delivery) keptName(e *Entry) string {
 	name := path.Join(v.conflictDir(), e.Name)
 	if checkName(e) != nil || project.RepositoryOf(e.Name) != "" || v.unstorable[e.Name] {
@@ -101,7 +107,8 @@ func (v *delivery) keptName(e *Entry) string {
 	return v.substituteName(e)
 }
 
-// substituteName returns a name that all disks allow, and that no other version has.
+// substituteName returns a path in the conflicts directory that is valid on every file system, and
+// is unique to this version of the file.
 func (v *delivery) substituteName(e *Entry) string {
 	plain := strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' {
@@ -122,13 +129,15 @@ func shortSum(text string) string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// rejectsName reports whether an error may say that a disk does not allow a name. Its drivers differ in that.
+// rejectsName reports whether err may mean that the file system doesn't allow a name. Different
+// drivers return different errors for that.
 func rejectsName(err error) bool {
 	causes := []error{syscall.EINVAL, syscall.EILSEQ, syscall.ENAMETOOLONG, syscall.EPERM, fs.ErrNotExist}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
-// syncUnplaced syncs the files that will go to the conflicts, unless the whole stage is on the disk.
+// syncUnplaced syncs the files that will be moved to the conflicts directory, unless the whole
+// stage was already synced.
 func (v *delivery) syncUnplaced() error {
 	if v.isSynced || len(v.problems)+len(v.report.Notes) == 0 {
 		return nil

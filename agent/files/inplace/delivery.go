@@ -23,12 +23,13 @@ type ConflictError struct{ text string }
 
 func (e *ConflictError) Error() string { return e.text }
 
-// conflict is the reason why one change is not applied. It follows the name of the entry.
+// conflict is an error that explains why one change wasn't applied. In a message, its text follows
+// the file's name.
 type conflict string
 
 func (c conflict) Error() string { return decide.Reason(c).String() }
 
-// maxProblems is how many files of a task the messages name.
+// maxProblems limits how many problem files are reported individually for one task.
 const maxProblems = 10
 
 // delivery applies the changes of one task.
@@ -36,30 +37,31 @@ type delivery struct {
 	*Directory
 	*Changes
 	disk     *disk
-	stage    string // its name in the directory
-	isSynced bool   // step by step, see Changes.needsSyncs
+	stage    string // the stage's name within the directory
+	isSynced bool   // each step is synced as it completes (see Changes.needsSyncs)
 
 	formers    map[string]*tree.Former
-	covered    map[string]*tree.Former // by the others
+	covered    map[string]*tree.Former // project files that an -in file replaced for the task
 	arriving   map[string]bool
 	unstorable map[string]bool  // names that this disk rejects
-	conflicts  string           // see conflictDir
-	keptDirs   map[string]bool  // that the task has removed
-	ownWork    map[string]error // see ownWorkIn
+	conflicts  string           // cached by conflictDir
+	keptDirs   map[string]bool  // directories that the task removed, but that must stay
+	ownWork    map[string]error // cached results of ownWorkIn
 
 	report      Report
 	problems    []string
-	hasConflict bool     // one of the problems is not an error of the disk
+	hasConflict bool     // at least one problem is a conflict rather than an I/O error
 	rivalled    []string // the files that another task of the job has changed too
-	hasChanged  bool     // a file of the directory
-	unsynced    []string // paths of files
+	hasChanged  bool     // a file in the directory has been changed
+	unsynced    []string // paths of files that still need a sync
 	rights      local.Rights
 	placed      local.Placed
 	decided     note.Decided
 	done        ledger.Delivery
 }
 
-// AfterStep is called wherever a kill leaves another state. Only tests change it.
+// AfterStep is called at each point where a kill would leave a different state on disk. Only tests
+// change it.
 var AfterStep = func() {}
 
 func (d *Directory) apply(stage string, c *Changes) (Report, error) {
@@ -107,12 +109,13 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	return v.report, cmp.Or(err, outcome)
 }
 
-// change applies all that it can. After an error the delivery stays pending.
+// change applies as many of the changes as it can. If it returns an error, the delivery stays
+// pending.
 func (v *delivery) change() error {
 	defer v.disk.restoreDirs()
 	AfterStep()
 
-	v.disk.changedDirs["."] = true // it has got the record
+	v.disk.changedDirs["."] = true // the stage with its record was just renamed here
 	if err := v.sync(); err != nil {
 		return err
 	}
@@ -129,7 +132,8 @@ func (v *delivery) change() error {
 	return v.sync()
 }
 
-// placeAll places entries, and returns those that are blocked by one of the freed names.
+// placeAll moves entries into place. It returns the ones that must wait, because they are blocked
+// by a name in freed, which is about to be removed.
 func (v *delivery) placeAll(entries []Entry, freed map[string]bool) (waiting []Entry) {
 	for _, e := range entries {
 		err := v.place(&e)
@@ -153,7 +157,8 @@ func (v *delivery) sync() error {
 	return ledger.SyncBelow(v.durableTop(), v.takeUnsynced())
 }
 
-// durableTop returns where the syncs stop. Only a directory beside the project may be new.
+// durableTop returns the topmost directory to sync, or "" to sync all parents. A project's
+// directory already exists, but a directory from OpenAside may be new.
 func (v *delivery) durableTop() string {
 	if v.isAside {
 		return ""
@@ -180,7 +185,7 @@ func (v *delivery) addProblem(name string, err error) {
 	}
 
 	text := fmt.Sprintf("%.200q %v", name, err)
-	if err == conflict(decide.OfOtherTask) { // a removal wraps it
+	if err == conflict(decide.OfOtherTask) { // not errors.Is, to exclude removals, which wrap it
 		text = fmt.Sprintf("tasks wrote different contents to %.200q", name)
 	}
 	v.problems = append(v.problems, text)
@@ -218,7 +223,8 @@ func (v *delivery) outcome() error {
 	return errors.New(printable.Text(text))
 }
 
-// whereVersionsAre says what has become of both versions of a file that was not placed.
+// whereVersionsAre tells the user where to find the local version and the task's version of a file
+// that wasn't applied.
 func (v *delivery) whereVersionsAre(e *Entry) string {
 	kept := v.shown(v.keptName(e))
 	switch {
@@ -230,7 +236,8 @@ func (v *delivery) whereVersionsAre(e *Entry) string {
 	return "the task's version is in " + kept
 }
 
-// record adds the delivery to the ledger. After errors of the disk alone, a later command may try again.
+// record adds the delivery to the ledger. If its only problems were I/O errors, it isn't marked as
+// complete, so that a later command can try again.
 func (v *delivery) record(outcome error) error {
 	defer AfterStep()
 
@@ -268,10 +275,11 @@ func (v *delivery) stagedName(e *Entry) string { return path.Join(v.stage, path.
 
 func (v *delivery) isStaged(e Entry) bool { return e.Staged != "" && v.disk.has(v.stagedName(&e)) }
 
-// shown returns a path for messages.
+// shown returns the path of name for use in messages, relative to the current directory if
+// possible.
 func (v *delivery) shown(name string) string {
 	file := filepath.Join(v.top, name)
-	here, _ := tree.RealPath(".") // without it, Rel fails
+	here, _ := tree.RealPath(".") // if this fails, so does Rel
 	if below, err := filepath.Rel(here, file); err == nil {
 		return below
 	}

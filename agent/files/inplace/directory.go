@@ -17,16 +17,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Directory gets the changes of the tasks that share a tasks.Project. Only one goroutine may use it.
+// Directory applies the changes of tasks that share a tasks.Project to a local directory. Only one
+// goroutine may use it.
 type Directory struct {
 	top     string
 	project *tasks.Project
-	isAside bool // it is another directory than the project
+	isAside bool // it isn't the project's own directory (see OpenAside)
 
-	written     map[string]bool // by earlier deliveries of this value
-	lastArrival time.Time       // of a result, by the clock of the disk
+	written     map[string]bool // files that earlier deliveries through this Directory wrote
+	lastArrival time.Time       // when the last result was written, by the file system's clock
 
-	ownStates map[int64]bool // the times at which this job has sent the project, see OpenLater
+	ownStates map[int64]bool // the times at which this job uploaded the project (see OpenLater)
 
 	ledger *ledger.Ledger
 	bin    *bin
@@ -51,7 +52,8 @@ func Open(p *tasks.Project, l *ledger.Ledger) *Directory {
 	}
 }
 
-// OpenLater is Open for a further state of the same project. The removed files of both stay in one place.
+// OpenLater returns a Directory for a later upload of the same project. It shares d's bin, so that
+// the backups of removed files stay in one place.
 func (d *Directory) OpenLater(p *tasks.Project) *Directory {
 	later := Open(p, d.ledger)
 	later.bin = d.bin
@@ -60,8 +62,9 @@ func (d *Directory) OpenLater(p *tasks.Project) *Directory {
 	return later
 }
 
-// OpenAside returns a directory that only collects the new and changed files of a project that was sent at some time.
-// They replace those of other jobs, but two tasks can conflict.
+// OpenAside returns a Directory outside the project, which only collects new and changed files.
+// sentAt is when the project was uploaded. The files replace those from other jobs, but two tasks
+// of this job can still conflict.
 func OpenAside(top string, sentAt time.Time, l *ledger.Ledger) *Directory {
 	return &Directory{
 		top:     top,
@@ -79,25 +82,26 @@ func (d *Directory) Bin() *saved.Bin { return d.bin.Bin }
 // Top returns the path of the directory.
 func (d *Directory) Top() string { return d.top }
 
-// Changes are those of one task. They are also its record, in msgpack.
+// Changes describes what one task changed in a project. Encoded in msgpack, it is also the record
+// from which an interrupted delivery is finished.
 type Changes struct {
 	Task  tasks.ID
-	Index int // of the task in its job, also in a retry
+	Index int // the task's index in its job, which a retry shares
 
 	Entries []Entry // a directory precedes its entries
 	Formers []*tree.Former
 
-	HasFailed bool // the task; a retry may replace its files
-	IsAlways  bool // these are all changes of the failed task, with its removals
+	HasFailed bool // the task failed, so a retry may replace its files
+	IsAlways  bool // these are all of a failed task's changes, including removals
 	IsPartial bool // a later delivery may bring the rest; nothing is removed
 
-	IsLarge bool // Deliver sets it, see addChecksums
+	IsLarge bool // too large for checksums, so it is synced instead; set by Deliver
 
-	JoblogRow string // with its newline; may be empty
+	JoblogRow string // the task's job log row, including the newline; may be empty
 
 	Project *tasks.Project // Deliver sets it
 
-	IsDoubtful bool // see decide.IsDoubtful
+	IsDoubtful bool // the task succeeded, but may not have done all its work
 }
 
 // Entry is a new or changed file, link or directory.
@@ -106,7 +110,7 @@ type Entry struct {
 	Mode     fs.FileMode
 	ModTime  time.Time
 	Size     int64
-	Checksum uint64 // Deliver sets it; 0: none
+	Checksum uint64 // set by Deliver; 0 if there is none
 	Staged   string // its name in the stage; empty for a directory
 
 	NoPermissions bool // see tree.Entry
@@ -119,8 +123,9 @@ type Report struct {
 	Notes   []note.Note
 }
 
-// Delivered reports whether the changes of a task have been applied. The error is that of their delivery.
-// isAlways is as in Changes.
+// Delivered reports whether a task's changes have already been applied. If that delivery had a
+// conflict, it also returns the ConflictError. With isAlways, it considers only a delivery that had
+// Changes.IsAlways set.
 func (d *Directory) Delivered(task tasks.ID, isAlways bool) (bool, error) {
 	if d.isAside {
 		return false, nil
@@ -136,7 +141,7 @@ func (d *Directory) Delivered(task tasks.ID, isAlways bool) (bool, error) {
 	return isDelivered, nil
 }
 
-// The names in the stage.
+// These are the names of the bookkeeping files in a stage.
 const (
 	recordName = "record"
 	markerName = "removals-done"
@@ -190,7 +195,7 @@ func lock(ctx context.Context, top string) (unlock func(), _ error) {
 	}
 
 	for ctx.Err() == nil {
-		if err := filelock.TryLock(f); err != filelock.ErrLocked { // with another error, the disk has no locks
+		if err := filelock.TryLock(f); err != filelock.ErrLocked { // any other error means that the file system has no locks
 			return func() { filelock.Release(f) }, nil
 		}
 		time.Sleep(pause)

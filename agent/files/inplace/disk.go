@@ -17,17 +17,18 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// disk reaches the entries of a directory without following a link, and only by their exact names.
+// disk accesses the entries of a directory tree without following symbolic links, and only by their
+// exact spelling, even if the file system ignores case.
 type disk struct {
 	root *os.Root
 
-	realDirs  map[string]bool            // that are known to be no links
-	spellings map[string]map[string]bool // the entries of some directories
-	made      map[string]bool            // a disk may store these names in another form
-	removedAt map[string]time.Time       // by folded name
+	realDirs  map[string]bool            // directories known not to be links
+	spellings map[string]map[string]bool // cached directory listings, for isSpelled
+	made      map[string]bool            // names created here, which the file system may store in another form
+	removedAt map[string]time.Time       // when each entry was removed, keyed by fold of its name
 
-	changedDirs map[string]bool        // since takeChangedDirs
-	finalModes  map[string]fs.FileMode // of directories, for restoreDirs
+	changedDirs map[string]bool        // directories changed since the last takeChangedDirs
+	finalModes  map[string]fs.FileMode // directory modes for restoreDirs to set
 	finalTimes  map[string]time.Time
 }
 
@@ -44,7 +45,8 @@ func newDisk(root *os.Root) *disk {
 	}
 }
 
-// blockedError says that another entry has the name of an entry, or of a directory above it.
+// blockedError says that an entry can't be placed, because something else occupies its name or the
+// name of a parent directory.
 type blockedError struct{ name, why string }
 
 // Error returns the words that follow the name of the entry in a message.
@@ -61,7 +63,8 @@ func notADirectory(name string, info fs.FileInfo) error {
 	return &blockedError{name, "is a file locally"}
 }
 
-// fold returns the same text for the spellings that some disks take for one name.
+// fold normalizes case and Unicode form, so that names that some file systems treat as the same
+// compare equal.
 func fold(name string) string { return strings.ToUpper(norm.NFC.String(name)) }
 
 func (d *disk) has(name string) bool {
@@ -69,7 +72,8 @@ func (d *disk) has(name string) bool {
 	return err == nil
 }
 
-// lookUp returns the state of an entry, or nil if its name is free.
+// lookUp returns the FileInfo of an entry, or nil if it doesn't exist. It returns a blockedError if
+// a parent isn't a real directory, or if the entry exists under another spelling.
 func (d *disk) lookUp(name string) (fs.FileInfo, error) {
 	if dir := path.Dir(name); !d.realDirs[dir] {
 		above, err := d.lookUp(dir)
@@ -92,7 +96,8 @@ func (d *disk) lookUp(name string) (fs.FileInfo, error) {
 	return info, err
 }
 
-// lstat waits while the kernel remembers a removed entry under another spelling, as it does for a second with FUSE.
+// lstat calls Lstat, but retries for a while if the kernel still reports a just-removed entry under
+// another spelling. With FUSE, that lasts about a second.
 func (d *disk) lstat(name string) (fs.FileInfo, error) {
 	const pause, patience = 50 * time.Millisecond, 3 * time.Second
 
@@ -105,7 +110,8 @@ func (d *disk) lstat(name string) (fs.FileInfo, error) {
 	}
 }
 
-// isSpelled reports whether an existing entry has exactly this name. It reads the directory only in doubt.
+// isSpelled reports whether an existing entry is spelled exactly as name. It lists the directory
+// only if the cheaper checks are inconclusive.
 func (d *disk) isSpelled(name string) bool {
 	dir, base := path.Dir(name), path.Base(name)
 	otherCase := strings.ToUpper(base)
@@ -132,7 +138,7 @@ func (d *disk) namesIn(dir string) map[string]bool {
 	}
 	defer f.Close()
 
-	names, _ := f.Readdirnames(-1) // a missing name causes a conflict
+	names, _ := f.Readdirnames(-1) // after an error, the missing names cause conflicts
 	for _, name := range names {
 		set[name] = true
 	}
@@ -154,7 +160,7 @@ func (d *disk) openDir(name string) error {
 		err = notADirectory(name, info)
 	case info.Mode()&0o200 == 0:
 		d.finalModes[name] = info.Mode().Perm()
-		d.root.Chmod(name, info.Mode()|0o200) // an error: the change fails
+		d.root.Chmod(name, info.Mode()|0o200) // if this fails, so does the change that follows
 	}
 	if err != nil {
 		return err
@@ -173,7 +179,7 @@ func (d *disk) makeDir(name string) error {
 	return d.root.Mkdir(name, 0o777)
 }
 
-// moveIn gives a staged file a name, whose present file it replaces.
+// moveIn renames a staged file to name, replacing any file that is there.
 func (d *disk) moveIn(staged, name string) error {
 	if err := d.openDir(path.Dir(name)); err != nil {
 		return err
@@ -200,7 +206,7 @@ func (d *disk) removeDir(name string) error {
 	return nil
 }
 
-// forget is called for an entry that is gone.
+// forget drops the cached state of an entry that was removed, and notes the time for lstat.
 func (d *disk) forget(name string) {
 	d.removedAt[fold(name)] = time.Now()
 
@@ -227,7 +233,7 @@ func (d *disk) restoreDirs() {
 		d.root.Chtimes(name, time.Time{}, t)
 	}
 
-	// A directory comes after those in it, because its mode may forbid access to them.
+	// Subdirectories come before their parent, because the parent's mode may forbid access to them.
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(d.finalModes))) {
 		if info, err := d.root.Lstat(name); err == nil && info.IsDir() {
 			d.root.Chmod(name, info.Mode()&^fs.ModePerm|d.finalModes[name])

@@ -13,14 +13,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// subject is a file of the project about which package decide is asked.
+// subject is a project file that a task has changed or removed. It answers the questions that
+// package decide asks about the file.
 type subject struct {
 	local.Comparison
 	v    *delivery
 	name string
 }
 
-// subjectAt returns the subject with a name. here is its present state, and may be nil like arriving.
+// subjectAt returns the subject for the named file. here describes the local file, and arriving is
+// the task's version. Either may be nil.
 func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File) *subject {
 	s := &subject{v: v, name: name}
 	s.Sent = v.sentFile(name)
@@ -32,7 +34,7 @@ func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File
 	return s
 }
 
-// sentFile returns nil unless a file or link was sent under a name.
+// sentFile returns the file or link that was uploaded as name, or nil if there was none.
 func (v *delivery) sentFile(name string) *tree.Former {
 	if f := v.formers[name]; f != nil && !f.Mode.IsDir() {
 		return f
@@ -40,7 +42,7 @@ func (v *delivery) sentFile(name string) *tree.Former {
 	return nil
 }
 
-// stagedFile returns nil for an entry that has left the stage.
+// stagedFile returns the staged file for e, or nil if it is no longer in the stage.
 func (v *delivery) stagedFile(e *Entry) *local.File { return local.At(v.disk.root, v.stagedName(e)) }
 
 func (s *subject) holds(fact decide.Fact) bool {
@@ -79,7 +81,8 @@ func (s *subject) isNewHere() bool {
 	return s.Present.LastChange().After(s.v.project.SentAt)
 }
 
-// isEdit returns ledger.Maker.IsEdit for the arriving version.
+// isEdit reports whether the task's version is an edit of one of the user's files. See
+// ledger.Maker.IsEdit.
 func (s *subject) isEdit() bool {
 	return s.Sent != nil && !(s.Holds(decide.MadeByJob) && s.Holds(decide.AsSent))
 }

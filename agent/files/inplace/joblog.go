@@ -19,16 +19,20 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A job log gets the row of a task when its output is printed, which may be long after its changes have arrived. So each delivery
-// also stores the row in the cache. Otherwise -resume would run the task on its own result.
+// A task's row is added to the job log when its output is printed, which may be long after its
+// changes were applied. Each delivery therefore also stores the row in the cache. Otherwise,
+// -resume could run the task again on its own result.
+//
+// Each row is stored in rowFile as a quoted string on its own line. If the task's files weren't
+// synced yet, a line of JSON with their sizes precedes the row.
 
 func rowFile(p *tasks.Project) string {
 	sum := sha256.Sum256([]byte(p.Joblog))
 	return filepath.Join(projectdir.RecordDir(p.Path), fmt.Sprintf("rows-%x", sum[:12]))
 }
 
-// DeliveredRows returns the rows for Project.Joblog of the tasks that have changed the project since ForgetRows.
-// Their files are on the disk when it returns.
+// DeliveredRows returns the job log rows of the tasks whose changes were applied to the project
+// since the last ForgetRows. It syncs the files of those tasks before it returns.
 func DeliveredRows(p *tasks.Project) (rows []string, _ error) {
 	text, err := os.ReadFile(rowFile(p))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -44,7 +48,7 @@ func DeliveredRows(p *tasks.Project) (rows []string, _ error) {
 		for line := range strings.Lines(entry) {
 			row, err := strconv.Unquote(strings.TrimSpace(line))
 			if err != nil {
-				json.Unmarshal([]byte(line), &sizes) // a cut line is written again
+				json.Unmarshal([]byte(line), &sizes) // a truncated line is ignored, and will be written again
 				continue
 			}
 
@@ -57,7 +61,8 @@ func DeliveredRows(p *tasks.Project) (rows []string, _ error) {
 	return rows, ledger.SyncBelow(filepath.FromSlash(p.Path), unsynced)
 }
 
-// fileSizes has the new files of a delivery without syncs, by path. A power cut may keep its row and lose their contents.
+// fileSizes maps the paths of a delivery's unsynced files to their sizes. It detects a power cut
+// that kept the task's row but lost the contents of its files.
 type fileSizes map[string]int64
 
 func sizesOf(paths []string) fileSizes {
@@ -70,7 +75,7 @@ func sizesOf(paths []string) fileSizes {
 	return sizes
 }
 
-// areReached reports whether no file is missing or shorter.
+// areReached reports whether every file exists and has at least its recorded size.
 func (s fileSizes) areReached() bool {
 	for path, size := range s {
 		if info, err := os.Lstat(path); err != nil || info.Size() < size {
@@ -80,13 +85,15 @@ func (s fileSizes) areReached() bool {
 	return true
 }
 
-// ForgetRows is called when the job log has these rows, or begins again.
+// ForgetRows deletes the rows that DeliveredRows returns, along with UnprintedDir. Call it once the
+// job log contains those rows, or when the log is started afresh.
 func ForgetRows(p *tasks.Project) {
 	os.Remove(rowFile(p))
 	os.RemoveAll(UnprintedDir(p))
 }
 
-// UnprintedDir returns the directory in which a command may keep the output that belongs to these rows. It need not exist.
+// UnprintedDir returns the directory in which a command may keep the output of delivered tasks that
+// it hasn't printed yet. The directory may not exist.
 func UnprintedDir(p *tasks.Project) string { return rowFile(p) + ".output" }
 
 func storeRow(c *Changes, written []string) error {
@@ -96,13 +103,14 @@ func storeRow(c *Changes, written []string) error {
 
 	entry := strconv.Quote(c.JoblogRow) + "\n"
 	if !c.needsSyncs() {
-		sizes, _ := json.Marshal(sizesOf(written)) // it has only texts and numbers
+		sizes, _ := json.Marshal(sizesOf(written)) // can't fail for strings and numbers
 		entry = string(sizes) + "\n" + entry
 	}
 	return ledger.AppendLines(rowFile(c.Project), entry, c.needsSyncs())
 }
 
-// NoteRun records that a job has begun with Project.Joblog.
+// NoteRun records that the job for p has started using the job log p.Joblog, so that HasLaterRun
+// can detect it.
 func NoteRun(p *tasks.Project) { sums.Store(rowFile(p)+".latest", p.SentAt.UnixNano()) }
 
 // HasLaterRun reports whether another job has used Project.Joblog since p was sent. It may have done the same work.

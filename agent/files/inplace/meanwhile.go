@@ -13,10 +13,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Results are dated back to the submission, so that make sees a source which was edited meanwhile. But then a target that was
-// built meanwhile, from an older version of a result, looks current. No one time suits both.
+// Results are backdated to the time of submission, so that make notices a source file that was
+// edited while the job ran. But then a target that was built in the meantime, from an older version
+// of a result, looks up to date. No single time is right for both cases, so ChangedMeanwhile finds
+// such files for a warning.
 
-// maxSearchedEntries bounds the search, which also enters directories that were not sent.
+// maxSearchedEntries limits how many entries ChangedMeanwhile examines, since it also searches
+// directories that weren't uploaded.
 const maxSearchedEntries = 400_000
 
 // ChangedMeanwhile returns the files that this user or another job has written between the submission and the last result.
@@ -43,7 +46,8 @@ func (d *Directory) ChangedMeanwhile() (changed tree.NameList) {
 	return changed
 }
 
-// visibleEntries omits what programs write for themselves: hidden files, and the compiled modules of Python.
+// visibleEntries returns the sorted entries of a directory, except for hidden files and
+// __pycache__, which programs write for their own use.
 func (d *Directory) visibleEntries(dir string) []fs.FileInfo {
 	f, err := os.Open(filepath.Join(d.top, dir))
 	if err != nil {
@@ -51,7 +55,7 @@ func (d *Directory) visibleEntries(dir string) []fs.FileInfo {
 	}
 	defer f.Close()
 
-	entries, _ := f.Readdir(-1) // the others are still worth a look
+	entries, _ := f.Readdir(-1) // after an error, use the entries that were read
 	entries = slices.DeleteFunc(entries, func(e fs.FileInfo) bool { return strings.HasPrefix(e.Name(), ".") || e.Name() == "__pycache__" })
 	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
 	return entries
@@ -66,10 +70,10 @@ func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
 	}
 
 	f := local.With(local.Paths{}, filepath.Join(d.top, name), info)
-	if maker := f.Maker(d.ledger); maker != nil { // it is dated back too
+	if maker := f.Maker(d.ledger); maker != nil { // another job's result is backdated too
 		return !d.ownStates[maker.SentAt.UnixNano()] && !f.LastChange().After(d.lastArrival)
 	}
 
 	isInTime := info.ModTime().After(d.project.SentAt) && !info.ModTime().After(d.lastArrival)
-	return isInTime && !f.HasWriter() // an open one is a log
+	return isInTime && !f.HasWriter() // a file that is open for writing is a log
 }

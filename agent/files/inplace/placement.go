@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// checkName returns a conflict if no task may change an entry.
+// checkName returns a conflict if e has a name that tasks aren't allowed to write.
 func checkName(e *Entry) error {
 	switch {
 	case tree.CheckStorable(e.Name) != nil || path.Clean(e.Name) != e.Name:
@@ -26,7 +26,8 @@ func checkName(e *Entry) error {
 	return checkNameInGit(e)
 }
 
-// place gives an entry its name. After an error it is still in the stage.
+// place moves an entry from the stage to its destination. After an error, the entry is still in the
+// stage.
 func (v *delivery) place(e *Entry) error {
 	if err := checkName(e); err != nil {
 		return err
@@ -36,7 +37,7 @@ func (v *delivery) place(e *Entry) error {
 	}
 
 	arriving := v.stagedFile(e)
-	if arriving == nil { // before a kill
+	if arriving == nil { // a command that was killed has already placed it
 		v.notePlacedEarlier(e)
 		return nil
 	}
@@ -97,13 +98,15 @@ func (v *delivery) addNote(code note.Code, format string, a ...any) {
 	v.report.Notes = append(v.report.Notes, note.New(code, format, a...))
 }
 
-// setsMode reports whether the task has chosen the mode of an entry. Otherwise a change of the mode here stays.
+// setsMode reports whether the task chose the mode of e. If it didn't, a local change to the mode
+// is preserved.
 func (v *delivery) setsMode(e *Entry) bool {
 	former := v.formers[e.Name]
 	return !e.NoPermissions && (former == nil || former.Mode != e.Mode)
 }
 
-// refresh applies an entry that brings no new contents.
+// refresh handles an entry whose contents don't need to be written, by updating the local file's
+// time and mode.
 func (v *delivery) refresh(e *Entry, s *subject) error {
 	isNew := s.isNewHere()
 	v.written[e.Name] = v.written[e.Name] || !isNew
@@ -111,14 +114,14 @@ func (v *delivery) refresh(e *Entry, s *subject) error {
 		return v.discard(e)
 	}
 
-	isResult := s.Holds(decide.AsDelivered) || !s.Holds(decide.ArrivesAsSent) // a file that was only touched stays the user's
+	isResult := s.Holds(decide.AsDelivered) || !s.Holds(decide.ArrivesAsSent) // a file that was only touched remains the user's own
 	if isResult {
-		v.placed.Add(e.Name, s.Arriving, s.isEdit()) // it counts only if the file has the time of the entry
+		v.placed.Add(e.Name, s.Arriving, s.isEdit()) // recorded only if the file ends up with the entry's time
 	}
 	v.unsynced = append(v.unsynced, filepath.Join(v.top, e.Name)) // a killed command may have written it
 
 	if !isNew {
-		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // an error: it belongs to another user
+		v.disk.root.Chtimes(e.Name, time.Time{}, e.ModTime) // fails if another user owns the file
 		v.report.Written = append(v.report.Written, filepath.Join(v.top, e.Name))
 	}
 	if v.setsMode(e) && s.Present.Mode().Perm() != e.Mode {
@@ -141,7 +144,7 @@ func (v *delivery) append(e *Entry, s *subject) error {
 	return v.discard(e)
 }
 
-// fit gives a staged file the rights of its place.
+// fit gives a staged file the mode, group and ACL that it should have at its destination.
 func (v *delivery) fit(e *Entry, s *subject) error {
 	if !e.Mode.IsRegular() {
 		return nil
@@ -162,7 +165,7 @@ func (v *delivery) write(e *Entry, s *subject) error {
 	if err := v.fit(e, s); err != nil {
 		return err
 	}
-	if s.Present != nil && !s.Present.IsCurrent() { // reading a large file takes a while
+	if s.Present != nil && !s.Present.IsCurrent() { // it changed while it was being compared
 		return conflict(decide.Edited)
 	}
 	return v.moveIn(e, s)
@@ -199,7 +202,8 @@ func (v *delivery) moveIn(e *Entry, s *subject) error {
 
 func (v *delivery) discard(e *Entry) error { return v.disk.root.Remove(v.stagedName(e)) }
 
-// placeDir makes a directory. It gets its mode and time when its entries have arrived.
+// placeDir creates a directory. Its mode and time are set later by restoreDirs, after its entries
+// have been placed.
 func (v *delivery) placeDir(e *Entry) error {
 	here, err := v.disk.lookUp(e.Name)
 	if err != nil {
@@ -212,7 +216,8 @@ func (v *delivery) placeDir(e *Entry) error {
 		return err
 	}
 
-	// The usual mode of a new directory is no choice of the task, so the umask applies.
+	// If a new directory has the default mode, the task didn't choose it, so the local umask
+	// applies.
 	isUsual := v.formers[e.Name] == nil && (e.Mode.Perm() == tree.ParentMode || e.Mode.Perm() == fs.ModePerm&^fsutil.Umask())
 	if v.setsMode(e) && !isUsual {
 		v.disk.finalModes[e.Name] = e.Mode.Perm()

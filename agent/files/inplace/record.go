@@ -18,10 +18,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// recordVersion is the first byte of a record.
+// recordVersion is the first byte of a stage's record file. The rest of the file is one task's
+// Changes in msgpack.
 const recordVersion = 1
 
-// sharedPendingName is the stage that release 7 has applied, for all users.
+// sharedPendingName is the name that release 7 gave to the stage being applied. It has no user ID,
+// so all users shared it.
 const sharedPendingName = tree.TemporaryPrefix + "delivery"
 
 // pendingName returns the name of the stage that is being applied. Each user has one.
@@ -50,12 +52,15 @@ func isMine(path string) bool {
 	return err == nil && local.IsMine(info)
 }
 
-// needsSyncs reports whether a power cut during the delivery could lose a sent file, or could go unnoticed.
+// needsSyncs reports whether each step of the delivery must be synced. That is the case if a power
+// cut could lose an uploaded file, or if the changes are too large for checksums that would reveal
+// lost data.
 func (c *Changes) needsSyncs() bool {
 	return c.IsLarge || slices.ContainsFunc(c.Formers, func(f *tree.Former) bool { return !f.Mode.IsDir() })
 }
 
-// writeRecord completes a stage. Its files are then on the disk, or the record has their checksums.
+// writeRecord writes the record of c into the stage. It either syncs the staged files, or stores
+// their checksums in the record.
 func writeRecord(stage string, c *Changes) error {
 	if !c.needsSyncs() {
 		c.addChecksums(stage)
@@ -77,7 +82,7 @@ func writeRecord(stage string, c *Changes) error {
 			files = append(files, filepath.Join(stage, e.Staged))
 		}
 	}
-	return ledger.SyncBelow(stage, files) // its next name gets a sync
+	return ledger.SyncBelow(stage, files) // the stage's own name is synced after it is renamed
 }
 
 // Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.
@@ -94,7 +99,7 @@ func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
 		}
 		l := ledger.Open()
 		more, err := finishLocked(dir, l)
-		syncErr := l.Sync() // the deliveries before an error count too
+		syncErr := l.Sync() // also sync what was delivered before an error
 		unlock()
 
 		notes = append(notes, more...)
@@ -110,7 +115,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// finishLocked returns an error only if the delivery is still pending. Its conflicts are among the notes.
+// finishLocked completes the interrupted deliveries in top. The caller must hold the project's
+// lock. Conflicts are returned as notes, and an error means that a delivery is still pending.
 func finishLocked(top string, l *ledger.Ledger) (notes []note.Note, _ error) {
 	for _, name := range pendingIn(top) {
 		more, err := finishStage(top, name, l)
@@ -146,7 +152,8 @@ func finishStage(top, name string, l *ledger.Ledger) (notes []note.Note, _ error
 	return notes, err
 }
 
-// readRecord returns nil if a stage has no whole record. After a power cut, that is one which needed no syncs.
+// readRecord reads the record in a stage. It returns nil if the record is missing or incomplete,
+// which a power cut can cause only for a delivery that needed no syncs.
 func readRecord(stage string) (*Changes, error) {
 	record, err := os.ReadFile(filepath.Join(stage, recordName))
 	switch {

@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// removals returns the sent entries that are still to be removed, each directory after its entries.
+// removals returns the entries that the task removed and that still have to be removed locally.
+// Each directory comes after its contents.
 func (v *delivery) removals() (list []*tree.Former) {
 	if v.IsPartial || v.HasFailed && !v.IsAlways || v.disk.has(path.Join(v.stage, markerName)) {
 		return nil
@@ -28,7 +29,7 @@ func (v *delivery) removals() (list []*tree.Former) {
 	return list
 }
 
-// freedNames returns the folded names of removals.
+// freedNames returns the set of names that removals will free, normalized with fold.
 func freedNames(removals []*tree.Former) map[string]bool {
 	freed := map[string]bool{}
 	for _, f := range removals {
@@ -37,7 +38,9 @@ func freedNames(removals []*tree.Former) map[string]bool {
 	return freed
 }
 
-// removeAll removes the entries, or none of them if the delivery has a problem. reusesNames says that others take their names.
+// removeAll carries out the removals, or none of them if the delivery has any problem. reusesNames
+// says that new entries will take some of the names. It then writes the marker file, so that a
+// repeated delivery doesn't remove the new entries.
 func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
 	var present []*subject
 	for _, f := range removals {
@@ -69,7 +72,8 @@ func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
 	return v.sync()
 }
 
-// checkRemoval returns what is to be removed, or nil. Another task may have made the same change.
+// checkRemoval returns the local entry to remove for f. It returns nil if there is nothing to
+// remove, for example because another task has made the same change.
 func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
 	if err := checkRemovedName(f); err != nil {
 		return nil, err
@@ -169,7 +173,7 @@ func (v *delivery) save(s *subject) error {
 	return nil
 }
 
-// mentionBin says once for a job where its saved files are.
+// mentionBin adds a note that says where the backups are, once per job.
 func (v *delivery) mentionBin() {
 	if !v.bin.isMentioned {
 		v.bin.isMentioned = true

@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// checkNameInGit returns a conflict for all of a .git but the data of a nested one. The caller of Deliver has dropped the rest.
+// checkNameInGit returns a conflict for an entry in a .git, unless it is repository data in a
+// nested repository. The caller of Deliver is expected to have dropped other files already.
 func checkNameInGit(e *Entry) error {
 	repository, below := gitdir.Split(e.Name)
 	switch {
@@ -29,7 +30,8 @@ func checkNameInGit(e *Entry) error {
 	return nil
 }
 
-// staysInGit answers decide.StaysInGit.
+// staysInGit reports whether the local version of a file in a .git should be kept silently. That
+// applies to objects, the configuration, and an index that stages the same files as the task's.
 func (s *subject) staysInGit() bool {
 	_, below := gitdir.Split(s.name)
 	if below == "" {
@@ -47,13 +49,14 @@ func (s *subject) staysInGit() bool {
 	return false
 }
 
-// isWholeRepository reports whether a name is that of a nested .git, which is saved with all that was not sent.
+// isWholeRepository reports whether name is the .git of a nested repository. If a task removes one,
+// it is backed up as a whole, including the files that weren't uploaded.
 func isWholeRepository(name string) bool {
 	repository, below := gitdir.Split(name)
 	return gitdir.IsNested(repository) && below == ""
 }
 
-// checkRemovedName is checkName for a removal.
+// checkRemovedName returns a conflict if tasks aren't allowed to remove f.
 func checkRemovedName(f *tree.Former) error {
 	if isWholeRepository(f.Name) && path.Clean(f.Name) == f.Name {
 		return checkName(&Entry{Name: path.Dir(f.Name), Mode: fs.ModeDir})
@@ -61,8 +64,9 @@ func checkRemovedName(f *tree.Former) error {
 	return checkName(&Entry{Name: f.Name, Mode: f.Mode})
 }
 
-// lonePointerIn returns the .git of a directory if that is a file and its only entry, or else nil. One that leads nowhere, as
-// in the copy of a submodule, is not sent.
+// lonePointerIn returns dir's .git if it is a regular file and the only entry left in dir, and nil
+// otherwise. A .git file that points nowhere, as in a copy of a submodule, isn't uploaded, so the
+// task can't have removed it.
 func (v *delivery) lonePointerIn(dir string) *subject {
 	name := dir + "/.git"
 	here, _ := v.disk.lookUp(name)
@@ -80,15 +84,16 @@ func (v *delivery) lonePointerIn(dir string) *subject {
 	return v.subjectAt(name, here, nil)
 }
 
-// ownWorkIn returns a conflict if a repository has a branch, a tag or a stash of the user that the task has not seen. Its
-// references and its index belong together, so the files cannot be compared one by one.
+// ownWorkIn returns a conflict if the local repository has a branch, a tag or a stash that the user
+// made and the task didn't see. It checks the repository as a whole, because its references and its
+// index belong together and can't be compared one by one.
 func (v *delivery) ownWorkIn(repository string) error {
 	if err, isKnown := v.ownWork[repository]; isKnown {
 		return err
 	}
 
 	var found error
-	isUnsent := v.arriving[repository+"/config"] // only a new repository returns that
+	isUnsent := v.arriving[repository+"/config"] // only a new repository returns its config
 	for _, top := range []string{"HEAD", "packed-refs", "refs/heads", "refs/tags", "refs/stash"} {
 		fs.WalkDir(v.disk.root.FS(), repository+"/"+top, func(name string, e fs.DirEntry, err error) error {
 			if err != nil || e.IsDir() {
@@ -117,14 +122,15 @@ func (v *delivery) isUnseenWork(name string, isUnsent bool) bool {
 		return false
 	}
 
-	wasPlaced := func(e Entry) bool { return e.Name == name && !v.isStaged(e) } // before a kill
+	wasPlaced := func(e Entry) bool { return e.Name == name && !v.isStaged(e) } // by a command that was killed
 	if v.arriving[name] && slices.ContainsFunc(v.Entries, wasPlaced) {
 		return false
 	}
 	return isUnsent || f.LastChange().After(v.project.SentAt)
 }
 
-// checkWorkInGit is ownWorkIn for the entries that can undo such work.
+// checkWorkInGit returns a conflict if changing name could undo the user's own work in a
+// repository. It checks a .git itself, its references and its index (see ownWorkIn).
 func (v *delivery) checkWorkInGit(name string) error {
 	repository, below := gitdir.Split(name)
 	if repository == "" {
@@ -137,7 +143,9 @@ func (v *delivery) checkWorkInGit(name string) error {
 	return nil
 }
 
-// noteMovedRepository is called for a saved repository. If a new one has arrived, the task may have renamed it.
+// noteMovedRepository is called after a removed repository was backed up. If the task also returned
+// a new repository, it may have renamed the old one, so the note says where its hooks and settings
+// are.
 func (v *delivery) noteMovedRepository(name string) {
 	if slices.ContainsFunc(v.Entries, func(e Entry) bool { return strings.HasSuffix(e.Name, "/.git/config") }) {
 		v.addNote(note.Removed, "the hooks, settings, reflogs and stashes of %.200q weren't moved to the new repository; note: they're kept for 7 days in %s", name, v.bin.Dir())

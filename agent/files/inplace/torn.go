@@ -8,13 +8,16 @@ import (
 	"slices"
 )
 
-// A delivery that only adds files is synced afterwards, together with others. So a power cut can keep its record and lose
-// the contents of its files. The checksums in the record reveal that.
+// A delivery that only adds files is synced afterwards, together with other deliveries. A power cut
+// can therefore keep its record but lose the contents of its files. The checksums in the record
+// detect that.
 
-// maxCheckedBytes is the size from which a sync costs less than the checksums.
+// maxCheckedBytes is the total size above which syncing a delivery is cheaper than computing its
+// checksums.
 const maxCheckedBytes = 16 << 20
 
-// addChecksums reads the staged files, or else sets IsLarge.
+// addChecksums sets the Checksum of each staged file. If the files exceed maxCheckedBytes, it sets
+// IsLarge instead.
 func (c *Changes) addChecksums(stage string) {
 	var bytes int64
 	for _, e := range c.Entries {
@@ -31,20 +34,22 @@ func (c *Changes) addChecksums(stage string) {
 	}
 }
 
-// checksumOf is not 0. A file that cannot be read counts as empty.
+// checksumOf returns the CRC-32 of a file with an extra bit set, so that the result is never 0. An
+// unreadable file is treated as empty.
 func checksumOf(file string) uint64 {
 	const isKnown = 1 << 32
 
 	sum := crc32.NewIEEE()
 	if f, err := os.Open(file); err == nil {
-		io.Copy(sum, f) // after an error, the sum differs
+		io.Copy(sum, f) // a read error just yields a different sum
 		f.Close()
 	}
 	return isKnown | uint64(sum.Sum32())
 }
 
-// dropTornFiles removes the entries whose files have lost contents, and reports whether the delivery may lack any. The
-// files stay, so that they are found again after a further kill.
+// dropTornFiles drops the entries whose files lost their contents in a power cut, and reports
+// whether the delivery may now be incomplete. It leaves the damaged files on disk, so that they are
+// detected again if this command is killed too.
 func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 	c.Entries = slices.DeleteFunc(c.Entries, func(e Entry) bool {
 		if !e.Mode.IsRegular() || checkName(&e) != nil {
@@ -61,7 +66,7 @@ func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 		switch {
 		case err != nil, !info.Mode().IsRegular(), !isStaged && !info.ModTime().Equal(e.ModTime): // the user has changed it
 			return false
-		case e.Checksum == 0: // a record of release 7
+		case e.Checksum == 0: // release 7 recorded no checksums
 			isIncomplete = isIncomplete || info.Size() == 0
 			return false
 		case checksumOf(file) == e.Checksum:

@@ -1,4 +1,5 @@
-// Package label names the workers of a run, in printed lines and in the paths of their files.
+// Package label chooses the names by which a job's workers appear in printed output and in the
+// paths of their result files.
 package label
 
 import (
@@ -11,14 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// Workers has the names under which the workers of a run are printed. If two of them have the same name,
-// the second one is printed with its id.
+// Workers assigns labels to the workers of one job. A label is normally the worker's name. If two
+// workers have the same name, the second one's label also includes its ID.
 type Workers struct {
 	tasks []api.SubmittedTask
-	owner map[string]string // by name: the id of the first worker with that name
+	owner map[string]string // the ID of the first worker seen with each name
 }
 
-// NewWorkers returns the labels for a run.
+// NewWorkers returns the labels for a submitted job.
 func NewWorkers(s *api.Submitted) *Workers {
 	return &Workers{tasks: s.Tasks, owner: map[string]string{}}
 }
@@ -54,8 +55,8 @@ func (l *Workers) ForNode(name, id string) string {
 	return name
 }
 
-// Directory returns the name of a directory for the files of the task. It is always one element of a path,
-// because the worker chooses its own name.
+// Directory returns the name of the directory for the files of an event's task. The result is
+// always a single, safe path element, whatever name the worker has chosen for itself.
 func (l *Workers) Directory(e *api.StreamEvent) string {
 	name := l.unescaped(e)
 	isOneElement := name != ".." && !strings.ContainsAny(name, `/\`) && filepath.IsLocal(name)

@@ -7,10 +7,11 @@ import (
 	"github.com/scagent/scagent/agent/files/mine/internal/frozen"
 )
 
-// Kept is the frozen copy of one directory.
+// Kept describes the cached copy of one directory in the snapshot.
 type Kept = frozen.Kept
 
-// storeDir returns the directory of the frozen copies, or "".
+// storeDir returns the directory in which the snapshot is cached, or "" if the user has no cache
+// directory.
 func storeDir(getenv func(string) string) string {
 	caches := getenv("XDG_CACHE_HOME")
 	if home := getenv("HOME"); caches == "" && home != "" {
@@ -23,7 +24,8 @@ func storeDir(getenv func(string) string) string {
 	return filepath.Join(caches, "scagent", Name)
 }
 
-// List returns the frozen copies of a user.
+// List returns the cached copies that make up the user's snapshots. getenv is used to find the
+// cache directory.
 func List(getenv func(string) string) []Kept {
 	if dir := storeDir(getenv); dir != "" {
 		return frozen.List(dir)
@@ -31,7 +33,8 @@ func List(getenv func(string) string) []Kept {
 	return nil
 }
 
-// Remove removes a frozen copy, unless a command is freezing programs. Jobs keep the packs that they have.
+// Remove deletes a cached copy. It fails if another command is taking a snapshot. Jobs that were
+// already submitted keep their data.
 func Remove(k Kept) error {
 	store, err := frozen.TryOpen(filepath.Dir(k.Dir))
 	if err != nil {

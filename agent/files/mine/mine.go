@@ -1,7 +1,11 @@
-// Package mine makes the image of -image mine: a snapshot of the user's programs on this host. It is not part of the stable API.
+// Package mine builds the image for -image mine, which is a snapshot of the user's programs on this
+// host. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
+// names stay compatible.
 //
-// Package survey finds the files, package frozen keeps their compressed copy in the user's cache directory, and package catalog
-// has the format. The agent shares the packs of that copy by hard links, so a later change here does not reach a job.
+// Package survey finds the files. Package frozen "freezes" them: it keeps a compressed copy in the
+// user's cache directory, in large files called packs. Package catalog defines the format. The
+// agent hard-links the packs, which never change, so later changes on this host don't affect a
+// submitted job.
 package mine
 
 import (
@@ -27,36 +31,44 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// Name stands for this image.
+// Name is the image name that selects the snapshot, as in -image mine.
 const Name = "mine"
 
-// Options choose the files of a snapshot. The zero value takes the programs of this process's user. Paths may be relative.
+// Options choose the files of a snapshot. The zero value selects the programs of the current user.
+// Paths may be relative.
 type Options struct {
 	Include, Exclude []string
-	Programs         []string // that the tasks name by their paths
-	Commands         []string // that the tasks call, by name or path; only for Unsent
-	Project          string   // travels by itself
-	Private          []string // files with secrets
+	Programs         []string // the programs that tasks run by path
+	Commands         []string // the commands that tasks run, by name or path; used only for Unsent
+	Project          string   // the project directory, which is uploaded separately
+	Private          []string // files that contain secrets, and are left out
 
 	Getenv func(string) string // Default: os.Getenv
 	System []string            // Default: the usual directories of Linux
 
-	// Progress is called while files are frozen, by one goroutine at a time. Waiting is called if another command does that.
+	// Progress is called while files are copied into the cache, by one goroutine at a time. Waiting
+	// is called if another command is already doing that, so that this one has to wait.
 	Progress func(Progress)
 	Waiting  func()
-	// Found receives the directories of the snapshot.
+	// Found is called with the sizes of the snapshot's top-level directories (parts), and of its
+	// largest directories.
 	Found func(parts, largest []catalog.DirSize)
-	// Withheld receives the private files and directories of installations, which stay here, if there are any.
+	// Withheld is called with the private files and directories that were left out of
+	// installations, if there are any.
 	Withheld func(paths []string)
-	// Entered receives the directories outside the system and Include that no earlier snapshot had, before they are frozen.
+	// Entered is called with the directories that are new to the snapshot, before they are copied.
+	// It omits system directories and the ones in Include.
 	Entered func(dirs []catalog.DirSize)
-	// Unsettled receives the files that were still changing during the last scan. The snapshot may lack them, or mix their versions.
+	// Unsettled is called with the files that were still changing during the last scan. The
+	// snapshot may lack them, or mix their versions.
 	Unsettled func(paths []string)
-	// Unsent receives the variables that Commands can read, and that tasks lack, if there are any.
+	// Unsent is called with the environment variables that Commands may read but that tasks won't
+	// get, if there are any.
 	Unsent func([]UnsentVariable)
 }
 
-// UnsentVariable names a path in the user's home.
+// UnsentVariable is an environment variable that points into the user's home directory and isn't
+// passed to tasks.
 type UnsentVariable = survey.UnsentVariable
 
 // CheckHost returns an error if this host cannot send its programs.
@@ -69,7 +81,9 @@ func checkSystem(goos string) error {
 	return nil
 }
 
-// Fetch freezes the programs, and gives the store their packs. With a nil store it changes nothing, and the image has no layers that exist.
+// Fetch takes a snapshot of the user's programs, passes its packs to the store, and returns the
+// image. With a nil store it is a dry run that writes nothing, so the image's layers aren't
+// available.
 func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, error) {
 	if err := CheckHost(); err != nil {
 		return nil, err
@@ -110,7 +124,8 @@ func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, 
 
 var errDamaged = errors.New("the cached snapshot is damaged; hint: remove it with: scagent cache -clear")
 
-// unknownDigest matches that of no earlier job.
+// unknownDigest is used in a dry run if the snapshot isn't cached. It matches no earlier job's
+// digest.
 var unknownDigest = "sha256:" + strings.Repeat("0", 64)
 
 func (o *Options) wish() *survey.Wish {
@@ -135,7 +150,7 @@ func (o *Options) wish() *survey.Wish {
 	return w
 }
 
-// absolute leaves out empty paths.
+// absolute returns the absolute form of each path, skipping empty ones.
 func absolute(paths ...string) (result []string) {
 	for _, path := range paths {
 		if abs, err := filepath.Abs(path); err == nil && path != "" {
@@ -188,7 +203,8 @@ func remedyFor(found *survey.Survey) string {
 	return catalog.Remedy(found.Largest(frozen.LargestCount))
 }
 
-// freeze keeps the lock until the agent has the packs, which another command could replace.
+// freeze updates the cached snapshot and passes it to the agent. It holds the cache's lock until
+// the agent has the packs, because another command could replace them.
 func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to schema.LayerStore) (*tasks.Image, error) {
 	store, err := frozen.Open(ctx, dir, o.Waiting)
 	if err != nil && ctx.Err() == nil {
@@ -211,10 +227,12 @@ func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, 
 	return imageOf(snap, found.Env), err
 }
 
-// maxRescans bounds the work for a file that never stops changing, such as a log.
+// maxRescans limits how often the scan is repeated, because some files, such as logs, never stop
+// changing.
 const maxRescans = 2
 
-// freezeOneMoment scans again if files have changed during the freeze. It returns the snapshot with its survey.
+// freezeOneMoment tries to take a consistent snapshot, by scanning again if files changed while
+// they were being copied. It returns the snapshot and the survey that it is based on.
 func (o *Options) freezeOneMoment(ctx context.Context, store *frozen.Store, found *survey.Survey) (*frozen.Snapshot, *survey.Survey, error) {
 	for rescans := 0; ; rescans++ {
 		if len(found.Parts) > catalog.MaxParts {
@@ -248,7 +266,7 @@ func imageOf(snap *frozen.Snapshot, env []string) *tasks.Image {
 	return &tasks.Image{Name: Name, Digest: snap.Digest, Variants: []tasks.ImageVariant{variant}}
 }
 
-// handOver gives a store the packs and the listing.
+// handOver passes the snapshot's packs and its listing to the store.
 func handOver(ctx context.Context, snap *frozen.Snapshot, to schema.LayerStore) error {
 	for _, pack := range snap.Listing.Packs() {
 		if err := handOverPack(ctx, pack, snap.Files[pack.Blob], to); err != nil {
@@ -278,7 +296,7 @@ func handOverPack(ctx context.Context, pack tasks.Content, path string, to schem
 
 	hash, err := to.PutLayer(ctx, f, pack.Size)
 	if err == nil && hash != pack.Blob {
-		os.Remove(path) // so its files are frozen again
+		os.Remove(path) // so that its files are copied again
 		return errDamaged
 	}
 	return err

@@ -2,7 +2,8 @@ package mine
 
 import "sync"
 
-// Progress counts the bytes of the files that are new since the last snapshot.
+// Progress reports how much has been copied into the snapshot. It counts only the files that are
+// new or changed since the last one.
 type Progress struct{ Bytes, BytesDone int64 }
 
 // meter is the frozen.Meter for Options.Progress.

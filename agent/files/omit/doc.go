@@ -1,8 +1,9 @@
-// Package omit decides which files in the directories of -in stay on this host.
+// Package omit decides which files in -in directories are left out of the upload.
 //
-// A Filter applies the patterns of -exclude (pattern.go) and asks git for the files that it ignores (git.go). A Walk is
-// the Filter within one directory. The Filter collects what its user should know, such as a pattern that matches
-// nothing (report.go). A Record is stored with the job, so that a retry leaves out the same files.
+// A Filter applies the -exclude patterns (pattern.go), and asks git which files it ignores
+// (git.go). A Walk applies a Filter to one directory. The Filter also collects warnings for the
+// user, such as a pattern that matches nothing (report.go). A Record of the rules is stored with
+// the job, so that a retry leaves out the same files.
 //
-// A file or directory that -in names itself is never left out.
+// A file or directory that is itself listed with -in is never left out.
 package omit

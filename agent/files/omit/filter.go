@@ -14,20 +14,23 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// adviceTimeout bounds the questions to git about one directory if they only serve a message.
+// adviceTimeout limits how long git may take for one directory when its answer is needed only for a
+// message.
 const adviceTimeout = 3 * time.Second
 
-// Filter decides which files stay on this host. Only the walks of Open may run at the same time as other calls.
+// Filter decides which files are left out of an upload. It isn't safe for concurrent use, except
+// that walks returned by Open may run alongside other calls.
 type Filter struct {
 	exclude   []string // the patterns of this command
 	gitignore bool
-	earlier   Record // of the job that is retried
+	earlier   Record // the record of the job that is being retried
 
 	findings  findings
-	workTrees map[string]ignoredFiles // for messages, by their tops; nil: only a part of it was listed so far
+	workTrees map[string]ignoredFiles // ignored files by work tree, for messages; nil until a whole tree is listed
 }
 
-// New returns a filter that applies the values of -exclude in addition to a record. For a retry, that is the record of the job.
+// New returns a Filter that applies the -exclude patterns in addition to the rules in earlier. For
+// a retry, earlier is the original job's record.
 func New(exclude []string, earlier Record) *Filter {
 	return &Filter{
 		exclude:   exclude,
@@ -41,34 +44,35 @@ func New(exclude []string, earlier Record) *Filter {
 // Clone returns a filter with the same rules, and without the findings and caches of f.
 func (f *Filter) Clone() *Filter { return New(f.exclude, f.earlier) }
 
-// Walk is a Filter within one directory. It is not safe for concurrent use.
+// Walk applies a Filter to one directory. It is not safe for concurrent use.
 type Walk struct {
 	filter   *Filter
 	dir      Dir
 	patterns []pattern
-	placed   []string  // patterns of the earlier job for paths in the work directory
-	findings *findings // those of the filter if the walk is a survey
+	placed   []string  // the retried job's patterns, relative to the work directory
+	findings *findings // points to the filter's findings only if Survey made the walk
 
 	isRepository bool // dir is a .git, in which git ignores nothing
 
-	scopes map[string]*scope // by the paths of directories in dir
+	scopes map[string]*scope // keyed by the path of each subdirectory, relative to dir
 	err    error
 }
 
-// scope is a directory for which one answer of git applies.
+// scope is a directory tree that one list of ignored files from git covers.
 type scope struct {
-	top     string // its path in the directory of the walk
+	top     string // its path, relative to the walk's directory
 	ignored ignoredFiles
-	prefix  string // the path of top in ignored
+	prefix  string // the path of top as it appears in ignored
 }
 
-// Open returns a walk that leaves no findings for Report.
+// Open returns a Walk for dir that doesn't collect findings for Report.
 func (f *Filter) Open(dir Dir) *Walk {
 	scratch := newFindings()
 	w := &Walk{filter: f, dir: dir, findings: &scratch, scopes: map[string]*scope{}}
 	w.isRepository = strings.Contains("/"+filepath.ToSlash(dir.Path)+"/", "/.git/")
 
-	// The paths of the job begin in its own directories, not in a subdirectory that is sent again.
+	// The retried job's path patterns are relative to its own directories, so they don't apply at
+	// the top of a subdirectory that is being uploaded again.
 	isPart := f.earlier.hasDirAbove(dir.Name)
 	inherited := slices.DeleteFunc(slices.Clone(f.earlier.Exclude), func(text string) bool { return isPart && isPath(text) })
 	for _, text := range slices.Concat(f.exclude, inherited) {
@@ -80,14 +84,15 @@ func (f *Filter) Open(dir Dir) *Walk {
 	return w
 }
 
-// Survey returns a walk whose findings Report says.
+// Survey returns a Walk for dir that collects findings for Report.
 func (f *Filter) Survey(dir Dir) *Walk {
 	w := f.Open(dir)
 	w.findings = &f.findings
 	return w
 }
 
-// Omits reports whether a file stays here. below is its path in the directory. After an error all files stay, see Err.
+// Omits reports whether a file is left out. below is its path relative to the walk's directory.
+// After an error from git, every file is left out, so check Err.
 func (w *Walk) Omits(below string) bool {
 	omitted := matchesAny(w.placed, path.Join(w.dir.Name, below))
 	for i := range w.patterns {
@@ -103,7 +108,8 @@ func (w *Walk) Omits(below string) bool {
 	return path.Base(below) == ".git" || w.isIgnored(below) || w.err != nil
 }
 
-// Sends tells a survey that a file travels. Other walks ignore the call.
+// Sends records that a file is uploaded, so that Report can warn if that may be a surprise. It does
+// nothing unless the walk came from Survey.
 func (w *Walk) Sends(below string) {
 	if w.findings != &w.filter.findings {
 		return
@@ -126,7 +132,7 @@ func (w *Walk) Sends(below string) {
 // CopiesLinks reports whether a link that leads out of the directory is replaced by its target.
 func (w *Walk) CopiesLinks() bool { return w.filter.earlier.Links == "copy" }
 
-// Err returns the error of -gitignore if git could not say which files it ignores.
+// Err returns an error if -gitignore is in effect and git couldn't list the ignored files.
 func (w *Walk) Err() error { return w.err }
 
 // isIgnored reports whether git ignores a file.
@@ -142,7 +148,8 @@ func (w *Walk) isIgnored(below string) bool {
 	return s.ignored.has(path.Join(s.prefix, below))
 }
 
-// scopeOf returns the scope of a directory. Git does not look into other repositories or through links, so each begins a scope.
+// scopeOf returns the scope that covers the subdirectory sub. Git doesn't look into other
+// repositories or follow links, so each of those starts a new scope.
 func (w *Walk) scopeOf(sub string) *scope {
 	if s := w.scopes[sub]; s != nil {
 		return s
@@ -190,7 +197,8 @@ func (w *Walk) fill(ctx context.Context, s *scope, dir string) (err error) {
 		return err
 	}
 
-	// A map may send thousands of directories of one work tree. For a message, one list serves all but the first.
+	// A map may upload thousands of directories from one work tree. If the answer is needed only
+	// for a message, all but the first of them share one list for the whole tree.
 	if !w.filter.gitignore {
 		if _, isKnown := w.filter.workTrees[top]; isKnown {
 			return w.filter.fillFromWorkTree(ctx, s, top, resolved)
@@ -211,10 +219,11 @@ func (w *Walk) fill(ctx context.Context, s *scope, dir string) (err error) {
 	return err
 }
 
-// fillFromWorkTree is Walk.fill with the list of the whole work tree, for which it asks git once.
+// fillFromWorkTree sets the ignored files of s from the list for the whole work tree at top. It
+// asks git for that list only once.
 func (f *Filter) fillFromWorkTree(ctx context.Context, s *scope, top, dir string) (err error) {
 	if f.workTrees[top] == nil {
-		f.workTrees[top] = ignoredFiles{} // an error is not repeated
+		f.workTrees[top] = ignoredFiles{} // so that git isn't asked again after an error
 		ignored, err := listIgnored(ctx, top)
 		if err != nil {
 			return err
@@ -228,7 +237,7 @@ func (f *Filter) fillFromWorkTree(ctx context.Context, s *scope, top, dir string
 	}
 
 	s.prefix = filepath.ToSlash(prefix)
-	if !f.workTrees[top].has(s.prefix) { // otherwise -in names an ignored directory
+	if !f.workTrees[top].has(s.prefix) { // if the -in directory is itself ignored, ignore nothing in it
 		s.ignored = f.workTrees[top]
 	}
 	return nil

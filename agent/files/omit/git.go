@@ -16,7 +16,8 @@ import (
 	"github.com/scagent/scagent/agent/files/internal/gitcmd"
 )
 
-// ignoredFiles has the paths that git ignores in a directory. A directory in it stands for all its files.
+// ignoredFiles is the set of paths that git ignores in a directory. An entry for a directory covers
+// all files below it.
 type ignoredFiles map[string]bool
 
 // has reports whether git ignores a file or a directory above it.
@@ -30,7 +31,8 @@ func (set ignoredFiles) has(name string) bool {
 	return true
 }
 
-// workTreeOf returns the top of the work tree that contains dir, or "". dir is the result of realPath.
+// workTreeOf returns the top of the git work tree that contains dir, or "". dir must be a result of
+// realPath.
 func workTreeOf(dir string) string {
 	for !exists(filepath.Join(dir, ".git")) {
 		above := filepath.Dir(dir)
@@ -51,7 +53,7 @@ func GlobalIgnoreFile(dir string) string {
 		return strings.TrimSpace(file)
 	}
 
-	home, _ := os.UserHomeDir() // without it, there is no such file
+	home, _ := os.UserHomeDir() // without a home directory, there is no such file
 	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config")), "git", "ignore")
 }
 
@@ -66,7 +68,8 @@ func isIgnoredDir(ctx context.Context, dir string) (bool, error) {
 	return err == nil, err
 }
 
-// listIgnored returns the untracked files in dir that git ignores. options are options of git itself.
+// listIgnored returns the untracked files in dir that git ignores. options go before the git
+// subcommand.
 func listIgnored(ctx context.Context, dir string, options ...string) (ignoredFiles, error) {
 	eachFile := slices.Concat(options, []string{"ls-files", "-z", "--others", "--ignored", "--exclude-standard"})
 
@@ -91,7 +94,8 @@ func listIgnored(ctx context.Context, dir string, options ...string) (ignoredFil
 	return set, nil
 }
 
-// listIgnoredOutside is listIgnored for a directory in no work tree. An empty repository lets git read its .gitignore files.
+// listIgnoredOutside returns the ignored files of a directory that isn't in a work tree. It creates
+// an empty repository, so that git reads the directory's .gitignore files.
 func listIgnoredOutside(ctx context.Context, dir string) (ignoredFiles, error) {
 	empty, err := os.MkdirTemp("", "scagent-git-")
 	if err != nil {
@@ -108,7 +112,7 @@ func listIgnoredOutside(ctx context.Context, dir string) (ignoredFiles, error) {
 // listsDirectoriesWell reports whether git has version 2.32 or later. With --directory, earlier versions miss ignored
 // files in untracked directories.
 var listsDirectoriesWell = sync.OnceValue(func() bool {
-	text, _ := gitcmd.Output(context.Background(), "", "version") // an error leaves the version 0
+	text, _ := gitcmd.Output(context.Background(), "", "version") // after an error, the version is taken as 0
 
 	var major, minor int
 	fmt.Sscanf(text, "git version %d.%d", &major, &minor)

@@ -22,7 +22,7 @@ func CheckPatterns(patterns []string) error {
 	return nil
 }
 
-// Dir is a directory that is sent, or in which a pattern of -in selects files.
+// Dir is a directory that is uploaded, or in which an -in pattern selects files.
 type Dir struct {
 	Path string // on this host
 	Name string // in the work directory; "." is the work directory itself
@@ -31,15 +31,16 @@ type Dir struct {
 // pattern is a value of -exclude within one directory.
 type pattern struct {
 	text  string   // as it was typed
-	paths []string // see pathsIn
+	paths []string // the equivalent patterns relative to the directory, from pathsIn
 }
 
-// matches reports whether the pattern matches a file, whose path in the directory is below.
+// matches reports whether the pattern matches the file at below, a path relative to the directory.
 func (p *pattern) matches(below string) bool {
 	return tree.Excluded([]string{p.text}, below) || matchesAny(p.paths, below)
 }
 
-// Resolve returns patterns for tasks.Task.Discard that match the same files of a directory as these values of -exclude would.
+// Resolve converts values with the syntax of -exclude into patterns for tasks.Task.Discard that
+// match the same files in dir.
 func Resolve(dir Dir, values []string) (patterns []string) {
 	for _, text := range values {
 		if !isPath(text) {
@@ -60,8 +61,9 @@ func matchesAny(paths []string, name string) bool {
 // isPath reports whether a value of -exclude describes a path, and not a name at any depth.
 func isPath(text string) bool { return strings.Contains(strings.TrimSuffix(text, "/"), "/") }
 
-// pathsIn returns the patterns for paths in dir that a value of -exclude stands for. A path begins in dir. It can also
-// begin with the path of dir, as for tar, or with the name of dir, as for rsync.
+// pathsIn returns the patterns, relative to dir, that an -exclude value with a slash can mean. The
+// value is normally relative to dir, but it may also start with dir's path, as in tar, or with
+// dir's name, as in rsync.
 func pathsIn(dir Dir, text string) (paths []string) {
 	if !isPath(text) {
 		return nil
@@ -73,7 +75,8 @@ func pathsIn(dir Dir, text string) (paths []string) {
 		paths = append(paths, inside)
 	}
 
-	// With the directory app/app, the value app/data has a meaning inside of app. It gets no second one.
+	// If the directory app has a subdirectory app, the value app/data already means something
+	// inside it, so it isn't also read as data.
 	first, _, _ := strings.Cut(inside, "/")
 	isTaken := tree.IsPattern(first) || exists(filepath.Join(dir.Path, first))
 
@@ -88,7 +91,8 @@ func pathsIn(dir Dir, text string) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// withoutFinalAny replaces a final /** by /*. As for git, dir/** matches the files in dir, and not dir itself.
+// withoutFinalAny replaces a trailing /** with /*. As in git, dir/** matches the files in dir, but
+// not dir itself.
 func withoutFinalAny(text string) string {
 	if stem, found := strings.CutSuffix(strings.TrimRight(text, "/"), "/**"); found {
 		return stem + "/*"
@@ -96,7 +100,8 @@ func withoutFinalAny(text string) string {
 	return text
 }
 
-// belowDir returns the part of a path of this host that is below dir, if there is one.
+// belowDir returns the path of file relative to dir as a list of one, or nil if file isn't below
+// dir.
 func belowDir(dir, file string) []string {
 	file, err := filepath.Abs(file)
 	if err != nil {
@@ -115,8 +120,8 @@ func belowDir(dir, file string) []string {
 	return nil
 }
 
-// deeperForm returns the pattern that matches a path at any depth, as tar and rsync read it. It returns "" if the value
-// of -exclude already says where the path begins.
+// deeperForm returns a pattern that matches an -exclude path at any depth, which is how tar and
+// rsync would read it. It returns "" if the value isn't a path, or already says where it starts.
 func deeperForm(text string) string {
 	first, rest, _ := strings.Cut(text, "/")
 	switch {
@@ -147,7 +152,8 @@ func foreignSyntax(text string) string {
 	return ""
 }
 
-// foreignClass returns advice if a value of -exclude has a class of characters that matches other files than in a shell, or "".
+// foreignClass returns advice if an -exclude value has a character class that works differently in
+// a shell, or "".
 func foreignClass(text string) string {
 	switch {
 	case strings.Contains(text, "[[:"):
@@ -182,5 +188,5 @@ func realPath(file string) string {
 	return filepath.Join(realPath(here), resolved)
 }
 
-// PatternQuoter makes a pattern that matches only the text itself.
+// PatternQuoter escapes a string so that, as a pattern, it matches only itself.
 var PatternQuoter = strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`)

@@ -10,26 +10,29 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Record says how the directories of a job were packed. Its text is tasks.Options.Packing.
+// Record holds the options with which a job's directories were packed, so that a retry can use the
+// same ones. Its String form is stored in tasks.Options.Packing.
 type Record struct {
 	Exclude   []string
 	Gitignore bool
 	Links     string // the value of -links
 	Relative  bool   // the value of -relative
 
-	ProjectMax int64 // the value of -project-max; 0: the default
+	ProjectMax int64 // the value of -project-max, or 0 for the default
 
-	// Complete says that the record has all patterns. It is false for a job without a record, and if the patterns did not fit.
+	// Complete says that the record includes all of the job's patterns. It is false if the job has
+	// no record, or if the patterns did not fit.
 	Complete bool
 
-	// A retry may send a part of a directory, or the directory above it. These fields keep the meaning of paths then.
+	// A retry may upload only a subdirectory, or a parent directory. These fields let path patterns
+	// keep their meaning in that case.
 	dirs   []string // the names of the job's directories in the work directory
-	placed []string // the paths of Exclude within these, as patterns for the work directory
+	placed []string // the path patterns of Exclude, made relative to the work directory
 }
 
 // ParseRecord is the reverse of Record.String. It leaves out what it cannot read.
 func ParseRecord(text string) Record {
-	values, err := url.ParseQuery(text) // it returns the valid parts too
+	values, err := url.ParseQuery(text) // after an error, it still returns the valid parts
 	projectMax, _ := strconv.ParseInt(values.Get("project-max"), 10, 64)
 	return Record{
 		Exclude:    values["exclude"],
@@ -43,7 +46,8 @@ func ParseRecord(text string) Record {
 	}
 }
 
-// String returns the record in the form of the query of a URL. It leaves out what exceeds tasks.MaxPackingBytes.
+// String encodes the record as a URL query. If that would exceed tasks.MaxPackingBytes, it drops
+// patterns and marks the record as incomplete.
 func (r Record) String() string {
 	values := url.Values{"exclude": r.Exclude, "links": {r.Links}, "dir": r.dirs, "placed": r.placed}
 	if r.Gitignore {
@@ -94,8 +98,8 @@ func (f *Filter) Record(dirs []Dir) Record {
 	return r
 }
 
-// WithUnknownDirs returns the record for a job whose tasks also get directories of their own. Each directory of a
-// retry may be one of these, so the paths apply in it.
+// WithUnknownDirs returns the record for a job whose tasks also have their own directories. Any
+// directory in a retry could be one of those, so path patterns are applied in each of them.
 func (r Record) WithUnknownDirs() Record {
 	r.dirs = nil
 	return r
@@ -108,7 +112,7 @@ func (r *Record) hasDirAbove(name string) bool {
 	})
 }
 
-// distinct returns the texts of two lists, sorted and each once.
+// distinct returns the sorted union of a and b.
 func distinct(a, b []string) []string {
 	all := slices.Concat(a, b)
 	slices.Sort(all)

@@ -9,20 +9,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// findings is what the surveys of a Filter have seen.
+// findings collects what the walks from Filter.Survey have seen, for Report.
 type findings struct {
 	matched map[string]bool   // the patterns that have left out a file
-	deeper  map[string]string // by pattern, the first file that travels although it matches the deeperForm
+	deeper  map[string]string // for each pattern, the first uploaded file that matches its deeperForm
 
-	ignored     tree.NameList   // files that travel although git ignores them
+	ignored     tree.NameList   // files that are uploaded although git ignores them
 	ignoredSeen map[string]bool // their paths
-	unknown     string          // why the ignored files are not known
-	whole       string          // an ignored directory that travels in spite of -gitignore
+	unknown     string          // why git couldn't list the ignored files
+	whole       string          // an ignored directory that is uploaded despite -gitignore
 
-	said map[string]bool // the subjects of the messages so far
+	said map[string]bool // the subjects that have already been reported
 }
 
-// Subjects of messages, beside the patterns. No pattern has only slashes.
+// These are keys in findings.said for the messages that aren't about a pattern. They can't collide,
+// because no pattern consists only of slashes.
 const (
 	aboutIgnored = "/"
 	aboutWhole   = "//"
@@ -32,7 +33,8 @@ func newFindings() findings {
 	return findings{matched: map[string]bool{}, deeper: map[string]string{}, ignoredSeen: map[string]bool{}, said: map[string]bool{}}
 }
 
-// checkDeeper records a file that travels, if tar and rsync would apply a pattern to it.
+// checkDeeper records an uploaded file if tar and rsync would have excluded it with the pattern
+// text.
 func (f *findings) checkDeeper(text, below, file string) {
 	if form := deeperForm(text); form != "" && f.deeper[text] == "" && tree.Matches(withoutFinalAny(form), below) {
 		f.deeper[text] = file
@@ -56,8 +58,9 @@ func (f *findings) addIgnored(file string) {
 	f.ignored.Add(file)
 }
 
-// Report passes the findings so far to note. It says each of them once. remedy names the options that leave out
-// ignored files. A plain pattern that has matched nothing is left to ReportUnmatched, because more directories may follow.
+// Report calls note with a warning for each finding that it hasn't reported yet. remedy is the
+// option to suggest for leaving out ignored files. Ordinary patterns that have matched nothing are
+// left to ReportUnmatched, because more directories may follow.
 func (f *Filter) Report(note func(string), remedy string) {
 	found := &f.findings
 	switch {
@@ -77,7 +80,8 @@ func (f *Filter) Report(note func(string), remedy string) {
 	}
 }
 
-// ReportUnmatched names the patterns that have left out no file, unless Report has explained them.
+// ReportUnmatched warns about the patterns that have matched no file, unless Report has already
+// explained them.
 func (f *Filter) ReportUnmatched(note func(string)) {
 	var unmatched []string
 	for _, text := range f.exclude {

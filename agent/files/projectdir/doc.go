@@ -1,5 +1,9 @@
-// Package projectdir reads the directory of a tasks.Project on the submitter's host. It is not part of the stable API.
+// Package projectdir reads the directory of a tasks.Project on the submitter's host. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 //
-// Locate finds the directory. Scan lists its files without reading them, checks the limits, and divides them into the parts
-// of package project. A part is read only if the agent lacks it, see Part.Hash. Package inplace brings the changes back.
+// Locate finds the directory. Scan lists its files without reading them, checks the size limits,
+// and divides them into parts, which are uploaded separately (see package project). The files of a
+// part are read only if the agent doesn't already have it (see Part.Hash). Package inplace applies
+// the tasks' changes to the directory.
 package projectdir

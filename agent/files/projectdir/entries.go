@@ -2,7 +2,7 @@ package projectdir
 
 import "github.com/scagent/scagent/tasks/project"
 
-// Entry describes a file, a directory or a link that travels.
+// Entry describes a file, directory or link that is uploaded with the project.
 type Entry struct {
 	Name   string
 	Bytes  int64  // of a file
@@ -12,7 +12,7 @@ type Entry struct {
 	InRepository bool // it is a .git, or lies in one
 }
 
-// Entries yields all that travels. A directory precedes its entries.
+// Entries yields every entry that is uploaded. A directory comes before its contents.
 func (l *Listing) Entries(yield func(Entry) bool) {
 	for _, e := range l.entries {
 		described := Entry{

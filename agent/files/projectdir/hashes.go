@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// partHashes has the hashes of packed parts by their fingerprints.
+// partHashes caches the hash of each packed part, keyed by the part's fingerprint.
 type partHashes struct {
 	file             string
 	earlier, current map[string]string
@@ -27,10 +27,12 @@ func (l *Listing) openHashes() *partHashes {
 	return l.hashes
 }
 
-// Hash returns the hash that the tree had when it was last sent, or "" if it may have changed.
+// Hash returns the hash that the part had when it was last uploaded, or "" if it may have changed
+// since.
 func (p *Part) Hash() string { return p.listing.openHashes().earlier[p.fingerprint()] }
 
-// SetHash remembers the hash of the tree, if the next write to one of its files would show.
+// SetHash remembers the hash of the uploaded part. It does nothing if one of the part's files could
+// change without the next Scan noticing.
 func (p *Part) SetHash(hash string) {
 	hidesWrites := slices.ContainsFunc(p.entries, p.listing.mayHideWrite)
 	if !hidesWrites && !p.isUnsettled.Load() {
@@ -45,7 +47,8 @@ func (l *Listing) SaveHashes() {
 	}
 }
 
-// mayHideWrite reports whether a file could change and keep its stamp, as in the tick of the clock in which it was listed.
+// mayHideWrite reports whether a file could change without getting a new stamp, for example because
+// it was last written in the same clock tick as the scan.
 func (l *Listing) mayHideWrite(e entry) bool {
 	if !e.mode.IsRegular() || e.content != nil {
 		return false
@@ -55,7 +58,7 @@ func (l *Listing) mayHideWrite(e entry) bool {
 	return !keepsTimes || !changes.IsSettled(e.stamp.LastChange(), l.Project.SentAt)
 }
 
-// fingerprint covers the state of all entries.
+// fingerprint returns a hash of the names and metadata of the part's entries, and caches it.
 func (p *Part) fingerprint() string {
 	if p.print != "" {
 		return p.print

@@ -13,7 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Locate returns the project of a task that starts in a directory. top is that directory or one above it; empty: start.
+// Locate returns the project for a task that starts in the directory start. top is the project's
+// root, which must be start or a directory above it, and defaults to start. Locate refuses the root
+// directory and the home directory.
 func Locate(start, top string) (*tasks.Project, error) {
 	realStart, err := tree.RealPath(start)
 	if err != nil {
@@ -57,7 +59,8 @@ func checkNotHome(top string) error {
 	return nil
 }
 
-// isParentOfHomes tells /home from a project in which a script has put its HOME.
+// isParentOfHomes reports whether dir is named like /home or /Users, as opposed to a project in
+// which a script has put its HOME.
 func isParentOfHomes(dir string) bool {
 	return filepath.Base(dir) == "home" || filepath.Base(dir) == "Users"
 }
@@ -68,9 +71,10 @@ func isSameDir(a, b string) bool {
 	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
-// aliasOf returns the path by which the user has reached top, if that has symbolic links.
+// aliasOf returns the path through which the user reached top, if that path contains symbolic
+// links. Otherwise it returns "".
 func aliasOf(top, start string) string {
-	dir, _ := filepath.Abs(start) // it uses $PWD
+	dir, _ := filepath.Abs(start) // Abs uses $PWD, which preserves links
 	for ; dir != top && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if isSameDir(dir, top) {
 			return filepath.ToSlash(dir)
@@ -79,7 +83,8 @@ func aliasOf(top, start string) string {
 	return ""
 }
 
-// NameOf returns the name that a path of this host has in a project. The file need not exist.
+// NameOf converts a path on this host to a slash-separated name relative to the project's root, and
+// reports whether the path is inside the project. The file need not exist.
 func NameOf(p *tasks.Project, file string) (name string, isInside bool) {
 	if !filepath.IsAbs(file) {
 		here, err := tree.RealPath(".")
@@ -112,15 +117,17 @@ func ProgramsIn(p *tasks.Project, searchPath string) (dirs []string) {
 	return dirs
 }
 
-// IsReserved reports whether a directory at the top of a project belongs to scagent. It neither travels nor takes results.
+// IsReserved reports whether a directory at the top of a project belongs to scagent. Such a
+// directory is never uploaded, and tasks can't write results into it.
 func IsReserved(name string) bool {
 	return strings.HasPrefix(strings.ToLower(name), tree.TemporaryPrefix)
 }
 
-// OwnCacheName is the name of CacheDir in a project.
+// OwnCacheName is the name of the cache directory that CacheDir places inside a project.
 const OwnCacheName = tree.TemporaryPrefix + "cache"
 
-// CacheDir returns the user's directory for data about projects. A user without a cache directory has one in each project.
+// CacheDir returns the directory in which scagent keeps data about this user's projects. If the
+// user has no usable cache directory, it is inside the project at top.
 func CacheDir(top string) string {
 	if caches, err := os.UserCacheDir(); err == nil {
 		dir := filepath.Join(caches, "scagent", "projects")
@@ -131,7 +138,7 @@ func CacheDir(top string) string {
 	return filepath.Join(top, OwnCacheName)
 }
 
-// RecordDir returns the part of CacheDir for one project. It may not exist.
+// RecordDir returns the subdirectory of CacheDir for the project at top. It may not exist yet.
 func RecordDir(top string) string {
 	sum := sha256.Sum256([]byte(filepath.ToSlash(top)))
 	return filepath.Join(CacheDir(top), hex.EncodeToString(sum[:12]))

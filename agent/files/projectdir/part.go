@@ -20,7 +20,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// More parts make an edit cheaper, and each task dearer.
+// These values set the number of parts. With more parts, less is uploaded after an edit, but every
+// task costs more.
 const (
 	usualParts    = 16
 	minPartWeight = 512 << 10
@@ -29,17 +30,18 @@ const (
 	entryWeight = 4 << 10
 )
 
-// Part is a sequence of entries that travels as one tree.
+// Part is a range of a project's entries that is uploaded as one tree.
 type Part struct {
 	listing *Listing
 	entries []entry
-	print   string // see fingerprint
+	print   string // cached by fingerprint
 
 	isUnsettled atomic.Bool // a file was missing or open for writing while the part was read
 }
 
-// divide makes the parts. A cut depends only on the entry before it, or on the run of entries that it splits, so an edit leaves the
-// other parts as they are. The weight is a power of two, so it rarely changes.
+// divide splits the entries into parts. Each cut depends only on the entry before it, or on the
+// range of entries that it splits, so an edit leaves the other parts unchanged. The target weight
+// is a power of two, so it rarely changes either.
 func (l *Listing) divide() {
 	total := uint64(l.Size.Bytes+l.RepositoryBytes) + uint64(len(l.entries))*entryWeight
 	partWeight := max(minPartWeight, uint64(1)<<bits.Len64(total/usualParts))
@@ -54,7 +56,7 @@ func (l *Listing) divide() {
 
 	for i, e := range l.entries {
 		weight := e.weight()
-		if weight >= partWeight/2 { // an edit beside a large file must not read that again
+		if weight >= partWeight/2 { // isolate a large file, so that nearby edits don't cause it to be reread
 			cutBefore(i)
 			cutBefore(i + 1)
 		}
@@ -65,13 +67,13 @@ func (l *Listing) divide() {
 	}
 	cutBefore(len(l.entries))
 
-	if len(l.Parts) == 0 { // a call without parts would get those of its setup
+	if len(l.Parts) == 0 { // a function call without parts would use the parts of its setup
 		l.Parts = []*Part{{listing: l}}
 	}
 }
 
-// addParts adds entries as one part, or as several if they weigh more than a maximum. A worker lays out a part only when all of it
-// has arrived, so one large part would make it wait.
+// addParts adds entries as one part, or as several if they weigh more than maxWeight. A worker
+// can't unpack a part until it has received all of it, so one large part would make it wait.
 func (l *Listing) addParts(entries []entry, maxWeight uint64) {
 	var total uint64
 	for i := range entries {
@@ -101,13 +103,15 @@ func (l *Listing) addParts(entries []entry, maxWeight uint64) {
 
 func (e *entry) weight() uint64 { return uint64(e.stamp.Size) + entryWeight }
 
-// lot returns a random number that depends only on the name of e.
+// lot returns a pseudo-random number derived from the name of e, which is used to choose stable cut
+// points.
 func (e *entry) lot() uint64 {
 	sum := sha256.Sum256([]byte(e.name))
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// Write writes the tree. It returns warnings about files that have changed meanwhile.
+// Write writes the part as a tree. It returns warnings about files that changed while they were
+// being read.
 func (p *Part) Write(to io.Writer) (notes []string, err error) {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	w := tree.NewWriter(buffered)
@@ -140,10 +144,10 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 
 func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn bool, _ error) {
 	source := p.listing.sourceOf(listed)
-	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
-	if errors.Is(err, fs.ErrNotExist) {                              // since the scan
+	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
+	if errors.Is(err, fs.ErrNotExist) {                              // removed since the scan
 		p.isUnsettled.Store(true)
-		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the copy lacks an object
+		isTorn = project.RepositoryOf(e.Name) != "" // after git gc, the uploaded repository would lack an object
 		return isTorn, p.listing.checkInPlace()
 	}
 	if err != nil {

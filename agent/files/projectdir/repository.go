@@ -16,13 +16,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// maxObjects bounds the whole histories of all repositories of a project, and each shallow one. Only tests change it.
+// maxObjects limits the combined size of the full git histories in a project, and the size of each
+// shallow copy. Only tests change it.
 var maxObjects = project.Size{Bytes: 100 << 20, Files: project.MaxFiles / 2}
 
-// repositoryDirTime is the time of all directories in a repository. Each git status changes the real one, and a part would travel again.
+// repositoryDirTime is the fixed modification time of all directories in an uploaded repository.
+// Every git status changes the real times, which would cause the part to be uploaded again.
 var repositoryDirTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// addRepository adds the .git with a name. One that leads nowhere stays here.
+// addRepository adds a copy of the .git called name to the listing. It skips a .git that doesn't
+// lead to a repository.
 func (s *scanner) addRepository(name string) {
 	if !s.tally.fits(s.tally.total) {
 		return
@@ -97,7 +100,8 @@ func countElements(name string) int {
 	return strings.Count(name, "/") + 1
 }
 
-// findOwnRepositories sets tasks.Project.OwnRepositories. They count whether they travel or not.
+// findOwnRepositories sets tasks.Project.OwnRepositories, the repositories that tasks may not
+// change. They are listed whether or not they are uploaded.
 func (s *scanner) findOwnRepositories() {
 	s.Project.OwnRepositories = nil
 	s.Project.RebuiltRepositories = nil
@@ -117,7 +121,7 @@ func (s *scanner) addOwnRepository(workTree string) {
 	}
 	s.Project.OwnRepositories = append(s.Project.OwnRepositories, name)
 
-	// The .gitmodules of an unpacked archive means nothing.
+	// Without a .git, as in an unpacked archive, .gitmodules is meaningless.
 	if _, err := os.Lstat(s.pathOf(name)); err != nil {
 		return
 	}
@@ -126,7 +130,8 @@ func (s *scanner) addOwnRepository(workTree string) {
 	}
 }
 
-// RepositoryAbove returns the work tree that contains a project without a repository of its own, or "". It could be a project too.
+// RepositoryAbove returns the git work tree that contains the project at top and could be used as
+// the project instead. It returns "" if there is none, or if the project has its own repository.
 func RepositoryAbove(top string) string {
 	if _, err := os.Lstat(filepath.Join(top, ".git")); err == nil {
 		return ""
@@ -134,7 +139,8 @@ func RepositoryAbove(top string) string {
 	return DirAboveWith(top, ".git")
 }
 
-// DirAboveWith returns the nearest directory above a project that has an entry, and that could be a project. Otherwise it returns "".
+// DirAboveWith returns the nearest directory above top that contains an entry called name, or "".
+// It stops before the home directory and the root, which can't be projects.
 func DirAboveWith(top, name string) string {
 	for dir := filepath.Dir(filepath.FromSlash(top)); checkNotHome(dir) == nil; dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Options decide which files of a project travel.
+// Options decide which files of a project are uploaded.
 type Options struct {
 	Filter   *omit.Filter
 	MaxBytes int64 // default: project.DefaultMaxBytes
@@ -27,11 +27,11 @@ type Options struct {
 	// Outputs are the files to which this process writes its output.
 	Outputs []fs.FileInfo
 
-	// Apart has the files that travel in another way.
+	// Apart holds the names of files to skip, because they are uploaded separately.
 	Apart map[string]bool
 
 	Note func(string)
-	// Warn gets the notes about possibly wrong results. nil: Note gets them.
+	// Warn receives the warnings that results may be wrong. If it is nil, Note receives them.
 	Warn func(string)
 }
 
@@ -43,16 +43,16 @@ func (o *Options) warn(text string) {
 	o.Warn(text)
 }
 
-// Listing has the entries of a project that travel.
+// Listing is the result of Scan: the entries of a project that are to be uploaded.
 type Listing struct {
-	Project *tasks.Project // with SentAt and Logs
+	Project *tasks.Project // the scanned project, with SentAt and Logs filled in
 	Parts   []*Part
 	Size    project.Size // without the repositories
 
 	RepositoryBytes int64
 
 	top     string
-	topInfo fs.FileInfo // when the scan began
+	topInfo fs.FileInfo // the state of top when the scan began
 	entries []entry     // in the order of project.Compare
 	hashes  *partHashes
 }
@@ -64,14 +64,15 @@ type entry struct {
 	stamp   changes.Stamp
 	target  string // of a link
 
-	// Only in a repository:
-	source  string // the path of a file
-	content []byte // replaces that of the file, unless it is nil
+	// These two fields are set only for entries in a repository.
+	source  string // the path to read the file from
+	content []byte // if not nil, used instead of the file's contents
 
 	isEmptied bool // a directory whose entries are left out
 }
 
-// Scan lists a project as it is now. The error for one above the limits is a *TooLargeError.
+// Scan lists the current contents of a project. If the project exceeds the size limits, the error
+// is a *TooLargeError.
 func Scan(p tasks.Project, o Options) (*Listing, error) {
 	top := filepath.FromSlash(p.Path)
 	p.SentAt = nowOnDisk(top)
@@ -104,7 +105,8 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 	return s.Listing, nil
 }
 
-// nowOnDisk returns the time that a new file in a directory would get. A file server has a clock of its own.
+// nowOnDisk returns the current time according to the file system of dir, since a file server has
+// its own clock.
 func nowOnDisk(dir string) time.Time {
 	probe, err := os.MkdirTemp(dir, tree.TemporaryPrefix+"clock-")
 	if err != nil {
@@ -126,8 +128,8 @@ func explainUnreadable(err error) error {
 	return err
 }
 
-// Sends reports whether a file travels, or a directory with its entries. It is false for a link, and for a
-// repository, of which only a part travels.
+// Sends reports whether name is uploaded as a file, or as a directory with its contents. It returns
+// false for a link, and for anything in a repository, which is uploaded only in part.
 func (l *Listing) Sends(name string) bool {
 	e := l.find(name)
 	return name == "." || e != nil && project.RepositoryOf(name) == "" && !e.isEmptied && e.target == ""
@@ -143,7 +145,7 @@ func (l *Listing) Emptied() (names []string) {
 	return names
 }
 
-// SendsLink reports whether a name travels as a link to another place in the project.
+// SendsLink reports whether name is uploaded as a link to another place in the project.
 func (l *Listing) SendsLink(name string) bool {
 	e := l.find(name)
 	return e != nil && tree.LeadsInside(name, e.target)
@@ -161,7 +163,7 @@ func (l *Listing) checkInPlace() error { return tree.CheckInPlace(l.top, l.topIn
 
 func (l *Listing) pathOf(name string) string { return filepath.Join(l.top, filepath.FromSlash(name)) }
 
-// SendsRepository reports whether the top of the project has a .git on the worker.
+// SendsRepository reports whether the .git at the top of the project is uploaded.
 func (l *Listing) SendsRepository() bool { return l.find(".git") != nil }
 
 func (l *Listing) sourceOf(e *entry) string { return cmp.Or(e.source, l.pathOf(e.name)) }
@@ -170,23 +172,23 @@ type scanner struct {
 	*Listing
 	Options
 	walk  *omit.Walk
-	cache fs.FileInfo   // of CacheDir, or nil
+	cache fs.FileInfo   // the FileInfo of CacheDir, or nil
 	above []fs.FileInfo // the directories that are being read
 
-	objects project.Size // of the repositories so far
-	lacks   []string     // a sentence for each that travels without its history
+	objects project.Size // the total size of the git objects included so far
+	lacks   []string     // a message for each repository that is uploaded without its full history
 
 	tally      tally
-	isUnsorted bool // a directory was read in several steps
+	isUnsorted bool // a directory was read in several batches, so entries must be sorted
 
-	outside, irregular tree.NameList // links to data that does not travel; pipes, sockets and devices
+	outside, irregular tree.NameList // links that lead out of the project; pipes, sockets and devices
 }
 
 // entriesAtOnce bounds the memory for reading a directory.
 const entriesAtOnce = 16 << 10
 
 func (s *scanner) addEntries(dir string) error {
-	f, err := os.Open(s.pathOf(dir) + "/.") // with the dot, opening a pipe fails and does not block
+	f, err := os.Open(s.pathOf(dir) + "/.") // the dot makes a pipe fail instead of blocking
 	if wasRemoved(dir, err) {
 		return nil
 	}
@@ -271,7 +273,7 @@ func (s *scanner) add(name string, info fs.FileInfo) (err error) {
 		return nil
 	}
 
-	// Of a project that is too large, only the sizes are needed.
+	// Once the project is too large, only the sizes are needed, so drop the entries.
 	s.tally.add(&e)
 	if s.tally.fits(s.tally.total) {
 		s.entries = append(s.entries, e)
@@ -299,7 +301,8 @@ func (s *scanner) neverTravels(name string, info fs.FileInfo) bool {
 	return s.Apart[name] || slices.Contains(s.Project.Logs, name)
 }
 
-// readLink returns the target of a link. If that file travels in place of the link, it returns only its state.
+// readLink returns a link's target and its FileInfo. If the file that it points to is to be
+// uploaded instead (-links copy), it returns an empty target and that file's FileInfo.
 func (s *scanner) readLink(name string, link fs.FileInfo) (target string, _ fs.FileInfo, err error) {
 	if target, err = os.Readlink(s.pathOf(name)); err != nil {
 		return "", nil, err
@@ -318,7 +321,8 @@ func (s *scanner) readLink(name string, link fs.FileInfo) (target string, _ fs.F
 		return "", info, nil
 	}
 
-	// A virtual environment has links to its interpreter, which the worker is likely to have.
+	// Don't warn about links to programs. A virtual environment links to its interpreter, which the
+	// worker probably has.
 	if isProgram := info.Mode().IsRegular() && info.Mode()&0o111 != 0; !isProgram {
 		s.outside.Add(name)
 	}

@@ -10,17 +10,19 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// maxNamed is how many entries an error names.
+// maxNamed is how many of the largest entries a TooLargeError lists.
 const maxNamed = 5
 
-// maxScanned ends the scan of a directory that is far too large.
+// maxScanned is the number of entries after which the scan gives up on a project that is far too
+// large.
 const maxScanned = 5 * project.MaxFiles
 
 // TooLargeError is the error for a project above a limit.
 type TooLargeError struct {
 	project.Size
 
-	// Exclude has patterns without whose matches the project fits. It is empty if a few patterns are not enough.
+	// Exclude has patterns that would make the project fit if their matches were left out. It is
+	// empty if a few patterns are not enough.
 	Exclude []string
 
 	text string
@@ -28,23 +30,25 @@ type TooLargeError struct {
 
 func (e *TooLargeError) Error() string { return e.text }
 
-// share is the size of an entry with all below it.
+// share is the total size of one entry and everything below it.
 type share struct {
 	name string
 	project.Size
 }
 
-// tally counts the entries of a project in constant memory. Each directory must be followed by all that is below it.
+// tally adds up the entries of a project in constant memory. They must be added in depth-first
+// order, each directory before its contents.
 type tally struct {
-	start    string // see tasks.Project
+	start    string // the directory in which tasks start (tasks.Project.Start)
 	maxBytes int64
 
 	total   project.Size
 	current share
-	largest []share // before current, the largest first
+	largest []share // the largest shares before current, in descending order
 }
 
-// add counts an entry. The directories on the way to the start cannot be left out, so their entries are shares.
+// add counts an entry. The directories that lead to t.start can't be excluded, so their entries are
+// counted as separate shares.
 func (t *tally) add(e *entry) {
 	t.total.Add(e.mode.IsDir(), e.stamp.Size)
 	if strings.HasPrefix(t.start+"/", e.name+"/") {

@@ -10,15 +10,16 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Spellings finds the files of a project by names whose accents are encoded differently. macOS treats "é" as one character and
-// as "e" with a combining accent alike, and its shells prefer the first form. For a Linux worker they are different names.
-// It is constant.
+// Spellings finds a project's files by names whose accents are encoded differently. macOS treats
+// "é" as the same name whether it is one character or "e" with a combining accent, and its shells
+// prefer the first form. For a Linux worker they are different names. A Spellings doesn't change
+// after it is created.
 type Spellings struct {
 	listing *Listing
-	names   map[string]string // by the composed form; "" if several names have that form
+	names   map[string]string // keyed by the composed form; "" if several names share it
 }
 
-// Spellings indexes the names that are not ASCII.
+// Spellings returns an index of the listing's names that aren't ASCII.
 func (l *Listing) Spellings() *Spellings {
 	s := &Spellings{listing: l, names: map[string]string{}}
 	for _, e := range l.entries {

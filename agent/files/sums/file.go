@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Store writes a value with a checksum, unless the name is empty. The file only saves work, so errors are ignored.
+// Store writes v to file with a checksum, and does nothing if file is "". The file is only a cache,
+// so errors are ignored.
 func Store(file string, v any) {
 	b, err := tasks.Pack(v)
 	if err != nil || file == "" {
@@ -20,7 +21,8 @@ func Store(file string, v any) {
 	os.WriteFile(file, append(check[:], b...), 0o600)
 }
 
-// Load reads the value of Store. It leaves v alone if the file is missing or damaged, as by two writers at once.
+// Load reads a value that Store wrote into v. It leaves v unchanged if the file is missing or
+// damaged, for example by two concurrent writers.
 func Load(file string, v any) {
 	b, _ := os.ReadFile(file)
 	if len(b) > sha256.Size && sha256.Sum256(b[sha256.Size:]) == [sha256.Size]byte(b) {

@@ -30,7 +30,7 @@ func stampOf(path string) (stamp, error) {
 
 	var times basicInfo
 	err = windows.GetFileInformationByHandleEx(windows.Handle(f.Fd()), windows.FileBasicInfo, (*byte)(unsafe.Pointer(&times)), uint32(unsafe.Sizeof(times)))
-	if times.changed == (windows.Filetime{}) { // FAT has none
+	if times.changed == (windows.Filetime{}) { // FAT has no change time
 		times.changed = times.modified
 	}
 

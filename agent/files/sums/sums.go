@@ -1,9 +1,11 @@
-// Package sums remembers the sums of files on this host, so that an unchanged file is not read again.
-// It is not part of the stable API.
+// Package sums caches the checksums of files on this host, so that an unchanged file is not read
+// again. It is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 //
-// A file counts as unchanged if it has the same size, identity, modification time and change time. No program can set
-// the last one. A write may fall into the same tick of the clock as the one before, so a sum is remembered only for a
-// file that was older than a tick when it was read. Its file system must be known to keep change times.
+// A file is considered unchanged if it has the same size, identity, modification time and change
+// time. Programs can't set the change time. Two writes within one clock tick can get the same time,
+// though, so a checksum is cached only if the file was older than a tick when it was read. Its file
+// system must also be known to keep change times.
 package sums
 
 import (
@@ -22,10 +24,11 @@ import (
 )
 
 const (
-	// worthATick is the size from which a new file is read a tick later, so that it need not be read again.
+	// worthATick is the size from which it pays to wait one clock tick before reading a
+	// just-written file, so that its checksum can be cached.
 	worthATick = 1 << 20
 
-	// maxUnusedDays is how long a sum is remembered without a use.
+	// maxUnusedDays is how long an unused checksum stays in the index.
 	maxUnusedDays = 30
 )
 
@@ -43,10 +46,10 @@ func (s stamp) isSettled(now time.Time) bool {
 type entry struct {
 	Stamp stamp
 	Sum   []byte
-	Day   int64 // of its last use
+	Day   int64 // the day of its last use
 }
 
-// Index has sums by path. Any goroutine may use it.
+// Index caches checksums by path. It is safe for concurrent use.
 type Index struct {
 	file  string
 	today int64
@@ -57,7 +60,8 @@ type Index struct {
 	trusted changes.Devices
 }
 
-// Open returns the index in a file. It is empty if that is missing or damaged.
+// Open loads the index stored in file. If the file is missing or damaged, the index starts out
+// empty.
 func Open(file string) *Index {
 	x := &Index{file: file, today: time.Now().Unix() / (24 * 60 * 60), entries: map[string]entry{}, trusted: changes.Devices{}}
 	Load(file, &x.entries)
@@ -72,7 +76,7 @@ func (x *Index) Of(path string) (digest.Sum, error) {
 	return x.Learn(path, func() (digest.Sum, error) { return read(path) })
 }
 
-// Remembered returns the sum of a file that has not changed since it was read.
+// Remembered returns the cached checksum of a file, if the file has not changed since it was read.
 func (x *Index) Remembered(path string) (_ digest.Sum, known bool) {
 	now, err := stampOf(path)
 	if err != nil {
@@ -81,7 +85,8 @@ func (x *Index) Remembered(path string) (_ digest.Sum, known bool) {
 	return x.lookUp(path, now)
 }
 
-// Learn calls read, which opens a file and returns its sum. It remembers that sum if it would notice the next write.
+// Learn calls read, which must read the file at path and return its checksum. It caches the result,
+// unless the file could later change without that being noticed.
 func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest.Sum, _ error) {
 	before, err := stampOf(path)
 	if err != nil {
@@ -91,7 +96,7 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 		time.Sleep(changes.Tick)
 	}
 
-	// Files below /proc have no size, and change without a write.
+	// Empty files aren't cached, because files in /proc report no size and change without a write.
 	showsWrites := before.isSettled(time.Now()) && before.Size > 0 && !hasWriter(path)
 
 	sum, err := read()
@@ -109,9 +114,10 @@ func (x *Index) Learn(path string, read func() (digest.Sum, error)) (none digest
 	return sum, nil
 }
 
-// hasWriter reports whether a program has a file open for writing. Through a memory map, it could write without a new time.
+// hasWriter reports whether a program has the file open for writing. Such a program could write
+// through a memory map without updating the file's times.
 func hasWriter(path string) bool {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
 	if err != nil {
 		return false
 	}
@@ -138,7 +144,7 @@ func (x *Index) lookUp(path string, now stamp) (_ digest.Sum, known bool) {
 }
 
 func read(path string) (none digest.Sum, _ error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
 	if err != nil {
 		return none, err
 	}

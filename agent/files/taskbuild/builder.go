@@ -17,55 +17,68 @@ import (
 
 // Shared is the part of a job that is the same for all its tasks.
 type Shared struct {
-	// Task has all that needs no local file. The builder changes nothing that it points to.
+	// Task is the template for every task, with everything that doesn't depend on local files. The
+	// Builder doesn't modify the data that it points to.
 	Task tasks.Task
 
-	// The local files. Read replaces the patterns by their matches, and adds Code to Files unless it travels with them.
+	// The local files to upload. Read replaces patterns with their matches, and adds Code to Files
+	// unless they already include it.
 	Files      []transfer.InputFile
 	SetupFiles []transfer.InputFile
 	Script     string // the path of the file that a task of the kind File runs
-	Code       string // the path of the file of Task.Callee
+	Code       string // the path of the file that defines Task.Callee
 
-	// Project sends the directory of Task.Project. Names and patterns then begin where the task starts. It may be nil.
+	// Project, if not nil, uploads the directory of Task.Project. Names and patterns are then
+	// relative to the directory in which the task starts.
 	Project *Project
 
-	// Standard input comes from a file or from a reader. With StreamsStdin, an open file may still be read while the task runs.
+	// Standard input comes from StdinFile or Stdin. If StreamsStdin is set and Stdin is an
+	// *os.File, it may still be read while the task runs.
 	StdinFile    string
 	Stdin        io.Reader
 	StreamsStdin bool
 
 	Filter   *omit.Filter // selects the files in directories
-	Relative bool         // files keep their paths, so one may lie within another, and outputs get their directories
-	ByHash   bool         // no shared file travels inside a task
+	Relative bool         // files keep their paths, so they may nest, and output directories are created
+	ByHash   bool         // upload every shared file, instead of embedding small ones in the task
 
-	// IsList says that there are many tasks, so they get the shared contents by their hashes.
+	// IsList says that the job has many tasks, so they refer to shared contents by hash instead of
+	// each embedding a copy.
 	IsList bool
 
-	// HasKeys says that results are stored under keys, which depend on which files are in the tree.
+	// HasKeys says that results are stored under keys for reuse. A key depends on which files are
+	// packed into the task's tree, so the Builder must not move files in or out of it to save work.
 	HasKeys bool
 
-	// Sum makes Read give the task placeholders for the files, until UploadDescribed. It may be nil.
+	// Sum, if not nil, makes Read put checksum placeholders in the task instead of the files.
+	// UploadDescribed replaces them later.
 	Sum transfer.SumOfFile
-	// OutsideLink is that of transfer.Packer, also for Describe.
+	// OutsideLink, if not nil, is passed on as transfer.Packer.OutsideLink, by both Read and
+	// Describe.
 	OutsideLink func(path string)
 
-	// What items bring. The setup must not depend on it.
+	// ItemsHaveFiles and ItemVariables say what individual items will add. The setup is shared, so
+	// it must not see these files and variables.
 	ItemsHaveFiles bool
 	ItemVariables  []string // sorted
-	// SetupIsFinal says that Task.Setup itself decides which files it sees.
+	// SetupIsFinal says that Task.Setup already specifies which files the setup sees, so the
+	// Builder leaves Setup.Apart alone.
 	SetupIsFinal bool
 
-	// OutDir is the directory for results on this host. If it is empty, tasks record no places.
+	// OutDir is the directory for results on this host. If it is empty, tasks don't record where
+	// their results belong.
 	OutDir string
-	// Detached tasks record the sources of their inputs, so that a fetch keeps later edits. A follower has Item.Sent.
+	// Detached makes tasks record where their inputs came from, so that a later fetch doesn't
+	// overwrite local edits. A command that waits for the results uses Item.Sent instead.
 	Detached bool
 
-	// The Go API was released with these differences.
+	// These options preserve the released behavior of the Go API.
 	StrictNames        bool // a name must not occur twice, even for the same file
 	NumbersOnlyOutputs bool // temporary files and checkpoints get no directory for each item
 	RecordsOnlyShared  bool // the sources of the files of items are not recorded
 
-	// Terms are the caller's words for some of these fields, such as "-in". They begin errors, unless they are empty.
+	// Terms holds the caller's names for some of the fields above, such as "-in". Each one that
+	// isn't empty is used as a prefix for errors.
 	Terms struct{ Files, SetupFiles, Script, Code, Stdin, Gitignore string }
 	// Note gets warnings.
 	Note func(string)
@@ -73,31 +86,34 @@ type Shared struct {
 
 // Builder makes the tasks of one job. Only one goroutine may use it.
 type Builder struct {
-	// Task has the shared contents after Read and Upload. A caller may then change other fields for later items.
+	// After Read and Upload, Shared.Task includes the shared contents. A caller may then change its
+	// other fields for later items.
 	Shared
 
-	// Sent has the sources of the shared files, after Read.
+	// Sent records where the shared files came from. Read sets it.
 	Sent *tasks.Sent
 
-	// Listing has the files of the Project, after Read.
+	// Listing lists the files of the Project. Read sets it.
 	Listing *projectdir.Listing
-	located *tasks.Project  // before the first scan
-	parts   []tasks.Input   // until Upload
-	covers  map[string]bool // see RenewCovers
+	located *tasks.Project  // Task.Project as it was before the first scan
+	parts   []tasks.Input   // the project's parts, until Upload adds them to Task
+	covers  map[string]bool // project files that a retry uploads separately (see RenewCovers)
 
-	packer *transfer.Packer // of the shared contents; it keeps pointers into Task
+	packer *transfer.Packer // packs the shared contents, and keeps pointers into Task
 	store  transfer.Store
 
-	// The inputs of the task itself, without those of its setup, for an item that must pack them again.
+	// These are the task's own inputs, without the setup's. An item that needs its own tree packs
+	// them again.
 	givenInputs []tasks.Input
 	givenTree   *tasks.Content
 	taskFiles   []transfer.InputFile
 
-	namedRepositories map[string]bool // see findNamedRepositories
-	setupHasFiles     bool            // see SetupHasSharedFiles
+	namedRepositories map[string]bool // the .git directories that are listed with -in
+	setupHasFiles     bool            // Read has moved Files to the setup
 }
 
-// maxRepeatedBytes limits the shared contents inside each task of a list. So few bytes cost less than a request for them.
+// maxRepeatedBytes limits the shared contents that are embedded in every task of a list. Repeating
+// so few bytes is cheaper than requesting them.
 const maxRepeatedBytes = 1 << 10
 
 // New returns a builder. It reads no file.
@@ -107,7 +123,7 @@ func New(s Shared) *Builder {
 	b.packer.OutsideLink = s.OutsideLink
 	if s.IsList {
 		b.packer.InlineLeft = maxRepeatedBytes
-		b.packer.JoinsSmallFiles = !s.HasKeys && s.Task.Setup == nil && s.Task.Callee == nil // these have keys too
+		b.packer.JoinsSmallFiles = !s.HasKeys && s.Task.Setup == nil && s.Task.Callee == nil // setups and calls have keys too
 	}
 
 	b.Task.Inputs = slices.Clip(s.Task.Inputs)
@@ -126,7 +142,8 @@ func copyOf[T any](p *T) *T {
 	return &own
 }
 
-// Clone returns a builder for Outline and Matches in another goroutine. Its searches cause no warnings.
+// Clone returns a Builder on which another goroutine can call Outline and Matches. The clone
+// reports no warnings.
 func (b *Builder) Clone() *Builder {
 	own := *b
 	own.Filter = b.Filter.Clone()
@@ -189,7 +206,8 @@ func (b *Builder) readFiles() (err error) {
 		return about(b.Terms.Code, err)
 	}
 
-	// Neither an edit of the function nor another output may need a new setup.
+	// Keep the function's file and the output directories out of the setup, so that changing them
+	// doesn't make it run again.
 	t := &b.Task
 	dirs := b.missingOutputDirs(t)
 	if err := b.readSetup(b.ItemsHaveFiles || len(code)+len(dirs) > 0); err != nil {
@@ -221,7 +239,8 @@ func (b *Builder) selectionOf(all []transfer.InputFile) transfer.Selection {
 	return transfer.Selection{Filter: b.Filter, Skip: b.travelsApart(all)}
 }
 
-// packStdinFile does nothing for an empty path.
+// packStdinFile packs the file at path as the task's standard input. It does nothing if path is
+// empty.
 func packStdinFile(p *transfer.Packer, t *tasks.Task, path string) error {
 	if path == "" {
 		return nil
@@ -232,7 +251,7 @@ func packStdinFile(p *transfer.Packer, t *tasks.Task, path string) error {
 	return err
 }
 
-// packStdin does nothing for nil.
+// packStdin packs r as the task's standard input. It does nothing if r is nil.
 func packStdin(p *transfer.Packer, t *tasks.Task, r io.Reader) error {
 	if r == nil {
 		return nil
@@ -242,7 +261,8 @@ func packStdin(p *transfer.Packer, t *tasks.Task, r io.Reader) error {
 	return p.PackReader("standard input", r, t.Stdin)
 }
 
-// about begins an error, which may be nil, with one of the Terms.
+// about prefixes err with term, which is one of the Terms. It returns err unchanged if err is nil
+// or term is empty.
 func about(term string, err error) error {
 	if err == nil || term == "" {
 		return err

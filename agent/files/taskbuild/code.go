@@ -36,7 +36,8 @@ func (b *Builder) isScript(path, name string) bool {
 	return err == nil && err2 == nil && os.SameFile(found, script)
 }
 
-// withScriptApart adds the script to files as an entry of its own, if it lies in one of their directories.
+// withScriptApart adds the script called name to files as a separate entry, if it is inside one of
+// their directories.
 func (b *Builder) withScriptApart(files []transfer.InputFile, name string) []transfer.InputFile {
 	isScript := func(in transfer.InputFile) bool { return in.Name == name }
 	if name == "" || slices.ContainsFunc(files, isScript) {
@@ -52,8 +53,8 @@ func (b *Builder) withScriptApart(files []transfer.InputFile, name string) []tra
 	return files
 }
 
-// placeCode finds Code among the files that the task gets anyway. If it is not there, placeCode
-// returns it as a further input.
+// placeCode looks for the Code file among the files that the task already gets, and points
+// Callee.File at it. If it is not there, placeCode returns it as an additional input.
 func (b *Builder) placeCode() ([]transfer.InputFile, error) {
 	if b.Code == "" {
 		return nil, nil

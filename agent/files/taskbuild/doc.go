@@ -1,23 +1,26 @@
-// Package taskbuild turns local files into tasks. submit, map, retry, calls and the Go API all use it. It parses no flags, prints
-// nothing, and is not part of the stable API.
+// Package taskbuild adds local files to tasks, and uploads them. submit, map, retry, function calls
+// and the Go API all use it. It parses no flags and prints nothing. It is one of scagent's building
+// blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// A job is its Shared part and a list of items. A single submission is a list of one, whose Item has no files.
+// A job consists of a Shared part, which is the same for all tasks, and one Item for each task. A
+// single submission is a list of one Item, which has no files of its own.
 //
 //	b := taskbuild.New(shared)
-//	b.Read()             // reads the shared files; it needs no agent
-//	b.Upload(ctx, agent) // sends those that do not travel inside a task
-//	b.Build(ctx, item)   // completes the task of each item, and sends its files
-//	b.Release()          // when the agent has accepted all tasks
+//	b.Read()             // reads the shared files; needs no agent
+//	b.Upload(ctx, agent) // uploads the ones that aren't embedded in the task
+//	b.Build(ctx, item)   // for each item: completes its task, and uploads its files
+//	b.Release()          // once the agent has accepted all tasks
 //
-// A retry has no shared part, because its job has the rest of each task. Its items have only the files that it replaces.
+// A retry has no shared part, because the original job already has the rest of each task. Its items
+// contain only the files that it replaces.
 //
 // The rules are in these files:
 //
-//	inputs.go    patterns, colliding names, and files that travel anyway within a directory
-//	code.go      the script, and the file of a function
-//	project.go   the directory of a project, and names within it
+//	inputs.go    patterns, colliding names, and files that a directory already includes
+//	code.go      the script, and the file that defines a function
+//	project.go   the project's directory, and names within it
 //	setup.go     which files and variables a setup sees
 //	item.go      which files and variables belong to one task; a task has one tree
-//	outputs.go   the directories for outputs on the worker, and the places of results here
-//	upload.go    sending and releasing contents
+//	outputs.go   the output directories on the worker, and the local paths for results
+//	upload.go    uploading and releasing contents
 package taskbuild

@@ -17,13 +17,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Expand replaces patterns by the files that match them. A file keeps its path below the part of the
-// pattern that names a directory.
+// Expand replaces each pattern with the files that match it. A match is named by its path relative
+// to the pattern's leading directory, the part without wildcards.
 func (b *Builder) Expand(all []transfer.InputFile) ([]transfer.InputFile, error) {
 	return b.expand(all, b.Note)
 }
 
-// Matches is Expand for a caller that only looks. After an error there are no files.
+// Matches returns the files that in stands for, like Expand, but reports no warnings. It returns
+// nil after an error.
 func (b *Builder) Matches(in transfer.InputFile) []transfer.InputFile {
 	found, _ := b.matches(&in, func(string) {})
 	return found
@@ -63,7 +64,8 @@ func (b *Builder) expand(all []transfer.InputFile, note func(string)) ([]transfe
 	return list, nil
 }
 
-// checkStrictNames rejects names outside of the work directory, and a name that two files have.
+// checkStrictNames rejects duplicate names, and names outside the work directory, if StrictNames is
+// set.
 func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
 	if !b.StrictNames {
 		return nil
@@ -83,7 +85,7 @@ func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
 	return nil
 }
 
-// matches returns the files for which in stands.
+// matches returns the files that match in.Pattern, or just in if it has no pattern.
 func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer.InputFile, error) {
 	if in.Pattern == "" {
 		if err := tree.CheckDotDot(in.Path); err != nil {
@@ -101,7 +103,7 @@ func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer
 	walk := b.Filter.Survey(omit.Dir{Path: cmp.Or(filepath.FromSlash(dir), "."), Name: path.Clean(in.Name)})
 
 	var found []transfer.InputFile
-	var unreadable error // the first; a shell also skips such directories
+	var unreadable error // the first permission error; like a shell, skip such directories
 	omitted := false
 	keepError := func(err error) {
 		if unreadable == nil && errors.Is(err, fs.ErrPermission) {
@@ -156,7 +158,8 @@ func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer
 	return found, nil
 }
 
-// withoutNested removes the files that travel anyway, within a directory of the list. A rule of make may depend on both.
+// withoutNested drops the files that a directory in the list already includes. This happens if a
+// make rule depends on both, for example.
 func (b *Builder) withoutNested(files []transfer.InputFile) []transfer.InputFile {
 	byName := map[string]transfer.InputFile{}
 	for _, f := range files {
@@ -179,8 +182,9 @@ func (b *Builder) withoutNested(files []transfer.InputFile) []transfer.InputFile
 	})
 }
 
-// isRedundant reports whether an item need not send a file. Without Relative, a directory is packed with the shared ones, and a
-// file covers that of a setup. Stored keys depend on both.
+// isRedundant reports whether an item's file can be skipped, because the task gets it anyway.
+// Without Relative or a project, two cases aren't skipped, because stored keys depend on them: a
+// directory is still packed with the shared files, and a file still overrides the setup's copy.
 func (b *Builder) isRedundant(f transfer.InputFile) bool {
 	if b.Relative || b.Task.Project != nil {
 		return b.isInProject(f) || b.isShared(f)
@@ -203,8 +207,8 @@ func (b *Builder) isShared(f transfer.InputFile) bool {
 	})
 }
 
-// sourceWithin returns the path here from which a directory would send a name of the work directory. It returns
-// "" if the name is not below the directory, or is left out.
+// sourceWithin returns the local path from which dir would supply the file called name in the work
+// directory. It returns "" if name is not below dir, or is left out.
 func (b *Builder) sourceWithin(dir transfer.InputFile, name string) string {
 	below, isBelow := strings.CutPrefix(name, dir.Name+"/")
 	if !isBelow && dir.Name != "." {
@@ -245,9 +249,10 @@ func linksOutOf(dir, f transfer.InputFile) bool {
 	return !tree.LeadsInside(strings.TrimPrefix(f.Name, dir.Name+"/"), filepath.ToSlash(target))
 }
 
-// travelsApart returns the test for files that a directory leaves out, because they travel by themselves. So the
-// target of a link that the user has named replaces the link, as with -relative -in src -in src/data. That works only among
-// the shared files: if the second -in has a placeholder, the user needs -links copy.
+// travelsApart returns a function that reports whether to skip a file when packing a directory,
+// because it is uploaded separately. This lets the target of an explicitly listed link replace the
+// link, as with -relative -in src -in src/data. That works only among the shared files: if the
+// second -in contains a replacement string, the user needs -links copy.
 func (b *Builder) travelsApart(all []transfer.InputFile) func(file, name string) bool {
 	paths := map[string]string{} // by name
 	for _, f := range all {

@@ -12,42 +12,44 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Item is what one task has of its own.
+// Item holds the parts of a task that differ from the job's other tasks.
 type Item struct {
 	// Task is a copy of Builder.Task with the command and the outputs of the item. The builder completes it.
 	Task *tasks.Task
 
-	Env      map[string]string // replaces shared variables; a warm process gets them for this call
+	Env      map[string]string // overrides shared variables; a warm process gets them for this call only
 	Defaults map[string]string // adds to the shared variables; a warm process gets them at its start
 
 	Files     []transfer.InputFile // Build replaces the patterns by their matches
-	Contents  []tasks.Input        // from UploadFile
+	Contents  []tasks.Input        // contents that UploadFile has already uploaded
 	StdinFile string
 	Stdin     io.Reader
-	ByHash    bool           // no file travels inside the task
-	Store     transfer.Store // nil: that of Builder.Upload
+	ByHash    bool           // upload every file, instead of embedding small ones in the task
+	Store     transfer.Store // defaults to the store passed to Builder.Upload
 
 	// Script is the name of the file that a retried task runs. Files may have a new version, also within a directory.
 	Script string
 
-	// Seq is its position in the list, from 1. It is 0 for a single submission.
+	// Seq is the item's position in the list, starting at 1. It is 0 for a single submission.
 	Seq int
-	// Places has the paths here of its named results. OwnPatterns says that it has further results, whose names differ between items.
+	// Places gives the local paths of the results that the item names. OwnPatterns says that it
+	// also has output patterns that differ from item to item.
 	Places      []delivery.Place
 	OwnPatterns bool
 
 	// Build sets the fields below.
-	Sent          *tasks.Sent // of all inputs
+	Sent          *tasks.Sent // where all of the task's inputs came from
 	Uploaded      []string    // hashes, for transfer.DropBlobs when the agent has accepted the task
 	UploadedBytes int64
-	WasRead       bool // an error is that of an upload
+	WasRead       bool // the files were read, so any error came from the upload
 }
 
 func (item *Item) hasLocalFiles() bool {
 	return len(item.Files) > 0 || item.StdinFile != "" || item.Stdin != nil
 }
 
-// Build completes the task of an item, and sends its contents to the store of Upload. After an error nothing stays there.
+// Build completes the item's task, and uploads its files to the agent. If an upload fails, the
+// item's earlier uploads are released.
 func (b *Builder) Build(ctx context.Context, item *Item) error {
 	b.begin(item)
 	if !item.hasLocalFiles() {
@@ -73,7 +75,8 @@ func (b *Builder) Build(ctx context.Context, item *Item) error {
 	return b.finish(item, p.Inputs)
 }
 
-// Describe is Build with placeholders for the files of the item. It sends nothing, and gives no warnings.
+// Describe completes the item's task like Build, but with checksum placeholders instead of the
+// item's files. It uploads nothing, and gives no warnings.
 func (b *Builder) Describe(item *Item, sum transfer.SumOfFile) error {
 	b.begin(item)
 
@@ -84,13 +87,14 @@ func (b *Builder) Describe(item *Item, sum transfer.SumOfFile) error {
 	return b.finish(item, p.Inputs)
 }
 
-// Outline is Build without the files of the item, which a retry may add.
+// Outline completes the item's task like Build, but leaves out the item's files, which a retry may
+// add.
 func (b *Builder) Outline(item *Item) error {
 	b.begin(item)
 	return b.addOwnOutputDirs(item.Task)
 }
 
-// begin adds the parts that need no file.
+// begin fills in the parts of the item's task that don't depend on reading files.
 func (b *Builder) begin(item *Item) {
 	t := item.Task
 	addDefaults(t, item.Defaults)
@@ -102,7 +106,8 @@ func (b *Builder) begin(item *Item) {
 	}
 	t.Inputs = append(slices.Clip(t.Inputs), item.Contents...)
 
-	// What only this call gets needs no new process.
+	// Mark the variables and inputs that only this call gets, so that they don't require a new
+	// process.
 	if t.Callee != nil && len(item.Env)+len(item.Contents) > 0 {
 		t.Callee = copyOf(t.Callee)
 		t.Callee.OwnEnv = append(slices.Sorted(maps.Keys(item.Env)), t.Callee.OwnEnv...)
@@ -141,7 +146,8 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 		return err
 	}
 
-	// A task has one tree. So an item that cannot do without it packs the shared files again.
+	// A task has only one tree. If the item needs one too, the shared files have to be packed again
+	// together with the item's files.
 	if t.Tree != nil && needTree(files) {
 		if packed, err := b.packBesideTree(p, t, files); packed || err != nil {
 			return err
@@ -157,10 +163,12 @@ func (b *Builder) readItemFiles(item *Item, p *transfer.Packer) error {
 	return b.pack(p, transfer.FilesOfTask(t), files)
 }
 
-// bytesPerInput is the part of a tree that costs about as much as one more input.
+// bytesPerInput is the number of bytes in a tree that cost about as much as one more separate
+// input.
 const bytesPerInput = 4 << 10
 
-// packBesideTree sends the directories of an item file by file, if that costs less than another copy of the shared tree.
+// packBesideTree packs the item's directories as individual inputs, if that is cheaper than another
+// copy of the shared tree. It reports whether it did.
 func (b *Builder) packBesideTree(p *transfer.Packer, t *tasks.Task, files []transfer.InputFile) (packed bool, _ error) {
 	limit := int(min(t.Tree.Len()/bytesPerInput, int64(transfer.MaxSeparateFiles-len(t.Inputs))))
 	mayGetSameDirs := len(t.JobInputs) > 0
@@ -186,7 +194,9 @@ func needTree(files []transfer.InputFile) bool {
 	return len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, transfer.NeedsTree)
 }
 
-// finish follows the uploads, because a packer keeps pointers into the inputs of its task. packed are the files of that packer.
+// finish records the sources of the item's inputs, and adds its output directories. packed lists
+// the item's own files. Call it after the uploads, because a packer keeps pointers into the task's
+// inputs.
 func (b *Builder) finish(item *Item, packed []transfer.InputFile) error {
 	item.Sent = b.Sent
 	if len(packed) > 0 && !b.RecordsOnlyShared {
@@ -201,7 +211,8 @@ func (b *Builder) finish(item *Item, packed []transfer.InputFile) error {
 	return b.addOwnOutputDirs(item.Task)
 }
 
-// markOwnInputs notes the files that only this call of a function gets, so that they need no new process.
+// markOwnInputs records the files that only this function call gets, so that they don't require a
+// new process.
 func markOwnInputs(t *tasks.Task, files []transfer.InputFile) error {
 	if t.Callee == nil || len(files) == 0 {
 		return nil
@@ -215,7 +226,8 @@ func markOwnInputs(t *tasks.Task, files []transfer.InputFile) error {
 			continue
 		}
 
-		// The entries of this directory lie between the shared files.
+		// This directory is merged into the work directory with the shared files, so list its
+		// entries individually.
 		entries, err := os.ReadDir(file.Path)
 		if err != nil {
 			return err

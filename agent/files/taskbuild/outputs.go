@@ -17,7 +17,8 @@ import (
 
 func hasOutputs(t *tasks.Task) bool { return len(t.Outputs)+len(t.OutputsAlways) > 0 }
 
-// missingOutputDirs returns the directories above the outputs of a task that its inputs do not make, with Relative.
+// missingOutputDirs returns the parent directories of a task's outputs that its inputs don't
+// create. It returns nil unless Relative is set and the task has no project.
 func (b *Builder) missingOutputDirs(t *tasks.Task) (dirs []transfer.InputFile) {
 	if !b.Relative || t.Project != nil {
 		return nil
@@ -53,8 +54,8 @@ func (b *Builder) getsDir(t *tasks.Task, dir string) bool {
 	})
 }
 
-// addDirs gives a task empty directories. They travel as inputs, which workers of all releases understand.
-// Like other inputs, they are placed in the task's own work directory even with -dir.
+// addDirs gives a task empty directories. They are sent as inputs, which workers of all releases
+// understand. Like other inputs, they are placed in the task's own work directory even with -dir.
 func addDirs(t *tasks.Task, dirs []transfer.InputFile) {
 	t.Inputs = slices.Clip(t.Inputs) // other tasks may share the array
 	for _, dir := range dirs {
@@ -68,7 +69,8 @@ func (b *Builder) addOwnOutputDirs(t *tasks.Task) error {
 	return markOwnInputs(t, dirs)
 }
 
-// RecordSources gives a task of a job that is not Detached the record of the shared files.
+// RecordSources records in t where the shared files came from. Read does that automatically only if
+// Detached is set.
 func (b *Builder) RecordSources(t *tasks.Task) { recordSources(t, b.Sent) }
 
 func recordSources(t *tasks.Task, sent *tasks.Sent) {
@@ -77,7 +79,8 @@ func recordSources(t *tasks.Task, sent *tasks.Sent) {
 	}
 }
 
-// places is tasks.Origin.Places. Most tasks have none.
+// places is a value for tasks.Origin.Places, which maps results to local paths. It stays nil for
+// most tasks.
 type places map[string]string
 
 func (p *places) set(name, here string) {
@@ -122,7 +125,8 @@ func (b *Builder) placesOfSingle(t *tasks.Task) places {
 	return nil
 }
 
-// placesInList gives each item a numbered directory for the files whose names all items share. Other files share OutDir.
+// placesInList returns where the results of an item in a list belong. Files that have the same name
+// for every item go to a numbered subdirectory of OutDir, and other files go to OutDir itself.
 func (b *Builder) placesInList(item *Item) (all places) {
 	t := item.Task
 	ownDir := func() string { return filepath.Join(b.OutDir, strconv.Itoa(item.Seq)) }

@@ -26,13 +26,14 @@ import (
 
 // Project says how the directory of Task.Project is sent.
 type Project struct {
-	MaxBytes int64 // see projectdir.Options
+	MaxBytes int64 // the size limit, or 0 for the default
 	Outputs  []fs.FileInfo
 
-	// KeepsChanges: a command that fails returns project.KeptChanges.
+	// KeepsChanges makes a failed command return its changes, so that they can be fetched later
+	// (see project.KeptChanges).
 	KeepsChanges bool
 
-	Warn func(string) // see projectdir.Options
+	Warn func(string) // receives warnings that results may be wrong; defaults to Shared.Note
 }
 
 // readProject lists the project, and packs its parts.
@@ -60,7 +61,7 @@ func (b *Builder) readProject() (err error) {
 		project.KeepChanges(&b.Task)
 	}
 
-	if b.Task.Callee == nil { // the placement of calls doesn't depend on it
+	if b.Task.Callee == nil { // the scheduler ignores this for function calls
 		b.noteStoredPath()
 	}
 	b.Task.Project = b.Listing.Project
@@ -76,7 +77,7 @@ func (b *Builder) noteStoredPath() {
 }
 
 func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {
-	// A task must not get half of an earlier result.
+	// Finish interrupted deliveries first, so that a task doesn't get half of an earlier result.
 	notes, err := inplace.Finish(ctx, b.located.Path)
 	for _, n := range notes {
 		b.Note(n.Text)
@@ -87,7 +88,7 @@ func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) 
 
 	options := projectdir.Options{Filter: b.Filter, MaxBytes: b.Project.MaxBytes, Outputs: b.Project.Outputs, Note: b.Note, Warn: b.Project.Warn}
 	options.Apart = b.namedRepositories
-	if b.Task.Callee == nil { // a warm process restores files from the parts
+	if b.Task.Callee == nil { // not for calls, because a warm process restores files from the parts
 		options.Apart = b.filesOfSetup()
 		maps.Copy(options.Apart, b.namedRepositories)
 	}
@@ -97,8 +98,9 @@ func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) 
 	return projectdir.Scan(located, options)
 }
 
-// RenewProject follows Upload. It gives later calls the project as it is now; their setup keeps its files. It returns the
-// hashes of the parts, which the caller releases.
+// RenewProject scans and uploads the project again, so that later function calls get its current
+// contents. Their setup keeps its old files. Call it after Upload. It returns the hashes of the
+// uploaded parts, which the caller must release.
 func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 	listing, err := b.scanProject(ctx)
 	if err != nil {
@@ -122,7 +124,7 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 	return p.Uploaded, nil
 }
 
-// findNamedRepositories finds each .git that -in sends as it is.
+// findNamedRepositories records each .git that is listed with -in, and so is uploaded unchanged.
 func (b *Builder) findNamedRepositories() {
 	b.namedRepositories = map[string]bool{}
 	for _, f := range b.Files {
@@ -143,7 +145,8 @@ func (b *Builder) filesOfSetup() map[string]bool {
 	return names
 }
 
-// nameScript lets a script of the project run at its own place, where it finds the files beside it.
+// nameScript sets the task's name so that a script inside the project runs at its usual path, where
+// it can find the files next to it.
 func (b *Builder) nameScript() {
 	t := &b.Task
 	if t.Project == nil {
@@ -154,7 +157,8 @@ func (b *Builder) nameScript() {
 	t.Name = cmp.Or(name, path.Join(t.Project.Start, t.Name))
 }
 
-// addParts gives the uploaded parts to the task, or to the setup through which it gets the shared files.
+// addParts adds the project's uploaded parts to the task's inputs, or to the setup's inputs if the
+// setup supplies the shared files.
 func (b *Builder) addParts() {
 	if b.parts == nil {
 		return
@@ -171,7 +175,8 @@ func (b *Builder) addParts() {
 	b.Listing.SaveHashes()
 }
 
-// nameInProject returns the name in the work directory for a name that begins where the task starts.
+// nameInProject converts f.Name, which is relative to the directory in which the task starts, to a
+// name relative to the project's root.
 func (b *Builder) nameInProject(f transfer.InputFile) (string, error) {
 	p := b.Task.Project
 	if p == nil || opaque.IsPackageFile(f.Name) {
@@ -190,7 +195,7 @@ func (b *Builder) nameInProject(f transfer.InputFile) (string, error) {
 	return name, nil
 }
 
-// isInProject reports whether the parts have a file, under the same name.
+// isInProject reports whether f is already uploaded with the project, under the same name.
 func (b *Builder) isInProject(f transfer.InputFile) bool {
 	if b.Listing == nil || b.covers[f.Name] {
 		return false
@@ -200,7 +205,8 @@ func (b *Builder) isInProject(f transfer.InputFile) bool {
 	return name == f.Name && (b.Listing.Sends(name) || b.Listing.SendsLink(name))
 }
 
-// rebaseResults lets the patterns and the checkpoint of a task begin at the top of its project.
+// rebaseResults makes a task's output patterns and checkpoint paths relative to the project's root,
+// instead of the directory in which the task starts.
 func (b *Builder) rebaseResults(t *tasks.Task) {
 	if b.Project == nil || t.Project == nil {
 		return
@@ -211,7 +217,7 @@ func (b *Builder) rebaseResults(t *tasks.Task) {
 		patterns[i].Glob = path.Join(omit.PatternQuoter.Replace(t.Project.Start), p.Glob)
 		if filepath.IsAbs(p.Glob) {
 			name, _ := projectdir.NameOf(t.Project, p.Glob)
-			patterns[i].Glob = cmp.Or(name, p.Glob) // the agent rejects one outside
+			patterns[i].Glob = cmp.Or(name, p.Glob) // the agent rejects a path outside the project
 		}
 	}
 	outputs.Clear(t)
@@ -225,7 +231,8 @@ func (b *Builder) rebaseResults(t *tasks.Task) {
 	}
 }
 
-// placesInProject is for results that have their own paths, so they need no numbered directories.
+// placesInProject returns where the results of an item with a project belong. They keep their paths
+// in the project, so only checkpoints need numbered directories.
 func (b *Builder) placesInProject(item *Item) (all places) {
 	if b.OutDir != "." {
 		all.set("", b.OutDir)
@@ -239,8 +246,9 @@ func (b *Builder) placesInProject(item *Item) (all places) {
 	return all
 }
 
-// RenewCovers returns the files of the project that a job has also sent by themselves, as with -setup-in. A retry must
-// send them again, because the old ones would cover the new parts. Build no longer leaves them out.
+// RenewCovers returns the project files that the original job also uploaded separately, as with
+// -setup-in. A retry must upload them separately again, or the old copies would override the new
+// project. After this call, Build no longer skips these files as duplicates.
 func (b *Builder) RenewCovers(sent []api.SentFile) (files []transfer.InputFile) {
 	b.covers = map[string]bool{}
 	for _, f := range sent {

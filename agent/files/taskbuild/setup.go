@@ -8,9 +8,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A setup runs once on each worker, so it must see only what all tasks share. By default it sees all files of its task.
+// A setup runs once on each worker, so it must see only the files and variables that all tasks
+// share. By default it sees all files of its task.
 
-// readSetup gives the setup its files and hides the variables of items. taskHasMore says that tasks get files that it must not see.
+// readSetup packs the setup's files, and hides the items' variables from it. taskHasMore says that
+// tasks get additional files, which the setup must not see.
 func (b *Builder) readSetup(taskHasMore bool) error {
 	t := &b.Task
 	setup := t.Setup
@@ -27,7 +29,7 @@ func (b *Builder) readSetup(taskHasMore bool) error {
 		return about(b.Terms.SetupFiles, b.pack(b.packer, transfer.FilesOfSetup(setup), b.SetupFiles))
 	}
 
-	// The shared files move to the setup, through which the tasks get them.
+	// Move the shared files to the setup. The tasks then get them from its result.
 	b.setupHasFiles = true
 	setup.Inputs, t.Inputs = slices.Concat(setup.Inputs, t.Inputs), nil
 	if setup.Tree == nil {
@@ -39,7 +41,8 @@ func (b *Builder) readSetup(taskHasMore bool) error {
 // SetupHasSharedFiles reports whether Read has moved Files to the setup. The shared files of earlier jobs then belong there too.
 func (b *Builder) SetupHasSharedFiles() bool { return b.setupHasFiles }
 
-// addDefaults adds the variables that t lacks. They need no new setup.
+// addDefaults sets the variables in env that t doesn't have yet. They are hidden from the setup, so
+// that it doesn't have to run again.
 func addDefaults(t *tasks.Task, env map[string]string) {
 	if len(env) == 0 {
 		return
@@ -58,7 +61,8 @@ func addDefaults(t *tasks.Task, env map[string]string) {
 	t.Env = withVariables(env, t.Env)
 }
 
-// withVariables returns the variables of env and more. Values of more take precedence.
+// withVariables returns a new map with the variables of both maps. The values in more take
+// precedence.
 func withVariables(env, more map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, env)

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Upload sends the shared contents that do not travel inside a task. Later calls use the same store.
+// Upload uploads the shared contents that aren't embedded in the task. The Builder's other methods
+// then use the same store.
 func (b *Builder) Upload(ctx context.Context, store transfer.Store) error {
 	b.store = store
 	if err := b.packer.SendUploads(ctx, store); err != nil {
@@ -27,23 +28,27 @@ func (b *Builder) UploadDescribed(ctx context.Context) error {
 	return b.packer.SendDescribed(ctx, b.store)
 }
 
-// Outdated names the first shared content that no longer has the sum of its placeholder, or returns "".
+// Outdated returns the name of the first shared content that has changed since its placeholder was
+// computed, or "".
 func (b *Builder) Outdated() string { return b.packer.Outdated() }
 
-// LiveStdin returns the rest of a standard input that had not ended in Read, or nil.
+// LiveStdin returns the standard input that remains to be streamed because it hadn't ended during
+// Read, or nil.
 func (b *Builder) LiveStdin() *transfer.LiveInput { return b.packer.Stdin }
 
 // Release lets the agent remove the shared contents once their tasks have ended.
 func (b *Builder) Release() { transfer.DropBlobs(b.store, b.TakeUploads()) }
 
-// TakeUploads returns the hashes of the shared contents. The caller then releases them.
+// TakeUploads returns the hashes of the shared contents, and makes the caller responsible for
+// releasing them.
 func (b *Builder) TakeUploads() []string {
 	hashes := b.packer.Uploaded
 	b.packer.Uploaded = nil
 	return hashes
 }
 
-// UploadFile sends a file for the Contents of several items. The caller releases it. Only an empty file has no hash.
+// UploadFile uploads a file once, for use in the Contents of several items. The caller must release
+// it. The returned content has a hash unless the file is empty.
 func (b *Builder) UploadFile(ctx context.Context, path string) (content tasks.Content, _ error) {
 	p := &transfer.Packer{Note: b.Note}
 	if _, err := p.PackFile(path, &content); err != nil {

@@ -1,7 +1,9 @@
-// Package transfer sends files from this host to the agent, for the command line and for the Go API. It is not part of
-// the stable API.
+// Package transfer sends files from this host to the agent, for the command line and for the Go
+// API. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
+// names stay compatible.
 //
-// A Packer puts small inputs into a task and uploads the others. Package delivery brings the results back.
+// A Packer embeds small inputs in a task and uploads the others. Directories are packed into a
+// tree, which is a single archive per task. Package delivery downloads the results.
 //
 // Files are named TOPIC_SUBJECT.go, and tests likewise.
 //

@@ -27,8 +27,9 @@ func statDirs(files []InputFile) (dirs inputDirs) {
 	return dirs
 }
 
-// checkSource returns an error if a file is missing, or is not the one that was listed, because its directory was moved,
-// replaced or deleted. Large files need this check, because they are opened long after they were listed.
+// checkSource returns an error if a file is missing or has been replaced because its -in directory
+// was moved, replaced or deleted. Large files need this check, because they are opened long after
+// they were listed.
 func (dirs inputDirs) checkSource(file string, listed fs.FileInfo) error {
 	if now, err := os.Stat(file); err == nil && changes.StampOf(listed).LooksLikeSameFile(changes.StampOf(now)) {
 		return nil

@@ -8,11 +8,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// escaped matches a character that is not special in a pattern.
+// escaped matches a backslash-escaped character in a pattern.
 var escaped = text.MustCompile(`(?s)\\(.)`)
 
-// SplitPattern splits a pattern into the directory before its first element with special characters, and the
-// rest.
+// SplitPattern splits a pattern before its first element with wildcards, or before its last element
+// if it has none. For example, "data/*/x.csv" yields "data/" and "*/x.csv".
 func SplitPattern(pattern string) (dir, rest string) {
 	elems := strings.Split(pattern, "/")
 	i := slices.IndexFunc(elems, func(e string) bool { return tree.IsPattern(escaped.ReplaceAllString(e, "")) })

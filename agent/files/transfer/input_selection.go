@@ -15,10 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Selection decides which files in the directories travel.
+// Selection decides which files in directories are uploaded.
 type Selection struct {
 	Filter *omit.Filter
-	// Skip reports whether a further file stays here. It may be nil.
+	// Skip, if not nil, reports whether to leave out a file that Filter allows.
 	Skip func(path, name string) bool
 }
 
@@ -28,7 +28,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 
 	var inTree []InputFile
 	joined := p.filesToJoin(into, all)
-	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until all is sent
+	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until the uploads finish
 	for _, in := range all {
 		st, err := os.Stat(in.Path)
 		switch {
@@ -38,7 +38,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return fmt.Errorf("%s is not a regular file", in.Path)
 		case !st.IsDir() && in.Name == ".":
 			return fmt.Errorf(`can't upload the file %s as "."; hint: give it a name with -in FILE:NAME`, in.Path)
-		case in.Name == p.Script && !st.IsDir(): // the agent does not look for it in the tree
+		case in.Name == p.Script && !st.IsDir(): // the script must be a separate input; the agent doesn't search the tree
 		case NeedsTree(in) || len(all) > MaxSeparateFiles || joined[in]:
 			inTree = append(inTree, in)
 			continue
@@ -81,17 +81,17 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 	})
 }
 
-// minJoinedFiles is the number of small files from which JoinsSmallFiles applies.
+// minJoinedFiles is the minimum number of small files for JoinsSmallFiles to take effect.
 const minJoinedFiles = 16
 
-// filesToJoin returns the small files that travel in the tree only for JoinsSmallFiles.
+// filesToJoin returns the small files that JoinsSmallFiles moves into the tree.
 func (p *Packer) filesToJoin(into Files, all []InputFile) map[InputFile]bool {
 	if !p.JoinsSmallFiles || *into.Tree != nil {
 		return nil
 	}
 
 	small := map[InputFile]bool{}
-	links := tree.Links{} // two names of one file must stay two files
+	links := tree.Links{} // hard-linked names must stay separate files on the worker
 	for _, in := range all {
 		st, err := os.Lstat(in.Path)
 		hasOwnBytes := err == nil && st.Mode().IsRegular() && st.Size() > 0 // files below /proc have no size
@@ -106,8 +106,8 @@ func (p *Packer) filesToJoin(into Files, all []InputFile) map[InputFile]bool {
 	return small
 }
 
-// NeedsTree reports whether a file has to travel in the task's tree, because tasks.Input cannot describe
-// it: a directory, a file with holes, or a name that is not text.
+// NeedsTree reports whether a file must be packed into the task's tree, because tasks.Input cannot
+// describe it. That applies to a directory, a sparse file, and a name that is not valid text.
 func NeedsTree(in InputFile) bool {
 	st, err := os.Stat(in.Path)
 	return err == nil && (st.IsDir() || tree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
@@ -119,8 +119,9 @@ func IsDir(in InputFile) bool {
 	return err == nil && st.IsDir()
 }
 
-// survey walks the directories among files without reading a file. So the warnings precede the upload, and do not depend on
-// how often a tree is packed.
+// survey walks the directories among files to collect the filter's warnings, without reading any
+// file. That way the warnings come before the upload, and don't depend on how often a tree is
+// packed.
 func (s Selection) survey(files []InputFile) error {
 	for _, in := range files {
 		if !IsDir(in) {
@@ -168,7 +169,8 @@ func explainUnreadable(err error, in InputFile) error {
 	return err
 }
 
-// NamedSources returns the absolute paths of files by their names. It leaves out the last ones if they are too many.
+// NamedSources maps the names of files to their absolute paths. It omits the last ones if they
+// don't all fit in a tasks.Sources.
 func NamedSources(files []InputFile) tasks.Sources {
 	sources := tasks.Sources{}
 	for _, f := range files {

@@ -23,7 +23,8 @@ type deferredUpload struct {
 	describe func() (digest.Sum, error)
 }
 
-// packOrDescribe is pack, unless p has Describe.
+// packOrDescribe packs u. If p.Describe is set, it stores a placeholder with the checksum from
+// describe instead, and leaves u for SendDescribed.
 func (p *Packer) packOrDescribe(u upload, describe func() (digest.Sum, error)) error {
 	if p.Describe == nil {
 		return p.pack(u)
@@ -49,7 +50,7 @@ func (p *Packer) describeTree(add func(*tree.Packer) error) (none digest.Sum, _ 
 		if unread == nil {
 			sums[name], unread = p.Describe(path)
 		}
-		return unread == nil // otherwise the packer meets the error itself, and explains it
+		return unread == nil // after an error, let the packer read the file and report it
 	}
 
 	if err := cmp.Or(add(to), w.Close()); err != nil {
@@ -80,7 +81,8 @@ func (p *Packer) SendDescribed(ctx context.Context, c Store) error {
 	return p.SendUploads(ctx, c)
 }
 
-// Outdated names the first content that no longer has the sum of its placeholder, or returns "".
+// Outdated returns the name of the first content that has changed since its placeholder was
+// computed, or "".
 func (p *Packer) Outdated() string {
 	for _, u := range p.deferred {
 		if sum, err := u.describe(); err != nil || sum != u.sum {

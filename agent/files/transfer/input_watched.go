@@ -13,8 +13,8 @@ import (
 // never counts as changed.
 type watchedFile struct {
 	file    *os.File
-	content io.Reader   // of file
-	opened  fs.FileInfo // nil: it is not a regular file
+	content io.Reader   // reads from file
+	opened  fs.FileInfo // nil if it isn't a regular file
 	changed atomic.Bool
 }
 
@@ -38,7 +38,8 @@ func openFile(path string) func() (io.ReadCloser, error) {
 	}
 }
 
-// Read checks the file after each piece, because a task need not read its standard input to the end.
+// Read checks the file for changes after every call, because a task may not read its standard input
+// to the end.
 func (w *watchedFile) Read(p []byte) (int, error) {
 	n, err := w.content.Read(p)
 	if w.opened != nil && tree.WrittenSince(w.file, w.opened) {

@@ -28,34 +28,40 @@ import (
 // files below tasks.MaxSpecBytes.
 const MaxInlineTotal = 256 << 10
 
-// Packer decides for each content of a task whether it travels inside the task or is uploaded first.
+// Packer adds contents to a task. It embeds small ones in the task, and queues the others for
+// SendUploads.
 type Packer struct {
-	// PresentParts are those parts of a project that the agent still keeps for this command.
+	// PresentParts are the parts of a project that the agent still holds for this command, so they
+	// needn't be uploaded again.
 	PresentParts []*tasks.Content
 
-	InlineLeft int64       // bytes that may still travel inside the task
-	Inputs     []InputFile // the files and directories of -in that it has packed
+	InlineLeft int64       // how many more bytes may be embedded in the task
+	Inputs     []InputFile // the -in files and directories packed so far
 	Uploads    []upload
 	Uploaded   []string     // hashes of the uploaded contents
 	Size       int64        // their total size
-	Stdin      *LiveInput   // nil: no input is sent while the task runs
+	Stdin      *LiveInput   // the input to stream while the task runs, or nil
 	Note       func(string) // receives messages about changed content
 
-	Cache *FileCache // nil: each file is uploaded
+	Cache *FileCache // if nil, every file is uploaded
 
-	// Script is the name of an input that the task runs. It never travels in the tree, and is converted as by PackScript.
+	// Script is the name of the input that the task runs. It is never packed into the tree, and is
+	// converted as by PackScript.
 	Script string
 
-	// With JoinsSmallFiles, many small files travel in the tree. So they take one upload, and one hash in each task.
+	// JoinsSmallFiles packs small files into the tree if there are many, so that they need only one
+	// upload, and one hash in each task.
 	JoinsSmallFiles bool
 
-	// With Describe, the task gets placeholders for files and directories, until SendDescribed.
+	// Describe, if not nil, makes the Packer put checksum placeholders in the task instead of files
+	// and directories. SendDescribed replaces them later.
 	Describe SumOfFile
-	// OutsideLink gets each described link that leads out of its directory. It may be nil.
+	// OutsideLink, if not nil, is called for each link that leads out of its directory, while
+	// Describe is in use.
 	OutsideLink func(path string)
 	deferred    []deferredUpload
-	undeferred  int // of deferred
-	sent        int // of Uploads
+	undeferred  int // how many entries of deferred have been handled
+	sent        int // how many entries of Uploads have been sent
 
 	dirs inputDirs
 }
@@ -64,16 +70,17 @@ func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInline
 
 // upload is content that the agent must have before the task is submitted.
 type upload struct {
-	what string           // for errors
-	path string           // empty unless it is a file as it is on the disk
-	info fs.FileInfo      // of path, when it was listed
-	part *projectdir.Part // nil unless it is one
+	what string           // describes the content in messages
+	path string           // the local file, if the content is exactly that file
+	info fs.FileInfo      // the state of path when it was listed
+	part *projectdir.Part // set if the content is a part of a project
 	Open func() (io.ReadCloser, error)
 	To   *tasks.Content // gets the hash
 	sent func()         // called when the content is packed or uploaded
 }
 
-// reserveInline reports whether n bytes may travel inside the task, and reserves the room for them.
+// reserveInline reports whether n more bytes may be embedded in the task, and if so, deducts them
+// from InlineLeft.
 func (p *Packer) reserveInline(n int64) bool {
 	if n > tasks.MaxInlineBytes || n > p.InlineLeft {
 		return false
@@ -82,7 +89,8 @@ func (p *Packer) reserveInline(n int64) bool {
 	return true
 }
 
-// pack packs a small content into the task. Any other is opened again for its upload.
+// pack embeds u in the task if it is small enough. Otherwise it queues u, which is opened again for
+// its upload.
 func (p *Packer) pack(u upload) error {
 	r, err := u.Open()
 	if err != nil {
@@ -110,7 +118,7 @@ func (p *Packer) pack(u upload) error {
 func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
 	st, err := os.Stat(path)
 	switch {
-	case err != nil: // pack returns a similar one
+	case err != nil: // pack will report a similar error
 	case st.IsDir():
 		return nil, fmt.Errorf("%s is a directory, not a regular file", path)
 	case !st.Mode().IsRegular():
@@ -145,9 +153,9 @@ type Store interface {
 	DropBlob(ctx context.Context, hash string) error
 }
 
-// SendUploads uploads the contents that do not travel inside the task.
+// SendUploads uploads the queued contents, and stores their hashes in the task.
 func (p *Packer) SendUploads(ctx context.Context, c Store) error {
-	for ; p.sent < len(p.Uploads); p.sent++ { // the upload of a tree may add files
+	for ; p.sent < len(p.Uploads); p.sent++ { // uploading a tree may queue more files
 		u := p.Uploads[p.sent]
 		if u.info != nil {
 			if err := p.dirs.checkSource(u.path, u.info); err != nil {
@@ -197,7 +205,8 @@ func (p *Packer) send(ctx context.Context, u upload, put func(context.Context, i
 // dropTimeout bounds the requests that let the agent remove contents.
 const dropTimeout = 2 * time.Second
 
-// DropBlobs lets the agent remove uploaded contents once their tasks have ended. It is called when all of these tasks are submitted.
+// DropBlobs lets the agent remove uploaded contents once their tasks have ended. Call it after all
+// of those tasks have been submitted.
 func DropBlobs(c Store, hashes []string) {
 	if len(hashes) == 0 {
 		return
@@ -212,7 +221,8 @@ func DropBlobs(c Store, hashes []string) {
 	}
 }
 
-// maxScriptBytes is the size of the largest file that is checked for the marks and line ends of Windows.
+// maxScriptBytes is the size of the largest script that is checked for a byte-order mark and
+// Windows line endings.
 const maxScriptBytes = 16 << 20
 
 // strictInterpreter matches a shell or Python. They reject a byte-order mark or CRLF line ends, at least in some places.
@@ -221,8 +231,8 @@ var strictInterpreter = text.MustCompile(`(^|/)((ba|da|a|z|k|mk|fi|c|tc)?sh|pyth
 // PackScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
 // dos2unix does it; other files are not changed.
 func (p *Packer) PackScript(file string, c *tasks.Content) error {
-	if describe := p.Describe; describe != nil { // the agent reads the first line, so there is no placeholder
-		describe(file) // the next step meets an error too
+	if describe := p.Describe; describe != nil { // the agent reads the first line, so a placeholder won't do
+		describe(file) // any error is reported by the next step
 		p.Describe = nil
 		defer func() { p.Describe = describe }()
 	}
@@ -240,13 +250,15 @@ func (p *Packer) PackScript(file string, c *tasks.Content) error {
 	return p.PackReader(file, bytes.NewReader(text), c)
 }
 
-// FromWindows removes the marks and line ends of Windows from a script. It returns the new text and the
-// names of what it removed, or nil if the file needs no conversion.
+// FromWindows removes a byte-order mark and Windows line endings from a shell or Python script. It
+// returns the converted text and a description of what it removed. script is nil if the file needs
+// no conversion.
 func FromWindows(file string) (script []byte, removed string, err error) {
 	return fromWindows(file, func(string) {})
 }
 
-// fromWindows is FromWindows. note gets a warning if the file of the new text has changed while it was read.
+// fromWindows implements FromWindows. It calls note with a warning if a converted file changed
+// while it was being read.
 func fromWindows(file string, note func(string)) (script []byte, removed string, err error) {
 	st, err := os.Stat(file)
 	if err != nil || !st.Mode().IsRegular() || st.Size() > maxScriptBytes {
@@ -300,24 +312,27 @@ func fromWindows(file string, note func(string)) (script []byte, removed string,
 	return script, strings.Join(parts, " and "), nil
 }
 
-// inputGrace is how long submit waits for the end of standard input. Input that has ended by then travels
-// inside the task, which workers of all versions support.
+// inputGrace is how long submit waits for standard input to end. Input that has ended by then is
+// embedded in the task, which workers of all versions support.
 const inputGrace = 200 * time.Millisecond
 
-// LiveInput is standard input that is sent while the task runs. A nil LiveInput sends nothing. The input comes through
-// a pipe, because a Read of a terminal can block forever, and has no deadline.
+// LiveInput is standard input that is streamed while the task runs. A nil LiveInput sends nothing.
+// It reads through a pipe, because reading a terminal can block forever and doesn't support
+// deadlines.
 type LiveInput struct {
 	name string
 	head []byte
 	pipe net.Conn
-	err  error // of standard input; read it after the pipe has ended
+	err  error // the error from standard input; valid once the pipe has ended
 
 	from   *watchedFile
 	failed atomic.Bool // Read has returned err
 	note   func(string)
 }
 
-// PackStdin packs standard input that may not have ended.
+// PackStdin packs standard input that may not have ended yet. Small input that ends within
+// inputGrace is embedded in the task. Otherwise PackStdin sets p.Stdin, so that the input can be
+// streamed.
 func (p *Packer) PackStdin(in *os.File, t *tasks.Task) (err error) {
 	r, w := net.Pipe()
 	l := &LiveInput{pipe: r, from: watch(in), note: p.Note}
@@ -356,8 +371,8 @@ func (l *LiveInput) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SendRest sends the input until the returned function is called. The task reports errors of the transfer, and that function
-// says if the input itself has failed or changed.
+// SendRest streams the input in the background until end is called. end warns if the input couldn't
+// be read, or changed while it was being read. Errors in the transfer are reported by the task.
 func (l *LiveInput) SendRest(ctx context.Context, c *client.Client) (end func()) {
 	if l == nil {
 		return func() {}
@@ -366,7 +381,7 @@ func (l *LiveInput) SendRest(ctx context.Context, c *client.Client) (end func())
 	ctx, cancel := context.WithCancel(ctx)
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		context.AfterFunc(ctx, func() { l.pipe.Close() }) // net/http waits for a Read that has begun
+		context.AfterFunc(ctx, func() { l.pipe.Close() }) // net/http would wait for a blocked Read
 		c.PutStream(ctx, l.name, io.MultiReader(bytes.NewReader(l.head), l))
 	})
 

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
 
-// FileCache spares the upload of an unchanged large file that the agent has from an earlier job.
+// FileCache avoids uploading an unchanged large file that the agent still has from an earlier job.
 type FileCache struct {
 	Agent *client.Client
 	Sums  *sums.Index
 }
 
-// takes reports whether a file is large enough. c may be nil.
+// takes reports whether the file at path is large enough to use the cache. It returns false if c is
+// nil.
 func (c *FileCache) takes(path string) bool {
 	if c == nil {
 		return false
@@ -27,11 +28,11 @@ func (c *FileCache) takes(path string) bool {
 	return err == nil && st.Size() >= minSeparateBytes
 }
 
-// sendCached is send for a file of the cache.
+// sendCached uploads a file, unless it is unchanged and the agent still has it.
 func (p *Packer) sendCached(ctx context.Context, u upload) error {
 	if sum, known := p.Cache.Sums.Remembered(u.path); known {
 		hash := hex.EncodeToString(sum[:])
-		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // the upload reports a lasting error
+		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // after an error, fall back to uploading
 			*u.To = tasks.Content{Blob: hash, Size: size}
 			return nil
 		}

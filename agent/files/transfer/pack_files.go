@@ -2,7 +2,8 @@ package transfer
 
 import "github.com/scagent/scagent/tasks"
 
-// Files are the fields that get packed files: those of a task, or those of its setup. They change until the uploads have ended.
+// Files points to the fields of a task, or of its setup, that receive packed files. The Packer
+// keeps updating them until the uploads have finished.
 type Files struct {
 	Inputs *[]tasks.Input
 	Tree   **tasks.Content

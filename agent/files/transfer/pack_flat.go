@@ -11,8 +11,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// PackFlat is PackInputs without a tree: each file and directory becomes an input. It reports false, and changes nothing, unless
-// there are at most limit entries, inputs can describe them all, and isFree accepts the names of the files.
+// PackFlat packs files like PackInputs, but makes each file and directory a separate input instead
+// of using a tree. That requires that there are at most limit entries, that tasks.Input can
+// describe all of them, and that isFree accepts each file's name. Otherwise PackFlat returns false
+// and changes nothing.
 func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, isFree func(name string) bool) (packed bool, _ error) {
 	dirs := statDirs(all)
 	entries, paths := s.listFlat(all, limit)
@@ -29,7 +31,7 @@ func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, i
 
 	p.Inputs = append(p.Inputs, all...)
 	p.dirs = append(p.dirs, dirs...)
-	*into.Inputs = slices.Grow(slices.Clip(*into.Inputs), len(entries)) // p keeps pointers into it until all is sent
+	*into.Inputs = slices.Grow(slices.Clip(*into.Inputs), len(entries)) // p keeps pointers into it until the uploads finish
 	for _, e := range entries {
 		*into.Inputs = append(*into.Inputs, tasks.Input{Name: e.Name, Mode: uint32(e.Mode), ModTime: e.ModTime})
 		if e.Mode.IsDir() {
@@ -43,8 +45,8 @@ func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, i
 	return true, nil
 }
 
-// listFlat returns the entries for PackFlat, and the paths of the files by name. It returns nil if they need a tree, and after
-// an error, which PackInputs then explains.
+// listFlat returns the entries for PackFlat, and the local path of each file by name. It returns
+// nil if the files need a tree, or after an error, which PackInputs will then report.
 func (s Selection) listFlat(all []InputFile, limit int) (entries []tree.Entry, paths map[string]string) {
 	var listing bytes.Buffer
 	paths = map[string]string{}
@@ -63,7 +65,7 @@ func (s Selection) listFlat(all []InputFile, limit int) (entries []tree.Entry, p
 			return nil, nil
 		}
 	}
-	w.Close()                           // a buffer has no errors
+	w.Close()                           // writing to a buffer can't fail
 	if listing.Len() > MaxInlineTotal { // the names would not fit into a task
 		return nil, nil
 	}

@@ -33,7 +33,7 @@ func (p *Packer) PackProject(l *projectdir.Listing) ([]tasks.Input, error) {
 }
 
 func (p *Packer) uploadOfPart(part *projectdir.Part, to *tasks.Content) upload {
-	var warnings atomic.Pointer[[]string] // of a complete reading
+	var warnings atomic.Pointer[[]string] // from the last complete read of the part
 	warnings.Store(new([]string))
 
 	open := func() (io.ReadCloser, error) {
@@ -55,7 +55,7 @@ func (p *Packer) uploadOfPart(part *projectdir.Part, to *tasks.Content) upload {
 	}}
 }
 
-// sendPart is send for a part that the agent may have from an earlier job.
+// sendPart uploads a part of a project, unless it is unchanged and the agent still has it.
 func (p *Packer) sendPart(ctx context.Context, u upload) error {
 	hash := u.part.Hash()
 	present := slices.IndexFunc(p.PresentParts, func(c *tasks.Content) bool { return c.Blob == hash })
@@ -65,7 +65,7 @@ func (p *Packer) sendPart(ctx context.Context, u upload) error {
 	case present >= 0:
 		*u.To = *p.PresentParts[present]
 	default:
-		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // the upload reports a lasting error
+		if size, err := p.Cache.Agent.PutBlobAgain(ctx, hash); err == nil { // after an error, fall back to uploading
 			*u.To = tasks.Content{Blob: hash, Size: size}
 		}
 	}
@@ -79,7 +79,7 @@ func (p *Packer) sendPart(ctx context.Context, u upload) error {
 	return nil
 }
 
-// Umask returns tasks.Project.Umask for this process.
+// Umask returns this process's umask in octal, for tasks.Project.Umask. It returns "" on Windows.
 func Umask() string {
 	if runtime.GOOS == "windows" {
 		return ""

@@ -11,14 +11,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// minSeparateBytes is the smallest size of files in a directory that are uploaded separately, so that workers
-// can keep them for later tasks.
+// minSeparateBytes is the size from which a file in a directory is uploaded separately, so that
+// workers can cache it for later tasks.
 const minSeparateBytes = 1 << 20
 
-// MaxSeparateFiles is how many files of -in travel each by itself. More are packed into the task's tree.
+// MaxSeparateFiles is how many -in files can be sent as separate inputs. If there are more, they
+// are packed into the task's tree.
 const MaxSeparateFiles = 1000
 
-// packedTree is what Packer did not put into a tree.
+// packedTree holds the by-products of packing a tree: messages, and the large files that were left
+// out for a separate upload.
 type packedTree struct {
 	notes []string // for the user
 	apart []*separateFile
@@ -81,7 +83,7 @@ func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error
 
 // InputFile is a file or directory of -in, or a pattern for several.
 type InputFile struct {
-	Path    string // here
+	Path    string // on this host
 	Name    string // in the work directory; "." is the work directory itself
 	Pattern string // if not empty, package taskbuild replaces this by the files that match it
 }

@@ -8,10 +8,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxExactSources is how many sources are recorded each by itself. Of more, only their directories are.
+// maxExactSources is how many sources are recorded individually. If there are more, only their
+// directories are recorded.
 const maxExactSources = 16
 
-// SentFrom returns the record of inputs that are read from the time at on.
+// SentFrom returns the record of where inputs come from. at must be a time before the first of them
+// is read.
 func SentFrom(at time.Time, inputs []InputFile) *tasks.Sent {
 	sent := &tasks.Sent{At: at}
 	seen := map[tasks.Source]bool{}
@@ -33,7 +35,7 @@ func SentFrom(at time.Time, inputs []InputFile) *tasks.Sent {
 	return sent
 }
 
-// commonDirectory removes the last elements of a source as long as its name and its path share them.
+// commonDirectory strips the trailing elements that a source's name and path have in common.
 func commonDirectory(s tasks.Source) tasks.Source {
 	for s.Name != "." && path.Base(s.Name) == filepath.Base(s.Path) {
 		s.Name = path.Dir(s.Name)

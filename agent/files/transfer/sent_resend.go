@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 )
 
-// WithoutDeletedFiles returns files, which may be nil, with the removal of those sent files that a directory of again no
-// longer has.
+// WithoutDeletedFiles returns a copy of files that also removes, for a retry, the sent files that
+// have since been deleted locally. It considers only files that are covered by again, the inputs
+// being uploaded again. It returns nil if files is nil.
 func WithoutDeletedFiles(files *api.RetryFiles, sent []api.SentFile, again []InputFile) *api.RetryFiles {
 	if files == nil {
 		return nil
@@ -32,10 +33,10 @@ func WasDeleted(sent *api.SentFile) bool {
 	return sent.InTree && errors.Is(err, fs.ErrNotExist)
 }
 
-// Includes reports whether inputs has a file, or a directory above it.
+// Includes reports whether file is one of the inputs, or is inside one of them.
 func Includes(inputs []InputFile, file string) bool {
 	return slices.ContainsFunc(inputs, func(in InputFile) bool {
-		at, _ := filepath.Abs(in.Path) // without it, the file counts as not sent
+		at, _ := filepath.Abs(in.Path) // if this fails, the input doesn't match
 		below, err := filepath.Rel(at, filepath.FromSlash(file))
 		return err == nil && filepath.IsLocal(below)
 	})

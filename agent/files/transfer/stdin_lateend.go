@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// A terminal sends ^C to all programs of a pipeline. So the writer of a pipe may end before its reader has noticed the
-// signal, and the reader would take a part of its input for the whole.
+// A terminal sends ^C to all programs in a pipeline. The writer of a pipe may therefore exit before
+// its reader has noticed the signal, and the reader would mistake truncated input for the whole.
 
 const (
 	// maxEndDelay is how long a signal may lag behind the end of a pipe.
 	maxEndDelay = 100 * time.Millisecond
-	// endDelayDivisor limits the delay to a part of the time since the start, so that short pipelines stay fast.
+	// endDelayDivisor limits the delay to a fraction of the time since the start, so that short
+	// pipelines stay fast.
 	endDelayDivisor = 4
 )
 
@@ -25,7 +26,8 @@ func WithLateEnd(r io.Reader) io.Reader {
 	return &lateEndReader{from: r, begun: time.Now()}
 }
 
-// isPipe reports whether another program writes f. Some shells make their pipes of sockets.
+// isPipe reports whether f is a pipe from another program. Sockets count too, because some shells
+// use them for pipes.
 func isPipe(f *os.File) bool {
 	st, err := f.Stat()
 	return err == nil && st.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0

@@ -1,23 +1,26 @@
-// Package decide says what happens to a file here when a result arrives. It does no I/O, and is not part of the stable API.
+// Package decide chooses what happens to a local file when a task's result is delivered to its
+// path. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
+// names stay compatible.
 //
-// Each table is read from the top. The first rule whose facts all hold decides.
+// The package does no I/O. The caller supplies a Facts function, and each kind of result has a
+// table of rules. The first rule whose facts are all true decides.
 package decide
 
 import "slices"
 
-// Action is what happens to the present file and the arriving one.
+// Action says what to do with the local file and the result.
 type Action uint8
 
 // The actions.
 const (
-	Write    Action = iota // the result takes the place; for a removal, the file is saved
-	Refresh                // the present file stays, with the time and the mode of the result
-	Skip                   // the present file stays, and nothing is said
-	Keep                   // the present file stays, with a notice
-	Append                 // the present file gets the bytes that the task has added, once
-	Save                   // the present file is saved, and the result takes its place
-	SetAside               // the present file stays, and the result gets another place, with a notice
-	Conflict               // the present file stays, and the delivery fails
+	Write    Action = iota // write the result; for a removal, move the local file to the backups
+	Refresh                // keep the local file, but give it the result's time and mode
+	Skip                   // keep the local file silently
+	Keep                   // keep the local file, and tell the user
+	Append                 // append the bytes that the task added to the local file, only once
+	Save                   // back up the local file, and then write the result
+	SetAside               // keep the local file, write the result elsewhere, and tell the user
+	Conflict               // keep the local file, and fail the delivery
 )
 
 // Decision is an action with its reason.
@@ -62,7 +65,7 @@ var outputRules = []rule{
 	{when(CatchesUp, IsNewer), Keep, Newer},
 	{when(IsClaimed), Conflict, OfAnotherJob},
 	{when(Absent), Write, ""},
-	{when(IsDirectory), Write, ""}, // which fails, unless a link replaces an empty one
+	{when(IsDirectory), Write, ""}, // fails, unless a link replaces an empty directory
 
 	{when(WasSent, HasAddition), Append, ""},
 	{when(WasSent, OpenForAppending, OnlyExtended), Append, ""},
@@ -90,7 +93,8 @@ var changeRules = []rule{
 	{when(Absent, ArrivesAsSent), Skip, ""},
 	{when(Absent), Conflict, RemovedHere},
 
-	// Only logs are merged. A task's > and >> look alike afterwards, so for other files that would be a guess.
+	// Appended data is merged only into logs, which are open for appending. For other files it
+	// would be a guess, because a task's > and >> look alike afterwards.
 	{when(WasSent, HasAddition), Append, ""},
 	{when(WasSent, OpenForAppending, OnlyExtended), Append, ""},
 
@@ -140,7 +144,8 @@ var removalRules = []rule{
 	{when(), Conflict, Edited},
 }
 
-// Nobody has asked for a checkpoint by -out, and its task may have failed. So it replaces only an earlier one of its job.
+// checkpointRules let a checkpoint replace only an earlier checkpoint of the same job, because the
+// user didn't ask for it with -out, and its task may have failed.
 var checkpointRules = []rule{
 	{when(Absent), Write, ""},
 	{when(AsDelivered), Write, ""},
@@ -148,23 +153,30 @@ var checkpointRules = []rule{
 	{when(), SetAside, ""},
 }
 
-// A delivery counts for its destination only. So after fetch -out-dir, retry -wait still writes the files here.
+// catchUpRules skip a task only if it was delivered to this same destination. So retry -wait still
+// writes the files here after fetch -out-dir has written them elsewhere.
 var catchUpRules = []rule{
 	{when(WasDeliveredHere), Skip, ""},
 	{when(), Write, ""},
 }
 
-// Output decides for a file or link of -out, -out-always or -out-temp, in a job without a project.
+// Output decides what to do with a file or link from -out, -out-always or -out-temp, in a job
+// without a project.
 func Output(holds Facts) Decision { return withCare(first(outputRules, holds), holds) }
 
-// Change decides for a file or link that a task has made or changed in a project.
-// Below a CACHEDIR.TAG, the last result to arrive wins, unless the present file comes from a newer job.
-// If several tasks change only the index of a nested repository, the first one wins.
-// A file that is open for writing here is never replaced. That is a conflict only if it was uploaded or has changed since.
-// A Git LFS pointer never replaces real data.
+// Change decides what to do with a file or link that a task has created or changed in a project.
+// Some special cases:
+//
+//   - Below a CACHEDIR.TAG, the last result to be delivered wins, unless the local file comes from
+//     a newer job.
+//   - If several tasks change only the index of a nested repository, the first one wins.
+//   - A local file that is open for writing is never replaced. That is a conflict only if the file
+//     was uploaded or has changed since.
+//   - A Git LFS pointer never replaces real data.
 func Change(holds Facts) Decision { return withCare(first(changeRules, holds), holds) }
 
-// withCare saves each file that a doubtful success replaces.
+// withCare turns Write into Save if the task's success is doubtful, so that the file it replaces is
+// backed up.
 func withCare(d Decision, holds Facts) Decision {
 	if d.Action != Write || !holds(IsDoubtful) {
 		return d
@@ -177,13 +189,14 @@ func withCare(d Decision, holds Facts) Decision {
 	return d
 }
 
-// Removal decides for a present file that a task has removed in a project.
+// Removal decides what to do with a local project file that a task has removed.
 func Removal(holds Facts) Decision { return first(removalRules, holds) }
 
-// Checkpoint decides for an outermost file or directory of a checkpoint.
+// Checkpoint decides whether one of a checkpoint's outermost files or directories may be written to
+// its path.
 func Checkpoint(holds Facts) Decision { return first(checkpointRules, holds) }
 
-// CatchUp decides for all files of a task that had succeeded before a retry.
+// CatchUp decides whether to write the files of a task that had already succeeded before a retry.
 func CatchUp(holds Facts) Decision { return first(catchUpRules, holds) }
 
 func first(rules []rule, holds Facts) Decision {
@@ -198,23 +211,25 @@ func first(rules []rule, holds Facts) Decision {
 	return Decision{rules[i].action, rules[i].reason}
 }
 
-// Purpose is why results are received.
+// Purpose says which command or API is receiving the results.
 type Purpose uint8
 
 // The purposes.
 const (
-	Following  Purpose = iota // by the command that has submitted the job
-	Attaching                 // by attach and retry -wait, and for a detached sweep of Python
-	CatchingUp                // by retry -wait, for the tasks that had succeeded before
-	Fetching                  // by fetch
-	Program                   // by the Go API
+	Following  Purpose = iota // the command that submitted the job
+	Attaching                 // attach, retry -wait, or a detached Python sweep
+	CatchingUp                // retry -wait, for the tasks that had succeeded before
+	Fetching                  // fetch
+	Program                   // the Go API
 )
 
-// UsesFollowedPlace reports whether results go to the -out-dir of the submit that has followed the job. So attach
-// continues where that command has stopped, and fetch writes into the current directory.
+// UsesFollowedPlace reports whether results go to the -out-dir of the submit command that ran the
+// job in the foreground. This lets attach continue where that command stopped, while fetch writes
+// into the current directory. dirIsChosen means that the user specified another directory.
 func (p Purpose) UsesFollowedPlace(dirIsChosen bool) bool {
 	return (p == Attaching || p == CatchingUp) && !dirIsChosen
 }
 
-// AcceptsPresent reports whether a file that the agent has removed counts as received if its place has the same bytes.
+// AcceptsPresent reports whether an identical local file can stand in for a result that the agent
+// has already deleted.
 func (p Purpose) AcceptsPresent() bool { return p == Attaching || p == CatchingUp }

@@ -1,52 +1,53 @@
 package decide
 
-// Fact is a statement about a result and its place. It compares up to four versions of a file: the one that was sent to the
-// task, the last delivered one, the present one, and the arriving one.
+// Fact is a yes-or-no statement about a result and its destination. Facts compare up to four
+// versions of a file: the one that was sent to the task, the one that was last delivered, the
+// present one on the local disk, and the arriving one from the task.
 type Fact int8
 
-// The facts. Versions are the same if their contents are.
+// The facts. Two versions are equal if their contents are.
 const (
-	// The present version.
+	// Facts about the present version, which is the local file.
 	Absent            Fact = iota + 1
 	IsDirectory            // only for -out
-	AsArriving             // it is the arriving one
-	AsSent                 // it is the sent one
-	AsCovered              // it is a file of the project, over which -in has sent another
-	AsDelivered            // it is a result, and has not changed since it arrived
-	MadeByJob              // likewise, and it has not begun as a file of the user
+	AsArriving             // it equals the arriving version
+	AsSent                 // it equals the sent version
+	AsCovered              // it equals a project file that an -in file replaced for the task
+	AsDelivered            // it is an earlier result, unchanged since its delivery
+	MadeByJob              // AsDelivered, and it didn't start out as one of the user's files
 	HasArrivingMode        // only for -out
 	ChangedSinceSent       // the user or a task has written it since the submission
 	SeemsEdited            // its times say that the user has changed it
-	SeemsResult            // its times say that it has arrived since the submission
-	IsTorn                 // it is what a power cut has left of the arriving one
-	IsNewer                // than the arriving one
+	SeemsResult            // its times suggest that it was delivered since the submission
+	IsTorn                 // it is a copy of the arriving version that a power cut left incomplete
+	IsNewer                // it is newer than the arriving version
 	IsLinkForFile          // it is a link, and was sent as a file
 	FromFailedAttempt      // an earlier attempt of the same task has returned it
 	FromOtherTask          // it is the unchanged result of another task
-	FromNewerJob           // likewise, and its job was submitted later
+	FromNewerJob           // it is the unchanged result of a job that was submitted later
 	HasAddition            // a delivery of this task has begun to append to it
 	OpenForWriting
-	OpenForAppending // by all its writers
+	OpenForAppending // all its writers have it open for appending
 
-	// The arriving version.
-	WasSent       // the task has got a version
-	SentBeside    // by -in, so the project may never have had it
+	// Facts about the arriving version, which is the task's result.
+	WasSent       // a version of the file was sent to the task
+	SentBeside    // it was sent with -in, so the project may never have contained it
 	ArrivesAsSent // the task has not changed it
-	OnlyExtended  // it begins with the sent one, and is longer
-	IsReused      // it is an earlier result, by -reuse
+	OnlyExtended  // it is the sent version with more bytes at the end
+	IsReused      // it is an earlier result that -reuse found
 
-	// The place.
+	// Facts about the destination.
 	InCache          // below a CACHEDIR.TAG, by which programs mark files that they can make again
 	IsCommandOutput  // this command writes its output or its job log there
-	IsClaimed        // this command has written a result of another job there
-	WasDeliveredHere // the ledger has the task with this destination
-	CatchesUp        // see CatchingUp
-	StaysInGit       // an object, the configuration of a repository, or an index that stages the same
+	IsClaimed        // this command has written another job's result there
+	WasDeliveredHere // the ledger records that the task was delivered to this destination
+	CatchesUp        // the Purpose is CatchingUp
+	StaysInGit       // it is a git object, a git config, or an index that stages the same files
 
-	// The task.
+	// Facts about the task.
 	IsDoubtful // it has succeeded, but may not have done all its work
 
-	// The name.
+	// Facts about the file's name.
 	IsGitIndex // it is the index of a nested clone
 
 	// Git LFS. A task has no copy of the LFS store, so git checks out pointers instead of files.

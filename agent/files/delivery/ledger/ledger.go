@@ -1,17 +1,15 @@
-// Package ledger records what the commands of a user have delivered. The agent does not know that: small files travel
-// inside a result, and a command may be killed before it has written them. It is not part of the stable API.
+// Package ledger records which results a user's commands have delivered. The agent can't know that,
+// because small files are sent inside a result, and a command may be killed before it has written
+// them. The package is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 //
-// A delivery is recorded after its files are on the disk (queue.go). So a power cut can lose a record, and then the
-// files are only compared again. It cannot leave a record without its files.
+// A delivery is recorded only after its files have been synced to disk (queue.go). A power cut can
+// therefore lose a record, which merely means that the files are compared again, but it can't leave
+// a record without its files.
 //
-// # Files
-//
-// The ledger is scagent/ledger in the user's cache directory, or else .scagent-cache/ledger in a project. It has a directory
-// for each day, and in that a page for each minute. A fact is on the page of a time that its reader knows, such as that
-// in the id of a task. Each line of a page is JSON, and gives one value to some keys, which are hashes. A page stays for 90 days
-// after its last line.
-//
-// The three ledgers of release 7 are still read (release7.go).
+// The ledger is stored in scagent/ledger in the user's cache directory, or else in
+// .scagent-cache/ledger in a project. Records are kept for 90 days. pages.go describes the format,
+// and release7.go reads the three ledgers of release 7.
 package ledger
 
 import (
@@ -44,46 +42,47 @@ func Open() *Ledger {
 // InMemory returns a ledger that reads and writes no file.
 func InMemory() *Ledger { return &Ledger{} }
 
-// UseProject moves the ledger into a project if the user has no usable cache directory.
+// UseProject stores the ledger inside the project at top if the user has no usable cache directory.
 func (l *Ledger) UseProject(top string) {
 	if dir := projectdir.CacheDir(top); projectdir.IsReserved(filepath.Base(dir)) {
 		l.dir = filepath.Join(dir, "ledger")
 	}
 }
 
-// Delivery is the arrival of the files of one task.
+// Delivery describes the delivery of one task's files, for Record and RecordNow.
 type Delivery struct {
 	Task   tasks.ID
-	SentAt time.Time // of its job
-	// IsWhole: no later delivery needs to bring more files of the task.
+	SentAt time.Time // when the task's job was submitted
+	// IsWhole says that the delivery is complete, so no later one needs to write more of the task's
+	// files.
 	IsWhole bool
 	Results []Result
 
-	Destination string // without a project: a text that stands for the places of the files
+	Destination string // identifies where the files were written, if there is no project
 
-	Project  *tasks.Project // nil without one
-	Conflict string         // the error of the delivery
+	Project  *tasks.Project // nil if the task has no project
+	Conflict string         // the text of the conflict error, if any
 	IsAlways bool           // the task has failed, and these are all its changes
-	Failed   []FailedFile   // only in a project
+	Failed   []FailedFile   // the files that a failed task returned to a project
 
 	Unsynced []string // paths of the files and directories that have changed
-	Then     func()   // is called when they are on the disk; may be nil
-	Top      string   // see SyncBelow
+	Then     func()   // if not nil, called once Unsynced has been synced
+	Top      string   // parent directories are synced only up to this one; may be empty
 }
 
 // FailedFile is a version of a file that a failed task has returned.
 type FailedFile struct {
-	Index     int // of the task in its job, also in a retry
+	Index     int // the task's index in its job, which a retry shares
 	Name, Sum string
 }
 
-// Record adds a delivery. This Ledger knows it at once, and other commands when its files are on the disk. An error of
-// the disk appears in Sync.
+// Record adds a delivery, and syncs its files in the background. This Ledger sees the record at
+// once, but other commands see it only after the sync. Sync reports any disk error.
 func (l *Ledger) Record(d Delivery) {
 	l.queue.add(d.Top, d.Unsynced, l.remember(d.lines()), d.Then)
 }
 
-// RecordNow adds a delivery whose files are on the disk.
+// RecordNow adds a delivery whose files are already synced, and writes the record immediately.
 func (l *Ledger) RecordNow(d Delivery) error {
 	lines := d.lines()
 	if err := write(l.locate(lines), false); err != nil {
@@ -94,7 +93,8 @@ func (l *Ledger) RecordNow(d Delivery) error {
 	return nil
 }
 
-// Sync returns when the files of all recorded deliveries are on the disk. After an error, no later delivery is stored.
+// Sync waits until the files of all recorded deliveries are safely on disk. Once a sync has failed,
+// no later delivery is stored.
 func (l *Ledger) Sync() error { return l.queue.wait() }
 
 // IsSynced reports whether Sync would return nil at once.
@@ -133,19 +133,23 @@ func (f FailedFile) key(p *tasks.Project) string {
 	return keyOf("failed", p.Path, f.Index, f.Name, f.Sum)
 }
 
-// Delivered reports whether the files of a task have arrived anywhere, without a conflict.
+// Delivered reports whether a task's files have been delivered to any destination without a
+// conflict.
 func (l *Ledger) Delivered(task tasks.ID) bool {
 	conflict, found := l.find(task.Time(), taskKey(task))
 	return found && conflict == "" || l.release7.received(task)
 }
 
-// DeliveredTo is Delivered for one Delivery.Destination. Release 7 has recorded none, so its deliveries count for all.
+// DeliveredTo reports whether a task's files have been delivered to the given Delivery.Destination
+// without a conflict. Release 7 didn't record destinations, so its deliveries match any
+// destination.
 func (l *Ledger) DeliveredTo(task tasks.ID, destination string) bool {
 	conflict, found := l.find(task.Time(), destinationKey(task, destination))
 	return found && conflict == "" || l.release7.received(task)
 }
 
-// Applied reports whether the changes of a task have arrived in its project. conflict is the error of their delivery.
+// Applied reports whether a task's changes have been applied to project p. conflict is the error
+// text of that delivery, or empty if there was no conflict.
 func (l *Ledger) Applied(task tasks.ID, p *tasks.Project) (conflict string, found bool) {
 	if conflict, found := l.find(task.Time(), taskKey(task)); found {
 		return conflict, true
@@ -153,18 +157,21 @@ func (l *Ledger) Applied(task tasks.ID, p *tasks.Project) (conflict string, foun
 	return l.release7.applied(task, p)
 }
 
-// AppliedAlways is Applied for a delivery with IsAlways, which may follow one without.
+// AppliedAlways reports whether all changes of a failed task have been applied (see
+// Delivery.IsAlways). It is separate from Applied, because such a delivery may follow an ordinary
+// one for the same task.
 func (l *Ledger) AppliedAlways(task tasks.ID) (conflict string, found bool) {
 	return l.find(task.Time(), alwaysKey(task))
 }
 
-// HasFailedFile reports whether a failed task has returned a version of a file to a project.
+// HasFailedFile reports whether a failed task has returned the file version f to project p.
 func (l *Ledger) HasFailedFile(f FailedFile, p *tasks.Project) bool {
 	_, found := l.find(p.SentAt, f.key(p))
 	return found || l.release7.hasFailedFile(f, p)
 }
 
-// Checkpoint returns the fingerprints of what fetch has written into a directory for the checkpoint of a job, by name.
+// Checkpoint returns the fingerprints of the files and directories that fetch last wrote into dir
+// for a job's checkpoint, by name. The map is never nil.
 func (l *Ledger) Checkpoint(job tasks.ID, dir string) map[string]string {
 	text, found := l.find(job.Time(), keyOf("checkpoint", job, dir))
 	if !found {
@@ -178,9 +185,10 @@ func (l *Ledger) Checkpoint(job tasks.ID, dir string) map[string]string {
 	return byName
 }
 
-// RecordCheckpoint replaces what Checkpoint returns, when the paths are on the disk.
+// RecordCheckpoint stores the fingerprints that Checkpoint returns. The record is written in the
+// background, after the paths in unsynced have been synced.
 func (l *Ledger) RecordCheckpoint(job tasks.ID, dir string, byName map[string]string, unsynced []string) {
-	text, _ := json.Marshal(byName) // it has only texts
+	text, _ := json.Marshal(byName) // can't fail for a map of strings
 	stored := line{time: job.Time(), Keys: []string{keyOf("checkpoint", job, dir)}, Value: string(text)}
 	l.queue.add("", unsynced, l.remember([]line{stored}), nil)
 }

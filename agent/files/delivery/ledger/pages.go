@@ -16,16 +16,21 @@ import (
 	"time"
 )
 
-// retention is how long a page stays after its last line.
+// retention is how long a page file is kept after it was last written.
 const retention = 90 * 24 * time.Hour
 
-// line gives a value to some keys.
+// line is one record in the ledger. It assigns a value to one or more keys, which are hashes from
+// keyOf.
+//
+// The ledger has a directory for each day, which contains a file, called a page, for each minute. A
+// page holds one line of JSON per record. Each record is filed under a time that its reader will
+// know, such as the time in a task's ID, so a lookup reads only one page.
 type line struct {
 	Keys  []string `json:"keys"`
 	Value string   `json:"value,omitempty"`
 
 	time time.Time // selects the page
-	path string    // of the page; empty: the line is only in memory
+	path string    // the page's file, or empty if the line is only in memory
 }
 
 func keyOf(parts ...any) string {
@@ -36,15 +41,15 @@ func keyOf(parts ...any) string {
 	return base64.RawURLEncoding.EncodeToString(hash.Sum(nil)[:9])
 }
 
-// page has the values of one minute.
+// page holds the records that are filed under one minute.
 type page struct {
 	values map[string]string
-	offset int64 // of the first unread line
+	offset int64 // where the first unread line starts in the page's file
 }
 
-// book has the pages that are in use.
+// book caches the pages that are in use.
 type book struct {
-	dir   string // empty: it is only in memory
+	dir   string // the ledger's directory, or empty if it is only in memory
 	pages map[int64]*page
 }
 
@@ -58,7 +63,8 @@ func (b *book) pathOf(t time.Time) string {
 // maxOpenPages bounds the memory of a command that runs for days.
 const maxOpenPages = 100
 
-// pageOf returns the page of a time, which may lack lines of its file.
+// pageOf returns the cached page for t. It doesn't read the page's file, so the page may be missing
+// some lines.
 func (l *Ledger) pageOf(t time.Time) *page {
 	minute := t.Truncate(time.Minute).Unix()
 	if p := l.pages[minute]; p != nil {
@@ -83,7 +89,7 @@ func (l *Ledger) find(t time.Time, key string) (value string, found bool) {
 
 	p.offset = readLines(l.pathOf(t), p.offset, func(text []byte) {
 		var stored line
-		json.Unmarshal(text, &stored) // a cut line has no keys
+		json.Unmarshal(text, &stored) // a truncated line yields no keys
 		p.add(stored)
 	})
 
@@ -97,7 +103,8 @@ func (p *page) add(l line) {
 	}
 }
 
-// readLines calls each with the whole lines of a file from an offset on, and returns the offset after them.
+// readLines calls each for every complete line of a file, starting at offset, and returns the
+// offset after the last one.
 func readLines(path string, offset int64, each func([]byte)) int64 {
 	f, err := os.Open(path)
 	if err != nil {
@@ -116,7 +123,7 @@ func readLines(path string, offset int64, each func([]byte)) int64 {
 	}
 }
 
-// remember adds lines to the pages in memory, and returns them with their paths.
+// remember adds lines to the pages in memory, and returns them with their path fields set.
 func (l *Ledger) remember(lines []line) []line {
 	for _, added := range lines {
 		l.pageOf(added.time).add(added)
@@ -131,7 +138,9 @@ func (b *book) locate(lines []line) []line {
 	return lines
 }
 
-// write adds lines to the files of their pages. A page with a delivered task comes after the others of that delivery.
+// write appends lines to their page files, and returns the first error. Pages are written in the
+// order of their first lines, so the page that marks a task as delivered comes after the other
+// pages of that delivery.
 func write(lines []line, durably bool) (first error) {
 	var paths []string
 	texts := map[string][]byte{}
@@ -143,7 +152,7 @@ func write(lines []line, durably bool) (first error) {
 			paths = append(paths, l.path)
 		}
 
-		text, _ := json.Marshal(l) // it has only texts
+		text, _ := json.Marshal(l) // can't fail for strings
 		texts[l.path] = append(append(texts[l.path], text...), '\n')
 	}
 
@@ -154,7 +163,9 @@ func write(lines []line, durably bool) (first error) {
 	return first
 }
 
-// AppendLines adds lines to a private file. An empty line precedes them, which ends one that a full disk has cut.
+// AppendLines appends lines to a file that only the user can read, creating it if necessary, and
+// syncs it if durably is set. It writes a newline first, in case a full disk truncated the previous
+// line.
 func AppendLines(path, lines string, durably bool) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -171,7 +182,8 @@ func AppendLines(path, lines string, durably bool) error {
 	return errors.Join(err, f.Close())
 }
 
-// openDay removes the expired pages before the directory of a day is made.
+// openDay removes expired pages if dir, the directory for a day, doesn't exist yet. This runs the
+// cleanup about once a day.
 func openDay(dir string) {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// All syncs of a delivery use one of these. Only tests replace them.
+// Every sync during a delivery goes through one of these functions. Only tests replace them.
 var (
 	// SyncFiles makes files and directories durable, with all directories above them.
 	SyncFiles = fsutil.SyncGroup
@@ -16,7 +16,9 @@ var (
 	SyncListed = fsutil.SyncListed
 )
 
-// SyncBelow is SyncFiles for paths in a directory whose own name is durable, or does not matter. top may be empty.
+// SyncBelow makes paths durable, along with their parent directories up to top. Use it if top's own
+// directory entry is already durable, or doesn't matter. If top is empty, all parent directories
+// are synced.
 func SyncBelow(top string, paths []string) error {
 	if top == "" {
 		return SyncFiles(paths)
@@ -27,25 +29,27 @@ func SyncBelow(top string, paths []string) error {
 const (
 	// gatherTime is how long a group collects deliveries, unless somebody waits for it.
 	gatherTime = 200 * time.Millisecond
-	// maxUnsyncedPaths is how many paths may wait. With more, the receiver waits for the disk.
+	// maxUnsyncedPaths limits how many paths a group may queue. Beyond that, add blocks until they
+	// are synced.
 	maxUnsyncedPaths = 100_000
 )
 
-// queue syncs deliveries in groups, in the background, and then writes their lines.
+// queue syncs the files of deliveries in groups, in the background, and then writes their records
+// to the ledger.
 type queue struct {
-	mu      sync.Mutex // is not held over I/O
-	open    *group     // takes the next delivery; may be nil
-	newest  *group     // open, or else the one that is being synced; nil: the queue is idle
-	failure error      // stays, because a second sync would not report the loss again
+	mu      sync.Mutex // never held during I/O
+	open    *group     // the group that the next delivery joins; may be nil
+	newest  *group     // open, or else the group being synced; nil if the queue is idle
+	failure error      // never cleared, because a second sync wouldn't report the loss again
 }
 
 type group struct {
 	paths map[string][]string // by Delivery.Top
-	count int                 // of the paths
+	count int                 // the total number of paths
 	lines []line
 	then  []func()
 
-	hurried chan struct{} // has a value if somebody waits
+	hurried chan struct{} // signaled to start the sync without waiting for gatherTime
 	done    chan struct{}
 }
 
@@ -84,7 +88,8 @@ func (q *queue) add(top string, paths []string, lines []line, then func()) {
 	}
 }
 
-// store syncs a group after the one before it, which may be nil.
+// store syncs g and writes its records. It first waits for the previous group, before, which may be
+// nil.
 func (q *queue) store(g, before *group) {
 	defer close(g.done)
 
@@ -120,7 +125,7 @@ func (g *group) store() error {
 		}
 	}
 
-	write(g.lines, false) // without a line, the files are compared again
+	write(g.lines, false) // if this fails, the files are just compared again
 	for _, then := range g.then {
 		then()
 	}

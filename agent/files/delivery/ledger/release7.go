@@ -13,16 +13,17 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// release7 reads the ledgers of that release, below scagent in the user's cache directory:
+// release7 reads the three ledgers that scagent release 7 kept, in the scagent directory of the
+// user's cache directory:
 //
-//   - received/DAY: the id of a task in each line
-//   - projects/HASH/delivered-TIME: a line of JSON for each task of the submissions of one minute
-//   - fetched/JOB/HASH: the fingerprints of a checkpoint in a directory, in JSON
+//   - received/DAY: one task ID per line
+//   - projects/HASH/delivered-TIME: one line of JSON per task, for the jobs submitted in one minute
+//   - fetched/JOB/HASH: the fingerprints of a checkpoint in one directory, as JSON
 type release7 struct {
 	cache string // may be empty
 
-	receivedTasks map[string]bool // nil: they are not read yet
-	project       *projectLedger  // the last one that was needed
+	receivedTasks map[string]bool // nil until it has been read
+	project       *projectLedger  // the most recently used project ledger
 }
 
 func (r *release7) received(task tasks.ID) bool {
@@ -43,7 +44,7 @@ type projectLedger struct {
 	top    string
 	minute int64
 
-	conflicts map[tasks.ID]string // of all delivered tasks
+	conflicts map[tasks.ID]string // the conflict, or "", for each delivered task
 	failed    map[string]bool
 }
 

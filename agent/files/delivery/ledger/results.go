@@ -9,25 +9,29 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// A result is recognized by its name, its size and its two times. Each write changes these. Inodes are not stable on all disks.
-// On a disk with coarse times, such as exFAT, an edit may keep all four. There the contents count too.
+// The ledger recognizes a delivered file by its name, size, modification time and change time,
+// since any write changes at least one of them. It doesn't use inode numbers, which aren't stable
+// on all file systems. On a file system with coarse times, such as exFAT, an edit may leave all
+// four unchanged, so a checksum of the contents is included there.
 
-// Result is a file or link as it is just after its arrival.
+// Result is the state of a file or link just after it was delivered.
 type Result struct {
 	fs.FileInfo
-	Sum    string // only if NeedsSum
-	IsEdit bool   // see Maker
+	Sum    string // the checksum, set only if NeedsSum reports true
+	IsEdit bool   // the file is a task's edit of one of the user's files
 }
 
 // Maker says where a result has come from.
 type Maker struct {
 	Task   tasks.ID  `json:"task"`
 	SentAt time.Time `json:"sent_at"`
-	// IsEdit: the task has changed a file of the user, so the result may have bytes that exist nowhere else.
+	// IsEdit says that the task changed one of the user's files, so the result may contain data
+	// that exists nowhere else.
 	IsEdit bool `json:"is_edit,omitempty"`
 }
 
-// NeedsSum reports whether the state of a file could hide an edit. A large one takes longer to write than a tick of the clock.
+// NeedsSum reports whether a file's times are too coarse to reveal an edit, so that its checksum is
+// needed too. Large files are exempt, because writing one takes longer than a clock tick.
 func NeedsSum(info fs.FileInfo) bool {
 	const coarseTick, maxBytes = 10 * time.Millisecond, 256 << 20
 	return time.Duration(changes.StampOf(info).LastChange().Nanosecond())%coarseTick == 0 && info.Size() <= maxBytes
@@ -50,7 +54,7 @@ func (d *Delivery) linesOfResults() (lines []line) {
 		k := kind{changed.Truncate(time.Minute).Unix(), r.IsEdit}
 
 		if _, found := positions[k]; !found {
-			maker, _ := json.Marshal(Maker{d.Task, d.SentAt, r.IsEdit}) // a time that it rejects only costs a notice
+			maker, _ := json.Marshal(Maker{d.Task, d.SentAt, r.IsEdit}) // an invalid time only causes an extra warning
 			positions[k] = len(lines)
 			lines = append(lines, line{time: changed, Value: string(maker)})
 		}
@@ -61,7 +65,8 @@ func (d *Delivery) linesOfResults() (lines []line) {
 	return lines
 }
 
-// MakerOf returns nil unless a file is a result, and has not changed since it arrived.
+// MakerOf returns the task that produced a file. It returns nil if the file isn't a delivered
+// result, or has changed since its delivery.
 func (l *Ledger) MakerOf(file Result) *Maker {
 	key, changed := file.key()
 	text, found := l.find(changed, key)

@@ -2,13 +2,13 @@ package local
 
 import "golang.org/x/sys/unix"
 
-// The extended attributes with the ACL of a file, and with that for the new files in a directory.
+// These extended attributes hold a file's ACL, and the ACL that a directory passes on to new files.
 const (
 	accessACL  = "system.posix_acl_access"
 	defaultACL = "system.posix_acl_default"
 )
 
-// aclOf returns "" if there is none.
+// aclOf returns the raw ACL of the given kind, accessACL or defaultACL, or "" if the file has none.
 func aclOf(path, kind string) string {
 	size, err := unix.Getxattr(path, kind, nil)
 	if err != nil {
@@ -22,7 +22,7 @@ func aclOf(path, kind string) string {
 	return string(acl[:size])
 }
 
-// setACL removes the ACL of a file if acl is empty.
+// setACL sets a file's access ACL, or removes it if acl is empty.
 func setACL(path, acl string) error {
 	if acl != "" {
 		return unix.Setxattr(path, accessACL, []byte(acl), 0)

@@ -2,7 +2,7 @@
 
 package local
 
-// Only the ACLs of Linux are known.
+// ACLs are supported only on Linux.
 const accessACL, defaultACL = "", ""
 
 func aclOf(path, kind string) string { return "" }

@@ -10,10 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxAdditionBytes bounds an addition. It is written in one call, so that no line of another program gets into it.
+// maxAdditionBytes limits how much a task can append to a file. The data is written in a single
+// call, so that another program's output can't end up in the middle of it.
 const maxAdditionBytes = 256 << 20
 
-// extends reports whether f is a sent file with more bytes at its end.
+// extends reports whether f consists of the sent file's contents followed by more bytes, at most
+// maxAdditionBytes.
 func (f *File) extends(sent *tree.Former) bool {
 	if sent == nil || sent.Sum == "" || !sent.Mode.IsRegular() || !f.Mode().IsRegular() {
 		return false
@@ -23,8 +25,8 @@ func (f *File) extends(sent *tree.Former) bool {
 	return added > 0 && added <= maxAdditionBytes && f.sumOfFirst(sent.Size) == sent.Sum
 }
 
-// Append adds to the present file what the task has added to the sent one, unless that was done before. The bytes are
-// on the disk when it returns.
+// Append appends to the local file the bytes that the task added to its copy, unless an earlier
+// delivery has done so. The bytes are synced to disk before it returns.
 func (c *Comparison) Append() error {
 	task := c.Delivery.Task
 	earlier, hasBegun := c.Ledger.Addition(task, c.Path)
@@ -68,12 +70,13 @@ func (f *File) readFrom(offset, n int64) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(content, offset, n))
 }
 
-// countWritten returns how many of some bytes f has at an offset, or after what other programs have written there meanwhile.
+// countWritten returns how many leading bytes of added an interrupted append has already written to
+// f. It searches from offset onward, because other programs may have appended their own data first.
 func (f *File) countWritten(offset int64, added []byte) (n int) {
 	const maxWrittenMeanwhile = 16 << 20
-	const certainBytes = 64 // fewer may be the beginning of another program's line
+	const certainBytes = 64 // a shorter match could be the start of another program's line
 
-	found, _ := f.readFrom(offset, int64(len(added))+maxWrittenMeanwhile) // after an error, the append fails too
+	found, _ := f.readFrom(offset, int64(len(added))+maxWrittenMeanwhile) // if this fails, so does the append
 	switch {
 	case bytes.Contains(found, added):
 		return len(added)

@@ -9,20 +9,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// CacheTag is the file that marks a directory for decide.InCache.
+// CacheTag is the name of the file that marks a directory as a cache (see decide.InCache).
 const CacheTag = "CACHEDIR.TAG"
 
-// Comparison has the versions of one file. Each may be nil.
+// Comparison holds three versions of one file: the one that was sent to the task, the local one,
+// and the task's result. Any of them may be nil.
 type Comparison struct {
 	Sent              *tree.Former
 	Present, Arriving *File
-	Path              string // of the present one; absolute
+	Path              string // the absolute path of the local file
 
 	Ledger   *ledger.Ledger
-	Delivery *ledger.Delivery // to which the arriving version belongs
+	Delivery *ledger.Delivery // the delivery that Arriving is part of
 }
 
-// Holds answers the facts that are the same for all kinds of results.
+// Holds reports whether a fact is true. It handles the facts that mean the same for every kind of
+// result. The caller must answer the others, for which Holds may panic.
 func (c *Comparison) Holds(fact decide.Fact) bool {
 	switch fact {
 	case decide.Absent:

@@ -1,4 +1,6 @@
-// Package local looks at the files of this host that results may replace. It is not part of the stable API.
+// Package local inspects, compares and moves the files on this host that results may replace. It is
+// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package local
 
 import (
@@ -24,7 +26,7 @@ type Disk interface {
 	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
 }
 
-// Paths is the Disk whose names are the paths of this host.
+// Paths is a Disk that treats names as ordinary paths on this host.
 type Paths struct{}
 
 func (Paths) Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }
@@ -34,26 +36,28 @@ func (Paths) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
 	return os.OpenFile(name, flag, perm)
 }
 
-// File is a state of a file or link. Its contents are read only if a comparison needs them.
+// File is a snapshot of the metadata of a file or link. Its contents are read only if a comparison
+// needs them.
 type File struct {
 	fs.FileInfo
 
 	disk Disk
 	name string
-	sum  string // empty: it is not known
+	sum  string // cached by Sum; empty until then
 
 	maker      *ledger.Maker
 	knowsMaker bool
-	hasWriter  *bool // nil: it is not known
+	hasWriter  *bool // cached by HasWriter; nil until then
 }
 
-// At returns the file with a name, or nil.
+// At returns the named file on disk, or nil if it doesn't exist or can't be examined.
 func At(disk Disk, name string) *File {
 	info, _ := disk.Lstat(name)
 	return With(disk, name, info)
 }
 
-// With is At for a file whose state is known. That may be nil.
+// With returns a File for a name whose FileInfo the caller already has. It returns nil if info is
+// nil.
 func With(disk Disk, name string, info fs.FileInfo) *File {
 	if info == nil {
 		return nil
@@ -62,13 +66,14 @@ func With(disk Disk, name string, info fs.FileInfo) *File {
 }
 
 func (f *File) open(flag int) (*os.File, error) {
-	return f.disk.OpenFile(f.name, flag|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
+	return f.disk.OpenFile(f.name, flag|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
 }
 
 // IsLink reports whether f is a symbolic link.
 func (f *File) IsLink() bool { return f.Mode().Type() == fs.ModeSymlink }
 
-// Sum returns tree.Former.Sum, or "" if the file cannot be read.
+// Sum returns the SHA-256 of a regular file in hex, or the target of a link, as in tree.Former.Sum.
+// It returns "" if the file cannot be read.
 func (f *File) Sum() string {
 	switch {
 	case f.sum != "":
@@ -114,7 +119,9 @@ func (f *File) Equals(other *File) bool {
 	return f.Mode().IsRegular() && f.Size() == other.Size() && f.matches(other, bytes.Equal)
 }
 
-// isRemnantOf reports whether f has the time of another file, and its first bytes or zeros in their place.
+// isRemnantOf reports whether f looks like a copy of whole that a power cut left incomplete. Such a
+// copy has the same modification time, and its contents are a prefix of whole in which any bytes
+// may be zero.
 func (f *File) isRemnantOf(whole *File) bool {
 	areRegular := f.Mode().IsRegular() && whole.Mode().IsRegular()
 	if !areRegular || f.Size() > whole.Size() || !f.ModTime().Equal(whole.ModTime()) {
@@ -131,7 +138,8 @@ func (f *File) isRemnantOf(whole *File) bool {
 	})
 }
 
-// matches compares the blocks of a regular file with the first ones of another.
+// matches reads the regular file f block by block, and reports whether blocksMatch accepts each
+// block together with the block at the same offset in other.
 func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
 	const blockBytes = 256 << 10
 
@@ -159,7 +167,8 @@ func (f *File) matches(other *File, blocksMatch func(a, b []byte) bool) bool {
 	return true
 }
 
-// Maker returns nil unless f is a result that has not changed since it arrived.
+// Maker returns the task that produced f. It returns nil if f isn't a delivered result, or has
+// changed since its delivery.
 func (f *File) Maker(l *ledger.Ledger) *ledger.Maker {
 	if !f.knowsMaker {
 		f.maker = l.MakerOf(f.asResult())
@@ -178,22 +187,26 @@ func (f *File) asResult() ledger.Result {
 // LastChange returns when the contents, the name or the mode of f last changed.
 func (f *File) LastChange() time.Time { return changes.StampOf(f.FileInfo).LastChange() }
 
-// maxWriteDelay is how far the two times of a file differ after a program has written it.
+// maxWriteDelay is the most by which a file's modification time and change time differ after an
+// ordinary write.
 const maxWriteDelay = 5 * time.Millisecond
 
-// IsDatedBack reports whether f is older than its last change, as a result is after its arrival.
+// IsDatedBack reports whether f's modification time is earlier than its last change, as is the case
+// for a delivered result.
 func (f *File) IsDatedBack() bool { return f.LastChange().Sub(f.ModTime()) > maxWriteDelay }
 
-// HasTimeOfWrite reports whether both times of f are those of its last write.
+// HasTimeOfWrite reports whether f's modification time and change time agree, which means that its
+// last change was an ordinary write.
 func (f *File) HasTimeOfWrite() bool { return f.LastChange().Sub(f.ModTime()).Abs() <= maxWriteDelay }
 
-// IsCurrent reports whether f is still in this state.
+// IsCurrent reports whether the file on disk is unchanged since f was read.
 func (f *File) IsCurrent() bool {
 	now, err := f.disk.Lstat(f.name)
 	return err == nil && changes.StampOf(now).IsSameVersion(changes.StampOf(f.FileInfo))
 }
 
-// HasWriter reports whether a program has f open for writing. Only Linux says so.
+// HasWriter reports whether a program has f open for writing. It always returns false on systems
+// other than Linux.
 func (f *File) HasWriter() bool {
 	if f.hasWriter == nil {
 		found := f.findWriter()
@@ -215,7 +228,7 @@ func (f *File) findWriter() bool {
 	return fsutil.HasWriter(content)
 }
 
-// HasMode reports whether f is a regular file with a mode. Windows has no modes.
+// HasMode reports whether f is a regular file with the given mode. On Windows, the mode is ignored.
 func (f *File) HasMode(mode fs.FileMode) bool {
 	return f.Mode().IsRegular() && (f.Mode() == mode || runtime.GOOS == "windows")
 }

@@ -36,7 +36,7 @@ func Move(from, to string) error {
 
 // CrossesDisks reports whether a rename has failed because its paths are on two disks.
 func CrossesDisks(err error) bool {
-	const notSameDevice = syscall.Errno(17) // of Windows
+	const notSameDevice = syscall.Errno(17) // ERROR_NOT_SAME_DEVICE on Windows
 	return errors.Is(err, syscall.EXDEV) || runtime.GOOS == "windows" && errors.Is(err, notSameDevice)
 }
 
@@ -45,7 +45,7 @@ func copyEntry(from, to string) error {
 		return os.Symlink(target, to)
 	}
 
-	source, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NONBLOCK, 0) // it may be a pipe
+	source, err := os.OpenFile(from, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if it is a pipe
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,8 @@ func copyEntry(from, to string) error {
 	return os.Chtimes(to, time.Time{}, info.ModTime())
 }
 
-// copyDir omits sockets, such as that of git's file monitor.
+// copyDir copies a directory recursively and syncs the copy. It skips sockets, such as the one that
+// git's file monitor creates.
 func copyDir(source *os.File, to string, mode os.FileMode) error {
 	entries, err := source.ReadDir(-1)
 	if err != nil {

@@ -2,5 +2,5 @@ package local
 
 import "io/fs"
 
-// IsMine reports true, because the state of a file has no owner here.
+// IsMine always returns true on Windows, where a FileInfo doesn't include the owner.
 func IsMine(fs.FileInfo) bool { return true }

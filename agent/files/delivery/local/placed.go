@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 )
 
-// Placed has the results of a task that have taken their places.
+// Placed lists the results of a task that have been moved to their destinations.
 type Placed []placed
 
 type placed struct {
@@ -16,15 +16,17 @@ type placed struct {
 	isEdit  bool
 }
 
-// Add adds a result. state is that of the staged file, and isEdit is as in ledger.Maker.
+// Add records that a result was moved to name. state is the staged file, and Add does nothing if it
+// is nil. isEdit is as in ledger.Maker.
 func (p *Placed) Add(name string, state *File, isEdit bool) {
 	if state != nil {
 		*p = append(*p, placed{name, state.Size(), state.ModTime(), isEdit})
 	}
 }
 
-// Results returns those that nobody has written since. It is called after the last rename, because the rename of a hard
-// link changes the state of all its names.
+// Results returns the current state of the placed files, omitting any that were written to since.
+// Call it after the last rename, because renaming a hard link updates the change time of all its
+// names.
 func (p Placed) Results(disk Disk) (results []ledger.Result) {
 	for _, file := range p {
 		if f := At(disk, file.name); f != nil && f.Size() == file.size && f.ModTime().Equal(file.modTime) {

@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Rights gives staged files the group and the ACL of their places. The zero value is ready. It remembers directories, so
-// each task needs its own.
+// Rights gives staged files the group and the ACL that they should have at their destinations. The
+// zero value is ready to use. It caches the settings of directories, so use a new one for each
+// task.
 type Rights struct {
 	heritages map[string]heritage // by directory
 	probes    map[probeKey]rights
@@ -23,7 +24,7 @@ type Rights struct {
 
 // heritage is what a directory passes on to new files.
 type heritage struct {
-	group      int // -1: that of the process
+	group      int // -1 means the process's group
 	defaultACL string
 }
 
@@ -40,8 +41,9 @@ type rights struct {
 
 func groupOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Gid) }
 
-// Fit adapts the regular file at staged to the path to. present is the file there, or nil. choseMode says that the task has
-// changed the mode of a file that it was sent.
+// Fit sets the group, ACL and mode of the regular file at staged to suit its destination, to.
+// present is the file that it will replace, or nil. choseMode says that the task changed the mode
+// of the copy that it was sent.
 func (r *Rights) Fit(staged, to string, present *File, choseMode bool) error {
 	isChanged := present != nil && present.Mode().IsRegular()
 	place := r.heritageOf(filepath.Dir(to))
@@ -85,8 +87,9 @@ func (r *Rights) heritageOf(dir string) heritage {
 	return h
 }
 
-// rightsOfChanged returns the rights of a present file, with the mode of its result. The mode of a file with an ACL
-// is a part of that, so it stays unless the task has changed it.
+// rightsOfChanged returns the rights for a result that replaces an existing file: the file's group
+// and ACL, and the result's mode. If the file has an ACL, its mode is part of that ACL, and is kept
+// too unless the task changed it.
 func rightsOfChanged(path string, present *File, mode fs.FileMode, choseMode bool) rights {
 	const ofOwner = 0o700
 
@@ -97,7 +100,8 @@ func rightsOfChanged(path string, present *File, mode fs.FileMode, choseMode boo
 	return kept
 }
 
-// rightsOfNew makes a file in a directory, and so asks the system.
+// rightsOfNew returns the rights that a new file gets in dir. It finds out by creating a probe file
+// there, and caches the answer.
 func (r *Rights) rightsOfNew(dir string, mode fs.FileMode) (rights, error) {
 	key := probeKey{r.heritageOf(dir), mode}
 	if found, isKnown := r.probes[key]; isKnown {
@@ -118,7 +122,7 @@ func (r *Rights) rightsOfNew(dir string, mode fs.FileMode) (rights, error) {
 	}
 
 	found := rights{groupOf(info), aclOf(probe, accessACL), mode}
-	if key.defaultACL != "" { // it replaces the umask
+	if key.defaultACL != "" { // a default ACL takes the place of the umask
 		found.mode = info.Mode().Perm()
 	}
 
@@ -129,7 +133,8 @@ func (r *Rights) rightsOfNew(dir string, mode fs.FileMode) (rights, error) {
 	return found, nil
 }
 
-// requestedMode returns the mode that a program has probably asked for, before a umask has applied.
+// requestedMode guesses the mode that the program originally asked for, before a umask reduced it
+// to mode.
 func requestedMode(mode fs.FileMode) fs.FileMode {
 	const usualUmask = 0o022
 
@@ -141,7 +146,9 @@ func requestedMode(mode fs.FileMode) fs.FileMode {
 	return mode
 }
 
-// giveGroup reports whether the staged file has got a group. A user outside of the group gets it only by making a file in its place.
+// giveGroup changes the group of the staged file, and reports whether it succeeded. A user who
+// isn't in the group can't use chown, so it falls back to making a copy in the destination
+// directory, if that passes the group on to new files.
 func giveGroup(staged, to string, group int, place heritage) bool {
 	if err := os.Chown(staged, -1, group); err == nil {
 		return true
@@ -151,11 +158,11 @@ func giveGroup(staged, to string, group int, place heritage) bool {
 	}
 
 	made := filepath.Join(filepath.Dir(to), tree.TemporaryPrefix+rand.Text())
-	defer os.Remove(made) // fails after the rename
+	defer os.Remove(made) // fails harmlessly once the rename has succeeded
 	return copyEntry(staged, made) == nil && os.Rename(made, staged) == nil
 }
 
-// withoutRightsOfGroup gives the group no more than all others have.
+// withoutRightsOfGroup removes from mode the group permissions that other users don't have.
 func withoutRightsOfGroup(mode fs.FileMode) fs.FileMode {
 	const ofGroup, ofOthers = 0o070, 0o007
 	return mode&^ofGroup | mode&((mode&ofOthers)<<3)

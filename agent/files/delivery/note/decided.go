@@ -16,7 +16,8 @@ const SameFileHint = "give each task its own file, for example with {#} in the n
 // Deprecated: Use SameFileHint.
 const OwnFiles = "give each task a file of its own, as with {#} in its name"
 
-// sentence is the note for all files of a task with one decision. Its text gets their names.
+// sentence is the template of the note that reports one kind of decision. Its text is a format
+// string for the list of affected files.
 type sentence struct {
 	action decide.Action
 	reason decide.Reason
@@ -41,12 +42,14 @@ func (s sentence) decision() decide.Decision {
 	return decide.Decision{Action: s.action, Reason: s.reason}
 }
 
-// Decided collects the files of a task whose decisions the user must know. The zero value is ready.
+// Decided collects the files of a task by decision, for the decisions that the user must be told
+// about. The zero value is ready to use.
 type Decided struct {
 	names map[decide.Decision]*tree.NameList
 }
 
-// Add adds a file, and reports whether its decision has a note.
+// Add records the decision for the named file. It returns false, and records nothing, if there is
+// no note for that decision.
 func (d *Decided) Add(decision decide.Decision, name string) bool {
 	if !slices.ContainsFunc(sentences, func(s sentence) bool { return s.decision() == decision }) {
 		return false

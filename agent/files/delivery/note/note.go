@@ -1,37 +1,40 @@
-// Package note has the remarks of a delivery. It is not part of the stable API.
+// Package note defines the warnings and notes that delivering a task's files can produce. It is one
+// of scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package note
 
 import "fmt"
 
-// Note is a remark about the files of a task. Programs read only its Code and Pattern.
+// Note is a message to the user about a task's files. Programs should rely only on Code and
+// Pattern, not on Text.
 type Note struct {
 	Code    Code
-	Pattern string // of a Missing output
+	Pattern string // the output pattern that matched nothing, if Code is Missing
 	Text    string
 }
 
-// Code is the subject of a Note.
+// Code identifies the kind of a Note.
 type Code uint8
 
 // The codes.
 const (
 	LeftOut          Code = iota // the worker has left a file out
 	Missing                      // a pattern has matched no file
-	Renamed                      // a result has another name here
-	Unwritten                    // a further file has not arrived
-	Interrupted                  // the delivery of a killed command is finished
-	Kept                         // a file or directory here stays
-	Removed                      // where the removed files are
-	StaysOpen                    // an open file is not removed
-	CountsOnce                   // several tasks have made the same addition
-	Superseded                   // the result of a newer job stays
-	ChangedMeanwhile             // files here are newer than the results
+	Renamed                      // a result was written under a different name
+	Unwritten                    // a file couldn't be written, besides the one in the error
+	Interrupted                  // the delivery of a killed command is being finished
+	Kept                         // a local file or directory was kept
+	Removed                      // says where removed files were backed up
+	StaysOpen                    // a file wasn't removed, because it is open
+	CountsOnce                   // several tasks appended the same text, which was added once
+	Superseded                   // the result of a newer job was kept
+	ChangedMeanwhile             // local files are newer than the results
 	Partial                      // some changes of a failed task are missing
-	KeptChanges                  // the changes of a failed task wait with the job
-	Yielded                      // saved files were deleted early
-	Saved                        // files here were saved, and then replaced
-	Replaced                     // a returned link has given way
-	SavedInDoubt                 // as Saved, for a doubtful success
+	KeptChanges                  // a failed task's changes weren't applied, but are stored with the job
+	Yielded                      // backups were deleted early to free space
+	Saved                        // local files were backed up, and then replaced
+	Replaced                     // a directory replaced a symbolic link from an earlier task
+	SavedInDoubt                 // like Saved, but the task may not have done all its work
 	LFSPointer                   // a task returned Git LFS pointers instead of files
 )
 
@@ -40,7 +43,7 @@ func New(code Code, format string, a ...any) Note {
 	return Note{Code: code, Text: fmt.Sprintf(format, a...)}
 }
 
-// Texts returns the sentences of notes.
+// Texts returns the Text of each note.
 func Texts(notes []Note) (texts []string) {
 	for _, n := range notes {
 		texts = append(texts, n.Text)

@@ -1,7 +1,11 @@
-// Package saved keeps the files that deliveries have removed or replaced. It is not part of the stable API.
+// Package saved keeps backups of the local files that deliveries have removed or replaced. It is
+// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 //
-// They lie in scagent/projects/removed in the user's cache directory, in a bin for each submission. Beside that directory,
-// removed-results has a list for each bin: the quoted names of the files that a job had made. These are deleted first.
+// The backups are in scagent/projects/removed in the user's cache directory, with one subdirectory,
+// called a bin, for each submitted job. The sibling directory removed-results has a list for each
+// bin, with the quoted names of the files that were themselves results of a job. These are deleted
+// first when space is needed.
 package saved
 
 import (
@@ -23,18 +27,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Bin has the saved files of one job, under their names in its directory.
+// Bin holds the backups of the files that one job has removed or replaced. Each file keeps its
+// relative path inside the bin's directory.
 type Bin struct {
 	top    string
 	name   string
-	dir    string // empty: it is not needed yet
+	dir    string // computed by Dir on first use
 	isUsed bool
 
-	deletedBins tree.NameList // see TakeNotes
-	uncounted   int64         // bytes since the last prune
+	deletedBins tree.NameList // bins deleted early, which TakeNotes hasn't reported yet
+	uncounted   int64         // bytes added since the last prune
 }
 
-// NewBin returns the bin for the results that a job of some time brings to a directory. It makes no file yet.
+// NewBin returns the bin for the job that was submitted at sentAt and writes its results to the
+// directory top. It doesn't create the bin on disk yet.
 func NewBin(top string, sentAt time.Time) *Bin {
 	if absolute, err := filepath.Abs(top); err == nil {
 		top = absolute
@@ -46,7 +52,8 @@ func NewBin(top string, sentAt time.Time) *Bin {
 
 const binsName = "removed"
 
-// binsDir returns the directory of all bins. top is as for projectdir.CacheDir.
+// binsDir returns the directory that contains all bins. It is inside the project at top only if the
+// user has no cache directory.
 func binsDir(top string) string { return filepath.Join(projectdir.CacheDir(top), binsName) }
 
 // Dir returns the path of the bin.
@@ -57,10 +64,11 @@ func (b *Bin) Dir() string {
 	return b.dir
 }
 
-// IsUsed reports whether this value has saved a file.
+// IsUsed reports whether a file has been saved through b.
 func (b *Bin) IsUsed() bool { return b.isUsed }
 
-// Take moves a file, link or repository to the bin. name is a local path. isResult says that a job has made the file.
+// Take moves a file, link or repository into the bin, under the relative path name. isResult says
+// that a job produced the file, so it is among the first to be deleted when space is needed.
 func (b *Bin) Take(file, name string, isResult bool) error {
 	info, err := os.Lstat(file)
 	if err != nil {
@@ -68,7 +76,7 @@ func (b *Bin) Take(file, name string, isResult bool) error {
 	}
 
 	to, err := b.moveIn(file, name)
-	if fsutil.NoSpace(err) && b.free(info.Size()) > 0 { // the bin is on another disk
+	if fsutil.NoSpace(err) && b.free(info.Size()) > 0 { // possible if the bin is on another disk
 		to, err = b.moveIn(file, name)
 	}
 	if err != nil {
@@ -78,7 +86,7 @@ func (b *Bin) Take(file, name string, isResult bool) error {
 	if isResult {
 		b.listResult(to)
 	}
-	os.Chtimes(b.dir, time.Time{}, time.Now()) // its seven days begin again
+	os.Chtimes(b.dir, time.Time{}, time.Now()) // restart the bin's seven-day retention period
 
 	b.uncounted += info.Size()
 	if !b.isUsed || b.uncounted > pruneEveryBytes {
@@ -96,13 +104,15 @@ func (b *Bin) moveIn(file, name string) (to string, err error) {
 	return to, local.Move(file, to)
 }
 
-// listResult ignores errors, because a file without a line only stays longer.
+// listResult adds path to the bin's list of job results. It ignores errors, because an unlisted
+// file is merely kept longer.
 func (b *Bin) listResult(path string) {
 	name, _ := filepath.Rel(b.dir, path)
 	ledger.AppendLines(resultListOf(b.dir), strconv.Quote(name)+"\n", false)
 }
 
-// freePath returns the path for a name, and makes the directories above it. An earlier version may have taken the name.
+// freePath returns an unused path in the bin for name, and creates its parent directories. If an
+// earlier backup has the name, the path is in a new subdirectory.
 func (b *Bin) freePath(name string) (string, error) {
 	if err := os.MkdirAll(b.Dir(), 0o700); err != nil {
 		return "", err
@@ -115,7 +125,8 @@ func (b *Bin) freePath(name string) (string, error) {
 	return to, os.MkdirAll(filepath.Dir(to), 0o777)
 }
 
-// isFree reports whether no saved file or link has a name, or that of a directory above it.
+// isFree reports whether name is unused in the bin, and no saved file or link is in the way of its
+// parent directories.
 func (b *Bin) isFree(name string) bool {
 	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
 		if info, err := os.Lstat(filepath.Join(b.dir, dir)); err == nil && !info.IsDir() {
@@ -127,8 +138,10 @@ func (b *Bin) isFree(name string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// TakeOrRename is Take for a file that must give way, and may lie anywhere. If the bin cannot take it, it gets another name in
-// its own directory, which is returned. So does an open file on another disk, because a copy would not get the later writes.
+// TakeOrRename moves a file out of the way, normally into the bin. The file need not be below the
+// bin's top directory. If the bin can't take it, the file is renamed within its own directory, and
+// the new path is returned. An open file on a different disk from the bin is always renamed,
+// because a copy would miss later writes.
 func (b *Bin) TakeOrRename(file string, isOpen bool) (renamed string, _ error) {
 	if !isOpen || b.sharesDiskWith(filepath.Dir(file)) {
 		if err := b.Take(file, b.nameOf(file), false); err == nil {
@@ -141,9 +154,9 @@ func (b *Bin) TakeOrRename(file string, isOpen bool) (renamed string, _ error) {
 	return renamed, os.Rename(file, renamed)
 }
 
-// nameOf returns the name in the bin for a path.
+// nameOf returns the relative path under which the file at path is stored in the bin.
 func (b *Bin) nameOf(path string) string {
-	path, _ = filepath.Abs(path) // without a current directory, the file cannot be moved either
+	path, _ = filepath.Abs(path) // if this fails, the file can't be moved either
 	if below, err := filepath.Rel(b.top, path); err == nil && filepath.IsLocal(below) {
 		return below
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Stored is a bin on the disk.
+// Stored describes a bin, which is one job's directory of backups, as found on disk.
 type Stored struct {
 	Dir     string
 	LastUse time.Time
@@ -59,7 +59,8 @@ func resultListOf(bin string) string {
 	return filepath.Join(filepath.Dir(bin)+"-results", filepath.Base(bin))
 }
 
-// removeResults deletes the files that jobs have made, and returns their size.
+// removeResults deletes the backups that were themselves results of a job, and returns the number
+// of bytes freed.
 func (s Stored) removeResults() (bytes int64) {
 	list, errList := os.ReadFile(resultListOf(s.Dir))
 	root, err := os.OpenRoot(s.Dir)
@@ -70,13 +71,14 @@ func (s Stored) removeResults() (bytes int64) {
 		return 0
 	}
 
-	// The list goes first, because a file of the user may later get one of its names.
+	// Remove the list first. If it stayed, one of the user's files could later be saved under a
+	// listed name and be taken for a result.
 	if err := os.Remove(resultListOf(s.Dir)); err != nil {
 		return 0
 	}
 
 	for line := range strings.Lines(string(list)) {
-		name, _ := strconv.Unquote(strings.TrimSpace(line)) // an empty or cut line names no file
+		name, _ := strconv.Unquote(strings.TrimSpace(line)) // an empty or truncated line matches no file
 		if info, err := root.Lstat(name); err == nil && root.Remove(name) == nil {
 			bytes += info.Size()
 		}

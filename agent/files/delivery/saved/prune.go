@@ -11,17 +11,18 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 )
 
-// retention is how long a bin stays after its last file.
+// retention is how long a bin is kept after a file was last added to it.
 const retention = 7 * 24 * time.Hour
 
-// pruneEveryBytes is how much a bin takes between two checks of the limits.
+// pruneEveryBytes is how many bytes can be added to a bin before the size limits are checked again.
 const pruneEveryBytes = 100 << 20
 
 // Only tests change these.
 var (
-	// maxBytes bounds all bins of a user.
+	// maxBytes limits the total size of a user's bins.
 	maxBytes int64 = 10 << 30
-	// alwaysAllowedBytes would not help a full disk.
+	// alwaysAllowedBytes is how much the bins may hold even on a full disk, because deleting so
+	// little wouldn't help.
 	alwaysAllowedBytes int64 = 1 << 20
 
 	freeBytes = func(dir string) int64 {
@@ -33,7 +34,8 @@ var (
 	}
 )
 
-// RemoveExpired deletes the bins whose time is over. top is as for projectdir.CacheDir.
+// RemoveExpired deletes the bins that haven't been used for seven days. top is the project
+// directory, which matters only if the user has no cache directory.
 func RemoveExpired(top string) {
 	for _, bin := range binsIn(binsDir(top)) {
 		if time.Since(bin.LastUse) > retention {
@@ -42,15 +44,17 @@ func RemoveExpired(top string) {
 	}
 }
 
-// prune enforces the limits. Results take no more than the disk has free. The user's files go only if it is nearly full of them.
+// prune deletes backups to enforce the limits on age and size. Backups of job results are deleted
+// once the bins are larger than the disk's free space. The user's own files are deleted early only
+// if the bins exceed maxBytes, or nearly fill the disk.
 func (b *Bin) prune() {
-	const nearlyFull = 10 // the saved files take so many times the free space
+	const nearlyFull = 10 // the ratio of backups to free space at which the disk is nearly full
 	RemoveExpired(b.top)
 
 	total := totalBytes(b.all())
 	free := max(freeBytes(b.dir), alwaysAllowedBytes)
 	if total > free {
-		freed := b.deleteResults((total - free + 1) / 2) // what is deleted becomes free
+		freed := b.deleteResults((total - free + 1) / 2) // half the gap, because deleting also adds free space
 		total -= freed
 		free += freed
 	}
@@ -69,7 +73,9 @@ func totalBytes(bins []Stored) (bytes int64) {
 	return bytes
 }
 
-// MakeRoom deletes saved files if an existing directory then has room for some bytes. It returns their size.
+// MakeRoom deletes backups to make the given number of bytes available in dir, which must exist. It
+// does nothing if the bins are on another disk, and deletes the user's own files only if that frees
+// enough. It returns the number of bytes freed.
 func (b *Bin) MakeRoom(dir string, bytes int64) (freed int64) {
 	missing := bytes - freeBytes(dir)
 	if missing <= 0 || !b.sharesDiskWith(dir) {
@@ -78,7 +84,8 @@ func (b *Bin) MakeRoom(dir string, bytes int64) (freed int64) {
 	return b.free(missing)
 }
 
-// MakeMoreRoom is MakeRoom after a write has failed. The disk may then seem to have room, because of a quota.
+// MakeMoreRoom deletes backups after a write has failed for lack of space. Unlike MakeRoom, it does
+// so even if the disk seems to have enough free space, because the cause may be a quota.
 func (b *Bin) MakeMoreRoom(dir string, bytes int64) (freed int64) {
 	if freeBytes(dir) < bytes || !b.sharesDiskWith(dir) {
 		return b.MakeRoom(dir, bytes)
@@ -86,7 +93,9 @@ func (b *Bin) MakeMoreRoom(dir string, bytes int64) (freed int64) {
 	return b.free(bytes)
 }
 
-// free deletes results, and then other bins than b, unless these have too few bytes. Those that would hardly help come last.
+// free tries to free the given number of bytes, and returns how many it freed. It deletes backups
+// of job results first. Then it deletes whole bins other than b, but only if that can reach the
+// goal. Bins that are too small to help much are deleted last.
 func (b *Bin) free(bytes int64) (freed int64) {
 	freed = b.deleteResults(bytes)
 
@@ -119,7 +128,7 @@ func (b *Bin) deleteResults(bytes int64) (freed int64) {
 	return freed
 }
 
-// TakeNotes says once if files of the user were deleted before their time.
+// TakeNotes returns a note if backups of the user's files were deleted early since the last call.
 func (b *Bin) TakeNotes() []note.Note {
 	deleted := b.deletedBins
 	b.deletedBins = tree.NameList{}

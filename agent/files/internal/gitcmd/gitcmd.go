@@ -1,4 +1,5 @@
-// Package gitcmd asks the git of this host about a directory. It never lets git use the network.
+// Package gitcmd runs the locally installed git to ask about a directory. It never lets git use the
+// network.
 package gitcmd
 
 import (
@@ -11,15 +12,17 @@ import (
 	"time"
 )
 
-// repositoryVariables would make git use another repository than that of the directory. Hooks of git have them.
+// repositoryVariables would make git use a different repository from the one in the directory. They
+// are set inside git hooks.
 var repositoryVariables = []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_PREFIX"}
 
 // pathspecVariables change how git reads a path, and make check-ignore fail. Editors set them for their subprocesses.
 var pathspecVariables = []string{"GIT_LITERAL_PATHSPECS", "GIT_GLOB_PATHSPECS", "GIT_NOGLOB_PATHSPECS", "GIT_ICASE_PATHSPECS"}
 
-// Command returns a command for Run.
+// Command returns a git command that runs in dir, for use with Run. It can't use the network, and
+// ignores the environment variables that would redirect git.
 func Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
-	// core.fsmonitor would run a program that the repository names.
+	// Disable core.fsmonitor, which would run a program that the repository chooses.
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
 	cmd.Dir = dir
 	cmd.WaitDelay = time.Second
@@ -28,12 +31,14 @@ func Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
 		return slices.Contains(repositoryVariables, name) || slices.Contains(pathspecVariables, name)
 	})
 
-	// A partial clone would fetch what it lacks. Older versions know only the second variable.
+	// Stop a partial clone from fetching missing objects. Older versions of git know only the
+	// second variable.
 	cmd.Env = append(cmd.Env, "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none")
 	return cmd
 }
 
-// Run runs a command. An error has the first line of git's message.
+// Run runs a command made by Command. If git exits with a status other than 0 or 1, the error
+// contains the first line of its message.
 func Run(ctx context.Context, cmd *exec.Cmd) error {
 	var message strings.Builder
 	cmd.Stderr = &message

@@ -9,12 +9,15 @@ import (
 	"time"
 )
 
-// The paths of -image-exclude do not travel. A later command, such as fetch, finds them in the user's cache directory.
+// The -image-exclude paths aren't sent with the job. They are stored in the user's cache directory
+// instead, where a later command such as fetch can find them.
 
-// maxAge is that of an unused installation in the frozen copy.
+// maxAge is how long a list of excluded paths is kept. It matches how long an unused installation
+// stays in the cached snapshot.
 const maxAge = 30 * 24 * time.Hour
 
-// listOf returns "" for a user without a cache directory.
+// listOf returns the file that lists the excluded paths of the image with the given digest, or ""
+// if the user has no cache directory.
 func listOf(digest string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -23,7 +26,8 @@ func listOf(digest string) string {
 	return filepath.Join(cache, "scagent", "mine-excluded", fmt.Sprintf("%.16x", sha256.Sum256([]byte(digest))))
 }
 
-// NoteExcluded records the absolute paths that the latest job has excluded from an image. An error costs only a needless notice.
+// NoteExcluded records the absolute paths that the latest job excluded from the image with the
+// given digest. It ignores errors, which at worst cause a needless warning.
 func NoteExcluded(digest string, paths []string) {
 	list := listOf(digest)
 	if list == "" {

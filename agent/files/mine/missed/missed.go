@@ -1,8 +1,10 @@
-// Package missed finds out which of the paths that tasks have missed in -image mine exist on this host. It is not part of the
-// stable API.
+// Package missed takes the paths that tasks looked for but didn't find in -image mine, and reports
+// which of them exist on this host. It is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 //
-// A worker has chosen these paths. So this package opens none of them, and its findings are only for the user.
-// Workers get no answer. Caches, history files and the paths of -image-exclude are never suggested, see survey.Judge.
+// The paths come from a worker, so this package never opens them, and its findings are shown only
+// to the user and never sent back. Caches, history files and -image-exclude paths are never
+// suggested (see survey.Judge).
 package missed
 
 import (
@@ -15,14 +17,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// Findings are sorted paths, none of which lies in another.
+// Findings lists the paths that tasks missed and that exist on this host. Each list is sorted.
+// Public and Private omit any path that is inside another one in the same list.
 type Findings struct {
-	Public  []string // they can be advised for -image-in
-	Private []string // others may not read them
-	Listed  []string // directories that the snapshot has only in part; these may lie in each other
+	Public  []string // paths that can be suggested for -image-in
+	Private []string // paths that other users can't read, or that may contain secrets
+	Listed  []string // directories that a task listed, but the snapshot has only in part
 }
 
-// With returns the findings of both.
+// With returns the union of f and other.
 func (f Findings) With(other Findings) Findings {
 	return Findings{
 		Public:  outermost(slices.Concat(f.Public, other.Public)),
@@ -34,7 +37,7 @@ func (f Findings) With(other Findings) Findings {
 // Len returns the number of paths.
 func (f Findings) Len() int { return len(f.Public) + len(f.Private) + len(f.Listed) }
 
-// Find reads the text of tasks.Cause.MissedPaths.
+// Find checks the paths in report, which is the text of tasks.Cause.MissedPaths, against this host.
 func Find(report string) (f Findings) {
 	digest, misses := catalog.DecodeMisses(report)
 	judge := survey.NewJudge(os.Getenv, excludedFrom(digest))
@@ -59,16 +62,17 @@ func Find(report string) (f Findings) {
 	return Findings{}.With(f)
 }
 
-// wantedBy returns the narrowest path that may satisfy a miss.
+// wantedBy returns the narrowest path whose inclusion could satisfy the failed lookup m.
 func wantedBy(m catalog.Miss) string {
 	file := filepath.Join(m.Path, m.Rest)
 	_, err := os.Lstat(file)
 
 	switch {
-	case err == nil && filepath.Base(file) == "__init__.py": // Python lists the directory for the other modules
+	case err == nil && filepath.Base(file) == "__init__.py": // Python needs the package's other modules too
 		return filepath.Dir(file)
 	case err != nil && strings.Contains(m.Path, "/."):
-		// It has the settings of one program. The task has learned that it is missing, and has not asked for other files in it.
+		// A hidden directory holds one program's settings. Once the task saw that it was missing,
+		// it didn't ask for the other files in it.
 		return m.Path
 	}
 	return file

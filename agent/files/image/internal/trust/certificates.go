@@ -13,7 +13,8 @@ import (
 // CertificateDir returns the directory in which a user without root can put the certificates for a registry.
 func (h Host) CertificateDir(registry string) string { return h.certificateDirs(registry)[0] }
 
-// certificateDirs returns at least one directory, those of the user first.
+// certificateDirs returns the directories that may hold certificates for a registry, with the
+// user's own first. There is always at least one.
 func (h Host) certificateDirs(registry string) []string {
 	if runtime.GOOS == "windows" {
 		registry = strings.ReplaceAll(registry, ":", "")
@@ -66,7 +67,7 @@ func (s *Settings) addClient(certificate []byte, keyFile string) error {
 // DropCredentials removes the client certificates.
 func (s *Settings) DropCredentials() { s.clients = nil }
 
-// TLS returns a copy of base, which may be nil, with the settings.
+// TLS returns a copy of base with the settings applied. base may be nil.
 func (s *Settings) TLS(base *tls.Config) *tls.Config {
 	config := &tls.Config{}
 	if base != nil {
@@ -86,7 +87,7 @@ func (s *Settings) TLS(base *tls.Config) *tls.Config {
 	return config
 }
 
-// copyOfRoots copies a pool. nil stands for that of the system.
+// copyOfRoots returns a copy of roots, or of the system's pool if roots is nil.
 func copyOfRoots(roots *x509.CertPool) *x509.CertPool {
 	if roots != nil {
 		return roots.Clone()

@@ -14,10 +14,11 @@ func (h Host) dockerDirs() []string {
 	return []string{below(h.config, "docker"), below(h.home, ".docker"), below(h.system, "docker")}
 }
 
-// isInsecureForDocker reports whether a registry is on loopback, or listed by its name or its network.
+// isInsecureForDocker reports whether Docker treats a registry as insecure: it is on loopback, or
+// insecure-registries lists its name or its network.
 func (h Host) isInsecureForDocker(ctx context.Context, s *Settings, registry string) bool {
 	name := (&url.URL{Host: registry}).Hostname()
-	literal, _ := netip.ParseAddr(name) // invalid for a name
+	literal, _ := netip.ParseAddr(name) // the zero Addr if name isn't an IP address
 	if name == "localhost" || literal.IsLoopback() {
 		return true
 	}
@@ -35,7 +36,7 @@ func (h Host) isInsecureForDocker(ctx context.Context, s *Settings, registry str
 		return false
 	}
 
-	addrs, _ := h.lookup(ctx, "ip", name) // a proxy may know a name that this host does not
+	addrs, _ := h.lookup(ctx, "ip", name) // not fatal: a proxy may resolve a name that this host can't
 	for _, addr := range addrs {
 		if slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(addr.Unmap()) }) {
 			return true

@@ -25,7 +25,8 @@ type registryTable struct {
 	Insecure bool
 }
 
-// redirects reports whether podman asks another registry for the prefix. Insecure then describes that one.
+// redirects reports whether the table sends requests for its prefix to a different registry.
+// Insecure then applies to that other registry.
 func (t registryTable) redirects() bool {
 	if t.Prefix == "" || t.Location == "" {
 		return false
@@ -38,12 +39,14 @@ func registryOf(repository string) string {
 	return registry
 }
 
-// podmanUserDirs includes ~/.config, because podman does not obey XDG_CONFIG_HOME for all its files.
+// podmanUserDirs returns the user's podman configuration directories. It always includes ~/.config,
+// because podman does not obey XDG_CONFIG_HOME for all its files.
 func (h Host) podmanUserDirs() []string {
 	return slices.Compact([]string{below(h.home, ".config/containers"), below(h.config, "containers")})
 }
 
-// podmanFiles returns the main file and its drop-ins. A main file of the user hides all files of the system.
+// podmanFiles returns the paths of registries.conf and its drop-in files. If the user has their own
+// registries.conf, all system-wide files are ignored.
 func (h Host) podmanFiles(s *Settings) []string {
 	system := below(h.system, "containers")
 	main := below(system, "registries.conf")
@@ -81,7 +84,8 @@ func (h Host) podmanTables(s *Settings) (tables []registryTable) {
 	return tables
 }
 
-// isInsecureForPodman obeys the table with the longest prefix of REGISTRY/NAME, and among equals the last.
+// isInsecureForPodman reports whether podman treats a repository, given as REGISTRY/NAME, as
+// insecure. The table with the longest matching prefix decides, and the last one wins a tie.
 func (h Host) isInsecureForPodman(s *Settings, repository string) (insecure bool) {
 	longest := 0
 	for _, table := range h.podmanTables(s) {

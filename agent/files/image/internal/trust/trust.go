@@ -1,7 +1,8 @@
-// Package trust reads how Docker and podman trust a registry on this host: its certificates, and whether it is insecure.
+// Package trust reads Docker's and podman's settings for a registry on this host: its certificates,
+// and whether it is marked insecure.
 //
-// The settings of both tools add up. A file that cannot be used grants nothing and is not an error, because most
-// registries need no settings.
+// The settings of both tools are combined. An unreadable or invalid file is ignored rather than
+// treated as an error, because most registries need no settings.
 package trust
 
 import (
@@ -18,7 +19,7 @@ import (
 	"runtime"
 )
 
-// Host says where the settings are.
+// Host holds the directories in which to look for settings.
 type Host struct {
 	system string // /etc
 	home   string // "" if the user has none
@@ -39,7 +40,8 @@ func ThisHost() Host {
 	return h
 }
 
-// below returns a path in dir. For an unknown dir it returns "", so that the current directory grants no trust.
+// below joins dir and path. If dir is empty, it returns "" rather than a relative path, so that
+// files in the current directory are never trusted.
 func below(dir, path string) string {
 	if dir == "" {
 		return ""
@@ -51,7 +53,7 @@ func below(dir, path string) string {
 type Settings struct {
 	// Insecure allows plain HTTP and any certificate.
 	Insecure bool
-	// Ignored says why files could not be used.
+	// Ignored has an error for each settings file that couldn't be used.
 	Ignored []error
 
 	authorities [][]byte // PEM

@@ -13,13 +13,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// A catalog costs a round trip, and each entry in it about 50 bytes.
+// These sizes balance two costs: fetching a catalog takes a round trip, and each entry in it takes
+// about 50 bytes.
 const (
 	usualCatalogEntries = 1000
 	minCatalogEntries   = 20
 )
 
-// described is a directory or a file, and the number of entries that it adds to its catalog.
+// described is a catalog entry with its weight, which is the number of entries that it adds to its
+// catalog.
 type described struct {
 	catalog.Entry
 	weight int
@@ -46,7 +48,8 @@ func (u *update) describeDir(r *reader, at string, dir *survey.Entry) (described
 		}
 	}
 
-	// The listing travels with each new snapshot, so it has no large directory.
+	// The listing is uploaded with every new snapshot, so large directories in it always get their
+	// own catalogs.
 	limit := usualCatalogEntries
 	if isInListing := len(at) < len(u.part.Path); isInListing {
 		limit = 0
@@ -66,7 +69,8 @@ func (u *update) describeDir(r *reader, at string, dir *survey.Entry) (described
 	return d, nil
 }
 
-// describeFile returns false for a regular file that could not be read.
+// describeFile returns the catalog entry for e. The bool is false for a regular file that could not
+// be read.
 func (u *update) describeFile(at string, e *survey.Entry) (described, bool) {
 	d := described{Entry: catalog.Entry{Name: e.Name, Mode: e.Mode, Modified: e.Modified, Target: e.Target}, weight: 1}
 	if !e.Mode.IsRegular() {
@@ -87,7 +91,9 @@ func (u *update) contentOf(sum listing.Sum, size int64) catalog.Content {
 	return catalog.Content{Sum: sum, Size: size, Pack: p.Pack, At: p.At, Stored: p.Stored}
 }
 
-// nestLargest gives the largest directories catalogs of their own, until the others have at most limit entries.
+// nestLargest moves the largest directories among children into separate catalogs, until at most
+// limit entries remain in this one. Directories with fewer than minCatalogEntries entries stay
+// inline.
 func (u *update) nestLargest(r *reader, children []*described, limit int) error {
 	weight := 0
 	for _, child := range children {
@@ -114,7 +120,8 @@ func (u *update) nestLargest(r *reader, children []*described, limit int) error 
 	return nil
 }
 
-// digest hashes what a program can tell of the part. Times and the caches of Python change without an upgrade, and do not count.
+// digest returns a hash of the part's names, modes, link targets and contents. It ignores times and
+// Python's bytecode caches, because they change even when no software does.
 func (u *update) digest() string {
 	h := sha256.New()
 	buffered := bufio.NewWriter(h)

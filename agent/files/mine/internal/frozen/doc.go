@@ -1,22 +1,30 @@
-// Package frozen keeps the frozen copy of a user's programs, and brings it up to date.
+// Package frozen maintains a compressed copy of a user's programs for -image mine. Bringing that
+// copy up to date is called freezing.
 //
-// Each part of a survey has a directory, so a user who changes between environments freezes each of them once.
+// A survey divides the programs into parts, such as /usr or one conda environment. Each part has
+// its own directory in the store, so a user who switches between environments freezes each of them
+// only once. File contents are stored in packs, and directory listings, called catalogs, are stored
+// alongside them. A file's stamp is the metadata that reveals a change, such as its size and times.
 //
-//	DIR/lock       locked by the command that uses the store
-//	DIR/KEY/state  JSON: the part as the listing has it, and a fingerprint of its stamps; its time is that of the last use
-//	DIR/KEY/index  gob: the stamp and the content of each file, and the places of the catalogs
+//	DIR/lock       locked by the command that is using the store
+//	DIR/KEY/state  JSON: the part's entry in the listing, and a fingerprint of its stamps;
+//	               the file's modification time is the time of last use
+//	DIR/KEY/index  gob: the stamp and content hash of each file, and where contents and catalogs are stored
 //	DIR/KEY/HASH   a pack
 //
-// A part whose fingerprint is unchanged needs only its state. Otherwise the files with new stamps are read, and their new contents
-// go to new packs. A pack never changes. Its contents move to a new one in three cases:
+// If a part's fingerprint is unchanged, only its state is read. Otherwise the files with new stamps
+// are read, and any new contents are written to new packs. A pack never changes, but it is
+// replaced, and the contents that are still needed are moved, in three cases:
 //
-//   - It has a file that has left the snapshot. Whole packs go to keepers, and such a file may be private. The removed programs and
-//     libraries of the system are not, so they count as earlier versions.
-//   - A quarter of it is earlier versions of files.
+//   - It contains a file that is no longer in the snapshot. Such a file may be private, and keepers
+//     receive whole packs. Removed system programs and libraries aren't private, so they are
+//     treated as old versions instead.
+//   - More than a quarter of it consists of old versions of files.
 //   - It is one of too many small packs.
 //
-// An interrupted update stores its packs and the index, but not the state. The next one reads only the remaining files.
+// An interrupted update stores its packs and the index, but not the state. The next update then
+// reads only the remaining files.
 //
-// Packs are synced before the index and the state name them. A directory with a missing or unreadable file is frozen again, so
-// the format can change without a migration.
+// Packs are synced before the index and the state refer to them. If a file in a part's directory is
+// missing or unreadable, the part is frozen again, so the format can change without a migration.
 package frozen

@@ -18,23 +18,26 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// partsAtOnce keeps the processors busy while a part waits for its last large file, or for the disk.
+// partsAtOnce is how many parts are updated concurrently. That keeps the CPUs busy while one part
+// waits for its last large file, or for the disk.
 const partsAtOnce = 4
 
-// LargestCount is how many directories a message names.
+// LargestCount is how many of the largest directories are listed in a message about the snapshot's
+// size.
 const LargestCount = 4
 
-// Snapshot is a frozen survey.
+// Snapshot describes the stored copy of the files that a survey found.
 type Snapshot struct {
 	Listing catalog.Listing
-	Digest  string            // of the files and the variables; times and the caches of Python do not count
+	Digest  string            // covers files and variables, but not times or Python's caches
 	Files   map[string]string // the path of each pack, by its hash
 
-	// Changed has the paths that have changed during the freeze. If there are none, the snapshot is of one moment.
+	// Changed lists the paths that changed while they were being frozen. If it is empty, the
+	// snapshot is consistent.
 	Changed []string
 }
 
-// Meter learns of the progress. Calls of Done come from several goroutines.
+// Meter receives progress reports from Freeze. Done may be called from several goroutines.
 type Meter interface {
 	// Begin announces the bytes that have to be read.
 	Begin(bytes int64)
@@ -51,7 +54,7 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 	for i, part := range found.Parts {
 		dir := partDirOf(s.dir, part.Path)
 		if states[i] = dir.currentState(fingerprints[i]); states[i] != nil {
-			os.Chtimes(dir.file("state"), time.Time{}, time.Now()) // after an error, the part is frozen again in a month
+			os.Chtimes(dir.file("state"), time.Time{}, time.Now()) // if this fails, the part expires and is frozen again
 			continue
 		}
 
@@ -90,7 +93,8 @@ func (s *Store) Freeze(ctx context.Context, found *survey.Survey, m Meter) (*Sna
 	return snap, nil
 }
 
-// changedDuring looks only at the updated parts. The store had the others already, just as the scan has found them.
+// changedDuring returns the paths that changed while the updates ran. It skips the other parts,
+// because their stored copies already matched the scan.
 func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*update) ([]string, error) {
 	var parts []*survey.Part
 	var missed []string
@@ -98,7 +102,7 @@ func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*u
 		parts = append(parts, u.part)
 		missed = append(missed, slices.DeleteFunc(u.missed, isPythonCache)...)
 	}
-	clear(updates) // their indexes take memory
+	clear(updates) // free the memory of their indexes
 
 	changed, err := found.Changed(ctx, parts)
 	if err != nil {
@@ -110,13 +114,14 @@ func changedDuring(ctx context.Context, found *survey.Survey, updates map[int]*u
 	return slices.Compact(changed), nil
 }
 
-// HasFilesOf reports whether an earlier snapshot had data in a part.
+// HasFilesOf reports whether the store already holds data for part from an earlier snapshot.
 func (s *Store) HasFilesOf(part *survey.Part) bool {
 	st := partDirOf(s.dir, part.Path).readState()
 	return st != nil && st.Part.Bytes > 0
 }
 
-// Find returns the snapshot of a survey if the store in a directory has all of it, and otherwise nil. It changes nothing.
+// Find returns the snapshot for a survey if the store in dir is already up to date, and nil
+// otherwise. It changes nothing.
 func Find(dir string, found *survey.Survey) *Snapshot {
 	var states []*state
 	for i, fingerprint := range fingerprintsOf(found) {
@@ -129,7 +134,8 @@ func Find(dir string, found *survey.Survey) *Snapshot {
 	return snapshotOf(dir, found, states)
 }
 
-// currentState returns the state of the part if it has a fingerprint, and otherwise nil.
+// currentState returns the part's stored state if it matches fingerprint, and nil otherwise. An
+// empty fingerprint never matches.
 func (d partDir) currentState(fingerprint string) *state {
 	if st := d.readState(); st != nil && st.Fingerprint == fingerprint && fingerprint != "" {
 		return st
@@ -166,7 +172,8 @@ func fingerprintsOf(found *survey.Survey) []string {
 	return fingerprints
 }
 
-// fingerprintOf hashes all names and stamps of a part. It returns "" if a stamp is too new.
+// fingerprintOf hashes the names and stamps of all files in a part. It returns "" if a file changed
+// too recently for its stamp to be trusted.
 func fingerprintOf(part *survey.Part, scanned time.Time) string {
 	h := sha256.New()
 	isSettled := true
@@ -189,8 +196,9 @@ func fingerprintOf(part *survey.Part, scanned time.Time) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// isTooNew reports whether a file may change and keep its stamp. Programs are too large to read for each job. So the times of any
-// file system count, with a margin for the clock of a server, and so do times in the future.
+// isTooNew reports whether a file changed so recently that it could change again without getting a
+// new stamp. Programs are too large to reread for every job, so times are trusted on every file
+// system, with a margin for a file server's clock. Times in the future are trusted too.
 func isTooNew(e *survey.Entry, scanned time.Time) bool {
 	isInFuture := e.LastChange().Sub(scanned) >= changes.CoarseTick
 	return e.Mode.IsRegular() && !isInFuture && !changes.IsSettled(e.LastChange(), scanned.Add(-changes.CoarseTick))

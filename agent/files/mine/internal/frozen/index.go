@@ -20,17 +20,17 @@ import (
 // maxSmallPacks is how many packs below a quarter of the usual size a part may have.
 const maxSmallPacks = 4
 
-// index says what the packs of a part have.
+// index records the files of a part, and where their contents are stored in its packs.
 type index struct {
 	Version  int
 	Files    map[string]frozenFile // by path
-	Contents map[listing.Sum]place // of files and catalogs, also earlier ones
+	Contents map[listing.Sum]place // for files and catalogs, including old versions
 	Packs    map[int]catalog.Pack
-	LastPack int // no number is used twice
+	LastPack int // the highest pack number so far; numbers aren't reused
 }
 
 type frozenFile struct {
-	Stamp changes.Stamp // with at most a mode: the file must be read again
+	Stamp changes.Stamp // if only Mode is set, the file must be read again
 	Sum   listing.Sum
 	Size  int64
 }
@@ -42,7 +42,8 @@ type place struct {
 	IsCatalog  bool
 }
 
-// readIndex returns the index of a part without the packs that are gone, or an empty one.
+// readIndex reads the part's index, and drops the packs that no longer exist. It returns an empty
+// index if there is no usable one.
 func (d partDir) readIndex() *index {
 	x := newIndex()
 
@@ -88,7 +89,7 @@ func (x *index) hasContentOf(f frozenFile) bool {
 	return isStored || f.Size == 0
 }
 
-// sumsOf returns the contents of some files.
+// sumsOf returns the set of the files' content hashes.
 func sumsOf(files map[string]frozenFile) map[listing.Sum]bool {
 	sums := make(map[listing.Sum]bool, len(files))
 	for _, f := range files {
@@ -97,7 +98,8 @@ func sumsOf(files map[string]frozenFile) map[listing.Sum]bool {
 	return sums
 }
 
-// packsWithPrivateFiles returns the packs with a file that has left the part, and that others must not receive.
+// packsWithPrivateFiles returns the packs that contain a file which is no longer in the part and
+// may be private, so that other hosts must not receive it.
 func (x *index) packsWithPrivateFiles(files map[string]frozenFile, needed map[listing.Sum]bool, found *survey.Survey) map[int]bool {
 	packs := map[int]bool{}
 	isAnyWithheld := false
@@ -117,7 +119,8 @@ func (x *index) packsWithPrivateFiles(files map[string]frozenFile, needed map[li
 		}
 	}
 
-	// Any content without a file may be a version of an excluded or private one, or a catalog with its hash.
+	// If a file still exists but is now left out, any unneeded content could be an old version of
+	// it, or a catalog that contains its hash.
 	if isAnyWithheld {
 		for sum, p := range x.Contents {
 			if !needed[sum] {
@@ -128,7 +131,8 @@ func (x *index) packsWithPrivateFiles(files map[string]frozenFile, needed map[li
 	return packs
 }
 
-// isRemoved reports whether a path no longer has a regular file. Upgrades also replace files with links.
+// isRemoved reports whether there is no longer a regular file at path. A link counts as removed,
+// because upgrades often replace files with links.
 func isRemoved(path string) bool {
 	info, err := os.Lstat(path)
 	if err != nil {
@@ -137,7 +141,8 @@ func isRemoved(path string) bool {
 	return !info.Mode().IsRegular()
 }
 
-// packsToRetire returns the packs whose needed contents move to new ones, now that the part has other files.
+// packsToRetire returns the packs to replace, now that the part consists of the given files. The
+// package comment lists the reasons.
 func (x *index) packsToRetire(files map[string]frozenFile, found *survey.Survey, packBytes int64) map[int]bool {
 	needed := sumsOf(files)
 	retired := x.packsWithPrivateFiles(files, needed, found)
@@ -166,7 +171,8 @@ func (x *index) packsToRetire(files map[string]frozenFile, found *survey.Survey,
 	return retired
 }
 
-// withoutLargest spares the pack that has most of a small part.
+// withoutLargest returns the pack numbers except for the largest pack, which may hold most of a
+// small part and isn't worth rewriting.
 func withoutLargest(numbers []int, packs map[int]catalog.Pack) (others []int) {
 	largest := numbers[0]
 	for _, number := range numbers[1:] {

@@ -18,21 +18,24 @@ import (
 )
 
 const (
-	// Each task names all packs, so there must be few. Packs of very large systems grow.
+	// Every task lists all the packs, so there must be few of them. A very large system gets larger
+	// packs rather than more.
 	usualPackBytes = 128 << 20
 	maxFullPacks   = 200
 
-	// bestRatio is a compression that programs do not reach.
+	// bestRatio is an optimistic compression ratio, which real programs don't reach.
 	bestRatio = 5
-	// spareBytes stay free on the disk, or a 20th of a small one.
+	// spareBytes is how much space to leave free on the disk. On a small disk, 5% is left free
+	// instead.
 	spareBytes = 256 << 20
-	// roomCheckBytes is how much is written between two looks at the disk.
+	// roomCheckBytes is how much is written between checks of the free space.
 	roomCheckBytes = 16 << 20
 )
 
 func packBytesFor(found *survey.Survey) int64 { return max(usualPackBytes, found.Bytes()/maxFullPacks) }
 
-// checkRoom fails before anything is read if the new files cannot fit.
+// checkRoom returns ENOSPC if the new files can't fit even at bestRatio, so that a freeze fails
+// before it reads anything.
 func checkRoom(dir string, updates map[int]*update) error {
 	var newBytes int64
 	for _, u := range updates {
@@ -63,10 +66,10 @@ type packWriter struct {
 
 	mu    sync.Mutex
 	index *index
-	open  *openPack // nil: none
+	open  *openPack // the pack being filled, or nil
 }
 
-// openPack is a pack that has no hash yet.
+// openPack is a pack that is still being written, and so has no hash yet.
 type openPack struct {
 	number   int
 	file     *os.File
@@ -82,7 +85,8 @@ func (w *packWriter) has(sum listing.Sum) bool {
 	return isStored
 }
 
-// add appends the frame of a content, unless that is stored.
+// add appends a compressed content (a frame) to the open pack, unless a content with that sum is
+// already stored.
 func (w *packWriter) add(sum listing.Sum, frame io.Reader, isCatalog bool) error {
 	full, err := w.write(sum, frame, isCatalog)
 	if err != nil || full == nil {
@@ -91,7 +95,8 @@ func (w *packWriter) add(sum listing.Sum, frame io.Reader, isCatalog bool) error
 	return w.seal(full)
 }
 
-// write returns the pack if the frame has filled it.
+// write appends a frame to the open pack. If that fills the pack, it returns it for the caller to
+// seal.
 func (w *packWriter) write(sum listing.Sum, frame io.Reader, isCatalog bool) (full *openPack, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,7 +145,8 @@ func (w *packWriter) openLocked() error {
 	return nil
 }
 
-// seal names a pack by its hash. It hashes without the lock, so the other readers fill the next pack meanwhile.
+// seal finishes a pack, renames it to its hash and adds it to the index. It hashes without holding
+// the lock, so that other readers can fill the next pack meanwhile.
 func (w *packWriter) seal(p *openPack) error {
 	defer p.file.Close()
 
@@ -164,7 +170,7 @@ func (w *packWriter) seal(p *openPack) error {
 	return nil
 }
 
-// finish closes the last pack, and has the disk store all. All calls of add must have returned.
+// finish seals the last pack, and syncs all packs to disk. All calls to add must have returned.
 func (w *packWriter) finish() error {
 	if last := w.open; last != nil {
 		w.open = nil

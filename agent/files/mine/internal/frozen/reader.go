@@ -17,21 +17,23 @@ import (
 const (
 	// maxBufferedBytes is the size of the largest file that is compressed in memory.
 	maxBufferedBytes = 8 << 20
-	// allBufferedBytes bounds the sum of such files, on a host with many processors.
+	// allBufferedBytes limits the total size of the files being compressed in memory, for hosts
+	// with many CPUs.
 	allBufferedBytes = 128 << 20
 )
 
-// reader adds files to the packs. The hash is always that of the stored bytes, even if a file changes meanwhile. It belongs to
-// one goroutine at a time.
+// reader compresses files into packs. It hashes the bytes that it actually stores, so the hash is
+// right even if a file changes meanwhile. Only one goroutine may use it at a time.
 type reader struct {
 	packs *packWriter
 	meter Meter
 
-	bufferedBytes int64 // a larger file is compressed into a temporary one
+	bufferedBytes int64 // larger files are compressed into a temporary file
 	data, frame   bytes.Buffer
 }
 
-// newReaders returns the idle readers, which all parts share. Each processor has two, because they also wait for the disk.
+// newReaders returns a pool of idle readers, which all parts share. There are two per CPU, because
+// readers also wait for the disk.
 func newReaders(m Meter) chan *reader {
 	count := 2 * runtime.GOMAXPROCS(0)
 
@@ -42,7 +44,8 @@ func newReaders(m Meter) chan *reader {
 	return idle
 }
 
-// openRegular opens a file that a scan has found. An entry of another kind counts as gone.
+// openRegular opens a regular file that a scan has found. If something else has replaced it, the
+// error is fs.ErrNotExist.
 func openRegular(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -20,19 +20,20 @@ import (
 const version = 1
 
 const (
-	// keepTime is how long a part outlasts its last use.
+	// keepTime is how long a part is kept after its last use.
 	keepTime = 30 * 24 * time.Hour
 	// lockPause is the time between two tries to lock the store.
 	lockPause = 50 * time.Millisecond
 )
 
-// Store is a locked store.
+// Store is the directory of frozen parts, locked for use by this command.
 type Store struct {
 	dir  string
 	lock *os.File
 }
 
-// Open locks the store in a directory, which it makes if necessary. If another command has the lock, it calls waiting, unless that is nil.
+// Open locks the store in dir, creating the directory if necessary. If another command holds the
+// lock, Open calls waiting, unless it is nil, and blocks until the lock is free or ctx ends.
 func Open(ctx context.Context, dir string, waiting func()) (*Store, error) {
 	s, err := TryOpen(dir)
 	if errors.Is(err, filelock.ErrLocked) && waiting != nil {
@@ -48,7 +49,7 @@ func Open(ctx context.Context, dir string, waiting func()) (*Store, error) {
 	return s, err
 }
 
-// TryOpen is Open that returns filelock.ErrLocked instead of waiting.
+// TryOpen is like Open, but returns filelock.ErrLocked instead of waiting.
 func TryOpen(dir string) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -71,8 +72,8 @@ func (s *Store) Close() { filelock.Release(s.lock) }
 // state describes the frozen copy of a part.
 type state struct {
 	Version     int          `json:"version"`
-	Fingerprint string       `json:"fingerprint"` // empty: the stamps were too new to rely on
-	Digest      string       `json:"digest"`      // see digestOf
+	Fingerprint string       `json:"fingerprint"` // empty if the stamps were too new to rely on
+	Digest      string       `json:"digest"`      // the result of update.digest
 	Part        catalog.Part `json:"part"`
 }
 
@@ -86,10 +87,11 @@ func partDirOf(store, path string) partDir {
 
 func (d partDir) file(name string) string { return filepath.Join(string(d), name) }
 
-// readState returns nil unless the state is readable and has its packs.
+// readState returns the part's state, or nil if it is unreadable, has another version, or refers to
+// a missing pack.
 func (d partDir) readState() *state {
 	var st state
-	b, _ := os.ReadFile(d.file("state")) // an error: it is no JSON
+	b, _ := os.ReadFile(d.file("state")) // after an error, Unmarshal fails
 	if err := json.Unmarshal(b, &st); err != nil || st.Version != version {
 		return nil
 	}
@@ -119,7 +121,8 @@ func (d partDir) write(name string, b []byte) error {
 	return fsutil.WriteAtomically(d.file(name), b, fsutil.WriteOptions{})
 }
 
-// removeOthers removes all files but the state, the index and some packs. After an error, the next change tries again.
+// removeOthers removes every file except the state, the index and the given packs. It ignores
+// errors, because the next update tries again.
 func (d partDir) removeOthers(packs map[int]catalog.Pack) {
 	needed := map[string]bool{"state": true, "index": true}
 	for _, pack := range packs {
@@ -134,17 +137,17 @@ func (d partDir) removeOthers(packs map[int]catalog.Pack) {
 	}
 }
 
-// Kept describes the directory of a part.
+// Kept describes the stored copy of one part.
 type Kept struct {
 	Dir     string
-	Path    string // that it has frozen; empty if the copy is incomplete
+	Path    string // the directory that was copied; empty if the copy is incomplete
 	Bytes   int64
 	LastUse time.Time
 }
 
-// List returns the parts in the store in a directory. It needs no lock.
+// List returns the parts that are stored in dir. It needs no lock.
 func List(dir string) (parts []Kept) {
-	entries, _ := os.ReadDir(dir) // an error: there is no store
+	entries, _ := os.ReadDir(dir) // an error means that there is no store
 	for _, e := range entries {
 		if e.IsDir() {
 			parts = append(parts, partDir(filepath.Join(dir, e.Name())).describe())
@@ -159,7 +162,7 @@ func (d partDir) describe() Kept {
 		k.Path = st.Part.Path
 	}
 
-	files, _ := os.ReadDir(string(d)) // an error: it counts as empty
+	files, _ := os.ReadDir(string(d)) // an unreadable directory is treated as empty
 	for _, f := range files {
 		if info, err := f.Info(); err == nil {
 			k.Bytes += info.Size()
@@ -171,7 +174,7 @@ func (d partDir) describe() Kept {
 	return k
 }
 
-// removeUnused removes the parts that no snapshot has had for keepTime.
+// removeUnused removes the parts that no snapshot has used for keepTime.
 func (s *Store) removeUnused() {
 	for _, k := range List(s.dir) {
 		if time.Since(k.LastUse) > keepTime {

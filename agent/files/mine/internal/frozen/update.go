@@ -27,23 +27,23 @@ type update struct {
 	dir   partDir
 	found *survey.Survey
 	part  *survey.Part
-	index *index // has the earlier files until the end
+	index *index // its Files describe the previous version until commit
 	packs *packWriter
 
 	unread []unreadFile
 
 	mu     sync.Mutex            // guards the fields below while files are read
 	files  map[string]frozenFile // by path
-	missed []string              // files that have gone since the scan
+	missed []string              // files that disappeared after the scan
 }
 
-// unreadFile is a file with a new stamp.
+// unreadFile is a file that must be read, because it is new or its stamp has changed.
 type unreadFile struct {
 	path  string
 	size  int64
-	stamp changes.Stamp // only the mode if it is too new
+	stamp changes.Stamp // only Mode is set if the stamp is too new to trust
 
-	mayBeStored bool // an earlier version had its size; a new hard link changes only the stamp
+	mayBeStored bool // the size is unchanged, so maybe only the stamp is, as after a new hard link
 }
 
 func planUpdate(dir partDir, found *survey.Survey, part *survey.Part) *update {
@@ -78,7 +78,8 @@ func (u *update) unreadBytes() (bytes int64) {
 	return bytes
 }
 
-// run returns the new state, which it has stored. After an error the directory has the earlier one.
+// run performs the update, and stores and returns the part's new state. After an error, the
+// previous state remains.
 func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, idle chan *reader) (_ *state, err error) {
 	if err := os.MkdirAll(string(u.dir), 0o700); err != nil {
 		return nil, err
@@ -115,7 +116,7 @@ func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, i
 		return nil, err
 	}
 
-	if len(u.missed) > 0 { // they may return with the same stamps
+	if len(u.missed) > 0 { // they could reappear with the same stamps
 		fingerprint = ""
 	}
 
@@ -124,7 +125,8 @@ func (u *update) run(ctx context.Context, fingerprint string, packBytes int64, i
 	return st, u.commit(st)
 }
 
-// saveProgress stores the files that have been read. The index keeps the earlier files too, so the next update finds those that have left.
+// saveProgress records the files read so far, so that an interrupted update can resume. The index
+// keeps the previous files too, so that the next update can tell which ones are gone.
 func (u *update) saveProgress() error {
 	if err := u.packs.finish(); err != nil {
 		return err
@@ -204,7 +206,8 @@ func (u *update) read(ctx context.Context, r *reader, f *unreadFile) error {
 	return nil
 }
 
-// retire moves the needed contents out of the packs that must go.
+// retire replaces the packs that packsToRetire selects, by moving the contents that are still
+// needed to new packs.
 func (u *update) retire(ctx context.Context, packBytes int64) error {
 	needed := sumsOf(u.files)
 

@@ -8,7 +8,8 @@ import (
 // PythonCache is the directory in which Python keeps the modules that it has compiled.
 const PythonCache = "__pycache__"
 
-// Changed returns the paths in some parts that have changed, appeared or gone since the scan. The caches of Python do not count.
+// Changed scans the given parts again, and returns the paths that have changed, appeared or
+// disappeared since the first scan. It ignores Python's bytecode caches.
 func (s *Survey) Changed(ctx context.Context, parts []*Part) (paths []string, _ error) {
 	for _, part := range parts {
 		if part.Path == "/" {
@@ -59,7 +60,8 @@ func differences(path string, before, after *Entry) (paths []string) {
 	return paths
 }
 
-// isUnchanged ignores the entries of a directory. now may be nil.
+// isUnchanged reports whether now, which may be nil, is the same as e. It doesn't compare the
+// contents of a directory.
 func (e *Entry) isUnchanged(now *Entry) bool {
 	if now == nil || e.Mode != now.Mode || e.Target != now.Target {
 		return false

@@ -9,52 +9,55 @@ import (
 	"strings"
 )
 
-// SystemDirs have the programs of a Linux system, and what these read.
+// SystemDirs are the directories that hold a Linux system's programs and the data that they read.
 var SystemDirs = []string{
 	"/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32", "/usr", "/etc", "/opt", "/nix/store", "/gnu/store",
 	"/var/cache/fontconfig", "/var/lib/ghostscript", "/var/lib/texmf",
 }
 
-// Wish says whose programs are wanted. Its paths are absolute.
+// Wish describes which programs and files the snapshot should contain. Its paths are absolute.
 type Wish struct {
-	Env      map[string]string // of the user
+	Env      map[string]string // the user's environment
 	System   []string          // usually SystemDirs
-	Programs []string          // that a task names by their paths
+	Programs []string          // the programs that a task runs by path
 
 	Include, Exclude []string
-	Project          string   // travels by itself; may be empty
-	WorkDir          string   // of the user
-	Private          []string // further files that must stay
+	Project          string   // the project, which is uploaded separately; may be empty
+	WorkDir          string   // the user's current directory
+	Private          []string // additional files that must not be uploaded
 }
 
-// reach says which files below a directory are taken. A higher one replaces a lower one.
+// reach says how much of a directory the snapshot includes. If several values apply, the highest
+// wins.
 type reach int
 
 const (
-	sharedLibraries reach = iota + 1 // those in the directory itself
-	programFiles                     // the files in the directory itself that are programs, or that every user may read
-	publicFiles                      // those that every user may read
-	allFiles                         // but see withhold
+	sharedLibraries reach = iota + 1 // shared libraries directly in the directory
+	programFiles                     // files directly in the directory that are programs or world-readable
+	publicFiles                      // world-readable files, at any depth
+	allFiles                         // everything, except the private files that withhold removes
 )
 
-// choice has the paths that a snapshot takes. None has a symbolic link before its last element.
+// choice holds the paths that a snapshot includes. A root is a directory to scan, and a single is
+// one entry that is included by itself. No path has a symbolic link before its last element.
 type choice struct {
 	*Wish
 	home, project, workDir string
-	system                 []string // those of Wish.System that exist
+	system                 []string // the entries of Wish.System that exist
 
 	roots   map[string]reach
-	singles map[string]bool // files and symbolic links, and directories without their entries
-	skipped map[string]bool // by the roots above them; a root below one counts
-	asked   map[string]bool // Wish.Include
+	singles map[string]bool // files, symbolic links, and directories without their contents
+	skipped map[string]bool // paths that scans skip; a root below one is still scanned
+	asked   map[string]bool // the real paths of Wish.Include
 
-	examined  map[string]bool // directories of programs
+	examined  map[string]bool // directories that examinePrograms has visited
 	libraries map[string]bool // installations in which interpreters look for modules
-	managed   map[string]bool // installations that have other ones, such as ~/.pyenv
+	managed   map[string]bool // installations that contain other installations, such as ~/.pyenv
 }
 
-// addEmptyDirs lists the directories in which a worker makes the project and the links to its caches. If the worker made these
-// directories too, no lookup in them would reach the snapshot, and nobody would learn what a task has missed.
+// addEmptyDirs includes, without their contents, the directories in which a worker creates the
+// project and the links to its caches. If the worker had to create these directories too, lookups
+// in them would never reach the snapshot, so files that a task misses there couldn't be reported.
 func (c *choice) addEmptyDirs() {
 	dirs := []string{filepath.Dir(c.project)}
 	for _, name := range []string{".config", ".local/share", ".local/lib"} {
@@ -121,7 +124,7 @@ func (c *choice) addRoot(dir string, r reach) {
 
 // isTooWide reports whether a directory is or contains the home directory or ~/.local.
 func (c *choice) isTooWide(dir string) bool {
-	if slices.Contains(c.System, dir) { // a scan skips a home in it
+	if slices.Contains(c.System, dir) { // a scan skips the home directory if it is inside
 		return false
 	}
 	return dir == "/" || c.home != "" && isWithin(filepath.Join(c.home, ".local"), dir)
@@ -150,7 +153,8 @@ func (c *choice) include(path string) error {
 	return nil
 }
 
-// exclude leaves out a path, apart from the paths of Wish.Include in it. A link stands for its target too.
+// exclude leaves out a path and everything below it, except for the paths in Wish.Include. If path
+// is a link, its target is excluded too.
 func (c *choice) exclude(path string) {
 	asNamed := filepath.Join(realPath(filepath.Dir(path)), filepath.Base(path))
 
@@ -166,7 +170,8 @@ func (c *choice) exclude(path string) {
 	}
 }
 
-// reachAbove returns the reach with which the scan of a root above a path arrives there, or 0.
+// reachAbove returns the reach with which path is covered by the scan of a root above it, or 0 if
+// no scan covers it.
 func (c *choice) reachAbove(path string) reach {
 	for at := path; at != "/" && !c.skipped[at]; at = filepath.Dir(at) {
 		r := c.roots[filepath.Dir(at)]
@@ -174,7 +179,7 @@ func (c *choice) reachAbove(path string) reach {
 			return r
 		}
 
-		// A lower reach takes only files in the root itself.
+		// The lower reaches include only files directly in the root.
 		takesName := r == programFiles || r == sharedLibraries && isSharedLibrary(path)
 		if !takesName || at != path {
 			continue
@@ -186,7 +191,7 @@ func (c *choice) reachAbove(path string) reach {
 	return 0
 }
 
-// outerRoots returns the roots that no scan of another one reaches.
+// outerRoots returns the roots that aren't covered by the scan of another root.
 func (c *choice) outerRoots() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.roots)), func(dir string) bool { return c.reachAbove(dir) != 0 })
 }
@@ -194,7 +199,8 @@ func (c *choice) outerRoots() []string {
 // maxLinks is how many symbolic links a path may have, as in Linux.
 const maxLinks = 40
 
-// trace returns an existing path without symbolic links, or "". It takes the links on the way.
+// trace resolves the symbolic links in path, and adds each link that it passes through to the
+// snapshot. It returns "" if the path is relative, doesn't exist, or leads to /proc, /sys or /dev.
 func (c *choice) trace(path string) string {
 	if !filepath.IsAbs(path) {
 		return ""
@@ -233,7 +239,7 @@ func (c *choice) trace(path string) string {
 	return at
 }
 
-// isVolatile reports whether the sandbox of a worker supplies a path.
+// isVolatile reports whether path is in /proc, /sys or /dev, which the worker's sandbox provides.
 func isVolatile(path string) bool {
 	return isWithin(path, "/proc") || isWithin(path, "/sys") || isWithin(path, "/dev")
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// userLibraries are patterns below the home directory in which interpreters look by themselves.
+// userLibraries are glob patterns, relative to the home directory, for the directories that
+// interpreters search by default.
 var userLibraries = []string{
 	".local/lib/python*", "R/*-library", "perl5/lib", "perl5/bin", ".gem/ruby", ".local/share/gem", ".node_modules",
 }
@@ -19,18 +20,20 @@ var userLibraries = []string{
 // sharedLibraryDirs are patterns below the home directory for the libraries of programs that were built with --prefix=$HOME/.local.
 var sharedLibraryDirs = []string{".local/lib", ".local/lib64", ".local/lib/*-linux-*"}
 
-// libraryVariables name directories with packages, or whole installations.
+// libraryVariables are environment variables that point to package directories or whole
+// installations.
 var libraryVariables = []string{
 	"R_HOME", "R_LIBS", "R_LIBS_USER", "R_LIBS_SITE", "PERL5LIB", "GEM_HOME", "GEM_PATH", "NODE_PATH", "JAVA_HOME", "GOROOT",
 }
 
-// libraryDirs lie beside the programs of an installation.
+// libraryDirs are the directories that an installation has next to its directory of programs.
 var libraryDirs = []string{"lib", "lib64", "libexec"}
 
-// manager is a program that starts others, which it keeps in a directory of its own.
+// manager describes a program such as rustup, which runs other programs that it keeps in its own
+// directory.
 type manager struct {
-	variable string // names that directory
-	inHome   string // its default
+	variable string // the environment variable that sets that directory
+	inHome   string // the default directory, relative to the home directory
 }
 
 var managers = map[string]manager{
@@ -39,16 +42,18 @@ var managers = map[string]manager{
 	"volta":  {"VOLTA_HOME", ".volta"},
 }
 
-// unneeded has patterns for the directories of an installation that its programs do not need, by an entry that marks its kind.
-// The environments of conda are installations of their own. The manuals of Rust have 50,000 files, and each job would scan them.
+// unneeded lists the directories of an installation that its programs don't need. Each key is an
+// entry that identifies the kind of installation, and its values are glob patterns. Conda's
+// environments are skipped because they are separate installations, and Rust's manuals because
+// every job would have to scan their 50,000 files.
 var unneeded = map[string][]string{
 	"conda-meta": {"pkgs", "envs", "conda-bld"},
 	"toolchains": {"downloads", "tmp", "toolchains/*/share/doc"},
 	"shims":      {"cache", "downloads", "sources"},
 }
 
-// projectEnvironments are found by the tools that run in a project, without PATH. If the project excludes one, tasks still see
-// it in the snapshot, but their changes to it are not downloaded.
+// projectEnvironments are directories in a project that tools find without PATH. If the project
+// excludes one, tasks still see it in the snapshot, but their changes to it are not downloaded.
 var projectEnvironments = []string{".venv", "venv", "node_modules"}
 
 var (
@@ -57,7 +62,7 @@ var (
 	windowsDrive = text.MustCompile(`^/mnt/[a-z]/`) // WSL adds these to PATH
 )
 
-// addInstallations takes the programs that the user can start, and what these need.
+// addInstallations includes the programs that the user can run, and the files that they need.
 func (c *choice) addInstallations() {
 	for _, dir := range filepath.SplitList(c.Env["PATH"]) {
 		if !windowsDrive.MatchString(dir) {
@@ -95,14 +100,15 @@ func (c *choice) addLibraries() {
 	}
 
 	c.addSearchPath("LD_LIBRARY_PATH", programFiles)
-	c.addSearchPath("PYTHONPATH", publicFiles) // it often names the user's sources
+	c.addSearchPath("PYTHONPATH", publicFiles) // it often points to the user's source code
 }
 
 func (c *choice) addLibrary(dir string) {
 	c.libraries[dir] = c.addInstallation(dir)
 }
 
-// addSharedLibraries takes those in a directory, and the libraries to which its links lead.
+// addSharedLibraries includes the shared libraries in dir, and the libraries that its links point
+// to.
 func (c *choice) addSharedLibraries(dir string) {
 	if isWithin(dir, c.project) {
 		return
@@ -136,20 +142,22 @@ func (c *choice) addMatches(dir, pattern string) {
 	}
 }
 
-// matchesIn returns the paths below a directory that match a pattern. dir may be empty.
+// matchesIn returns the paths below dir that match a glob pattern. It returns nil if dir is empty
+// or relative.
 func matchesIn(dir, pattern string) (paths []string) {
 	if !filepath.IsAbs(dir) {
 		return nil
 	}
 
-	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns of this file cause no error
+	names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are constants, and valid
 	for _, name := range names {
 		paths = append(paths, filepath.Join(dir, name))
 	}
 	return paths
 }
 
-// addProgramDir takes a directory of PATH, with its installation if it has one.
+// addProgramDir includes a directory from PATH, along with the installation that it belongs to, if
+// any.
 func (c *choice) addProgramDir(dir string) {
 	if dir == "" || c.isTooWide(dir) {
 		return
@@ -161,7 +169,9 @@ func (c *choice) addProgramDir(dir string) {
 	c.examinePrograms(dir)
 }
 
-// addInstallationOf reports whether it has taken the installation of a directory of programs.
+// addInstallationOf includes the installation that a directory of programs belongs to, and reports
+// whether it did. For a source tree, it includes only the public files in the program and library
+// directories, and returns false.
 func (c *choice) addInstallationOf(dir string) bool {
 	top := installationOf(dir)
 	if top == "" {
@@ -179,7 +189,8 @@ func (c *choice) addInstallationOf(dir string) bool {
 	return false
 }
 
-// isSourceTree reports whether a directory only looks like an installation. Sources have bin and lib too, beside the user's work.
+// isSourceTree reports whether a directory only looks like an installation. A source tree may have
+// bin and lib directories too, but also contains the user's work.
 func (c *choice) isSourceTree(dir string) bool {
 	mayHaveWork := exists(dir, ".git") || isWithin(c.workDir, dir)
 	if !mayHaveWork {
@@ -190,7 +201,8 @@ func (c *choice) isSourceTree(dir string) bool {
 	return !isInstalled
 }
 
-// addProgram takes a program with its installation, or else alone.
+// addProgram includes a program with its installation or, if it has none, the program and its
+// interpreter.
 func (c *choice) addProgram(path string) {
 	c.addEnvironmentsOnTheWay(path)
 
@@ -215,7 +227,8 @@ func (c *choice) addProgram(path string) {
 	c.addInterpreterOf(path)
 }
 
-// travelsAlready reports whether a file is taken alone, with the project, or by the scan of a root.
+// travelsAlready reports whether a file is already uploaded: by itself, with the project, or by the
+// scan of a root.
 func (c *choice) travelsAlready(path string) bool {
 	return c.singles[path] || isWithin(path, c.project) || c.reachAbove(path) != 0
 }
@@ -226,7 +239,9 @@ func (c *choice) addInterpreterOf(script string) {
 	}
 }
 
-// addEnvironmentsOnTheWay takes those with a link that leads to a program. The python of a venv is such a link.
+// addEnvironmentsOnTheWay follows the chain of symbolic links from path, and includes each
+// environment that contains one of them. For example, a venv's python is a link to the real
+// interpreter.
 func (c *choice) addEnvironmentsOnTheWay(path string) {
 	for range maxLinks {
 		target, err := os.Readlink(path)
@@ -257,7 +272,8 @@ func (c *choice) mayBeInstallation(dir string) bool {
 	return !isOfProject && isDir(dir)
 }
 
-// addInstallation reports whether it has taken a directory, which may be empty.
+// addInstallation includes dir as an installation, with all its files, and reports whether it
+// qualifies as one. dir may be "".
 func (c *choice) addInstallation(dir string) bool {
 	if !c.mayBeInstallation(dir) {
 		return false
@@ -317,7 +333,7 @@ func installationOf(dir string) string {
 
 func isForPrograms(name string) bool { return strings.HasSuffix(name, "bin") || name == "libexec" }
 
-// isEnvironment reports whether a package manager has filled a directory.
+// isEnvironment reports whether dir is a venv, a conda environment or a node_modules directory.
 func isEnvironment(dir string) bool {
 	if dir == "" {
 		return false
@@ -325,7 +341,7 @@ func isEnvironment(dir string) bool {
 	return filepath.Base(dir) == "node_modules" || exists(dir, "pyvenv.cfg") || exists(dir, "conda-meta")
 }
 
-// examinePrograms takes the targets of the links in a directory, and the interpreters of its scripts.
+// examinePrograms includes the targets of the links in dir, and the interpreters of its scripts.
 func (c *choice) examinePrograms(dir string) {
 	if c.examined[dir] {
 		return
@@ -333,7 +349,7 @@ func (c *choice) examinePrograms(dir string) {
 	c.examined[dir] = true
 
 	isOfDistribution := c.reachAbove(dir) == publicFiles && !isWithin(dir, "/usr/local")
-	entries, _ := os.ReadDir(dir) // an error: the user cannot list these programs either
+	entries, _ := os.ReadDir(dir) // if this fails, the user can't list these programs either
 
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
@@ -348,7 +364,8 @@ func (c *choice) examinePrograms(dir string) {
 	}
 }
 
-// addManaged takes the directory of a program that is one of the managers.
+// addManaged includes the directory in which program keeps its toolchains, if it is one of the
+// known managers.
 func (c *choice) addManaged(program string) {
 	m, isManager := managers[program]
 	if !isManager {
@@ -371,7 +388,7 @@ func isProgram(path string) bool {
 
 // venvHomeIn returns the directory of the Python that a pyvenv.cfg names, or "".
 func venvHomeIn(file string) string {
-	head, _ := shebang.ReadHead(file) // nothing matches an unreadable file
+	head, _ := shebang.ReadHead(file) // an unreadable file simply doesn't match
 	if match := venvHome.FindSubmatch(head); match != nil {
 		return string(match[1])
 	}

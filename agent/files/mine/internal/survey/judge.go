@@ -9,31 +9,33 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Verdict says how a user is told of a path that a snapshot lacks.
+// Verdict says what to tell the user about a path that a task needed but the snapshot lacks. An
+// Advisable path can be suggested for -image-in, while a Private one may contain secrets.
 type Verdict int
 
 // The verdicts.
 const (
-	Unmentioned Verdict = iota // it is missing here too, or must not travel
+	Unmentioned Verdict = iota // it doesn't exist here either, or must never be uploaded
 	Advisable
 	Private
 )
 
-// Judge gives verdicts. It opens no file and lists no directory.
+// Judge decides the Verdict for paths that a snapshot lacks. It never opens a file or lists a
+// directory.
 type Judge struct {
 	choice *choice
-	never  []string // with all below them
-	wide   []string // they have the files of many programs, and are often closed to others for that reason alone
+	never  []string // paths that are never suggested, nor is anything below them
+	wide   []string // directories shared by many programs, whose strict modes don't imply secrets
 }
 
-// stateDirs describe a running host, or are made again.
+// stateDirs hold the state of a running host, or data that can be regenerated.
 var stateDirs = []string{"/run", "/var/run", "/var/lock", "/var/log", "/var/cache", "/var/mail", "/var/spool", "/var/tmp"}
 
-// traceName matches caches and histories, and the names that say that they hold a secret.
+// traceName matches the names of caches and history files, and names that suggest a secret.
 var traceName = text.MustCompile(`(?i)^(_*py|\.?c)?cache_*$|[._-]caches?$|^\..*hist(ory)?$|^history$|^\.(lesshst|viminfo|wget-hsts|npm|Xauthority)$|` +
 	`(^|[._-])(credentials?|secrets?|token|passwords?|keys?)($|[._-])|^(\.boto|\.s3cfg|\.kaggle|rclone|sops|gh|gcloud)$`)
 
-// mixedNames are settings that change results, and that often have a password too.
+// mixedNames are settings files that affect results, but often contain a password too.
 var mixedNames = []string{".Renviron", "pip.conf", "uv.toml", ".condarc", ".mambarc", ".npmrc", ".yarnrc", ".yarnrc.yml"}
 
 // NewJudge returns a Judge for the environment of a user. excluded has the absolute paths of -image-exclude.
@@ -58,7 +60,8 @@ func withRealPaths(paths []string) []string {
 	return paths
 }
 
-// Of returns the verdict for a clean absolute path. That of a link depends on its target too, which would travel with it.
+// Of returns the verdict for a clean, absolute path. For a link, it also checks the target, which
+// would be uploaded with it.
 func (j *Judge) Of(path string) Verdict {
 	if j.isMixedSetting(path) {
 		return Private
@@ -79,7 +82,7 @@ func (j *Judge) Of(path string) Verdict {
 	}
 
 	verdict := Advisable
-	if _, err := os.Lstat(filepath.Join(real, "credentials")); err == nil { // it would travel with its directory
+	if _, err := os.Lstat(filepath.Join(real, "credentials")); err == nil { // it would be uploaded with its directory
 		verdict = Private
 	}
 
@@ -94,7 +97,8 @@ func (j *Judge) Of(path string) Verdict {
 	return verdict
 }
 
-// isMixedSetting reports whether the user's home has a file of mixedNames at a path.
+// isMixedSetting reports whether path is an existing file in the user's home directory whose name
+// is in mixedNames.
 func (j *Judge) isMixedSetting(path string) bool {
 	if !slices.Contains(mixedNames, filepath.Base(path)) {
 		return false
@@ -109,14 +113,16 @@ func (j *Judge) isWide(path string) bool {
 	return path == filepath.Dir(path) || slices.ContainsFunc(j.wide, func(dir string) bool { return isWithin(dir, path) })
 }
 
-// NamesListed reports whether the user is told of a directory that a task has listed.
+// NamesListed reports whether to tell the user that a task listed dir, which the snapshot contains
+// only in part.
 func (j *Judge) NamesListed(dir string) bool {
 	isWideInHome := j.isWide(dir) && isWithin(dir, j.choice.home) && !j.isNever(dir)
 	return isWideInHome || j.Of(dir) != Unmentioned
 }
 
 func (j *Judge) isNever(path string) bool {
-	// The home directory itself may lie in such a place.
+	// Ignore an entry that contains the home directory, or it would rule out all of the user's
+	// files.
 	return slices.ContainsFunc(j.never, func(dir string) bool { return isWithin(path, dir) && !isWithin(j.choice.home, dir) })
 }
 

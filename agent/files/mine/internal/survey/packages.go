@@ -21,7 +21,8 @@ func hasOnlyPackages(dir string) bool {
 	return slices.Contains(packageDirs, name)
 }
 
-// isClosedPackage recognizes a package of R, and a version in a manager such as pyenv, that was installed with a strict umask.
+// isClosedPackage reports whether a directory that others can't read is just software that was
+// installed with a strict umask: an R package, or a version in a manager such as pyenv.
 func (i *installation) isClosedPackage(dir string) bool {
 	isVersion := i.managed[i.top] && exists(dir, "bin") && !isOpen(dir)
 	return isVersion || exists(dir, "Meta/package.rds")
@@ -49,14 +50,16 @@ func (i *installation) isRecorded(path string) bool {
 	return i.recorded[path]
 }
 
-// filesOfConda decodes only the list of files, which is a small share of a record.
+// filesOfConda returns the files that a conda package record lists. It decodes only that list,
+// which is a small part of the record.
 func filesOfConda(record string) (names []string) {
 	_, list, _ := bytes.Cut(readRecord(record), []byte(`"files":`))
-	json.NewDecoder(bytes.NewReader(list)).Decode(&names) // a damaged record names no files
+	json.NewDecoder(bytes.NewReader(list)).Decode(&names) // a damaged record lists no files
 	return names
 }
 
-// outerFilesOfPip returns the files of a package that lie outside site-packages, relative to that.
+// outerFilesOfPip returns the files in a pip RECORD that are outside site-packages, as paths
+// relative to site-packages.
 func outerFilesOfPip(record string) (names []string) {
 	for line := range strings.Lines(string(readRecord(record))) {
 		if name, _, _ := strings.Cut(line, ","); strings.HasPrefix(name, "../") {
@@ -66,7 +69,7 @@ func outerFilesOfPip(record string) (names []string) {
 	return names
 }
 
-// readRecord returns nil unless it can read a regular file.
+// readRecord returns the contents of a regular file, or nil if it can't be read.
 func readRecord(path string) []byte {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// credentialNames are files and directories that may have passwords or keys, wherever they are.
+// credentialNames are the names of files and directories that may contain passwords or keys,
+// wherever they are.
 var credentialNames = []string{
 	".netrc", "netrc", ".env", ".envrc", "master.key", ".pgpass", ".my.cnf", ".git-credentials", ".git",
 	"pip.conf", ".pypirc", "uv.toml", ".condarc", "condarc", ".mambarc", ".Renviron",
@@ -17,27 +18,28 @@ var credentialNames = []string{
 	".ssh", "id_rsa", "id_ecdsa", "id_ed25519", ".gnupg", ".aws", ".azure", ".docker", ".kube",
 }
 
-// credentialEndings are such files whose names alone say nothing.
+// credentialEndings are path suffixes for credential files whose names alone are too generic.
 var credentialEndings = []string{"/.cargo/credentials", "gem/credentials", "/conda-meta/state", "/.m2/settings.xml"}
 
-// hostFiles have credentials, or describe this host. The sandbox supplies those that a task needs.
+// hostFiles contain credentials, or describe this particular host. The sandbox provides the ones
+// that a task needs.
 var hostFiles = []string{
 	"/etc/apt/apt.conf", "/etc/apt/apt.conf.d", "/etc/apt/auth.conf", "/etc/apt/auth.conf.d", "/etc/environment", "/etc/gitconfig",
 	"/etc/ssl/private", "/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-", "/etc/rancher", "/etc/kubernetes",
 	"/etc/adjtime", "/etc/hostname", "/etc/hosts", "/etc/ld.so.preload", "/etc/machine-id", "/etc/resolv.conf",
 }
 
-// isCredential reports whether a path is that of a known file of credentials.
+// isCredential reports whether path is a well-known credentials file.
 func isCredential(path string) bool {
 	hasEnding := func(ending string) bool { return strings.HasSuffix(path, ending) }
 	name := filepath.Base(path)
 	return slices.Contains(credentialNames, name) || strings.HasPrefix(name, ".env.") || slices.ContainsFunc(credentialEndings, hasEnding)
 }
 
-// privatePaths returns the paths that no root takes.
+// privatePaths returns the paths that every scan skips.
 func (c *choice) privatePaths() []string { return slices.Concat(hostFiles, c.agentDirs()) }
 
-// agentDirs returns the usual directories of agents and commands.
+// agentDirs returns the default directories in which scagent keeps its state, settings and caches.
 func (c *choice) agentDirs() []string {
 	inHome := func(variable, usual string) string {
 		return filepath.Join(cmp.Or(c.Env[variable], filepath.Join(c.home, usual)), "scagent")
@@ -57,7 +59,7 @@ func (c *choice) isOfAgent(path string) bool {
 	return slices.ContainsFunc(slices.Concat(c.Private, c.agentDirs()), func(dir string) bool { return isWithin(path, realPath(dir)) })
 }
 
-// stateMark is the key in the state directory of an agent.
+// stateMark is the name of the key file that identifies an agent's state directory.
 const stateMark = "node.key"
 
 // isStateDir recognizes the state directory of an agent by its entries.
@@ -68,7 +70,8 @@ func isStateDir(entries []fs.FileInfo) bool {
 	return has(stateMark) && has("boot")
 }
 
-// isPublic reports whether every user may read an entry of a directory that is open to all.
+// isPublic reports whether mode lets all users read a file, or list and enter a directory. It
+// doesn't consider parent directories.
 func isPublic(mode fs.FileMode) bool {
 	if mode.IsDir() {
 		return mode&0o005 == 0o005
@@ -76,7 +79,8 @@ func isPublic(mode fs.FileMode) bool {
 	return mode&0o004 != 0
 }
 
-// addPublicFile takes a regular file that is no credential, if every user may read it. The home directory itself may be closed.
+// addPublicFile includes a regular file if all users can read it and it isn't a credentials file. A
+// file directly in the home directory qualifies even if other users can't enter that directory.
 func (c *choice) addPublicFile(path string) {
 	real := realPath(path)
 	if info, err := os.Lstat(real); err != nil || !info.Mode().IsRegular() || isWithin(real, "/run") || isWithin(real, "/tmp") {

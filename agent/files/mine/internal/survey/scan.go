@@ -18,21 +18,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
-// Survey has the files of a snapshot.
+// Survey lists the files and environment variables that belong in a snapshot.
 type Survey struct {
 	Parts []*Part
 	Env   []string  // NAME=value
-	Began time.Time // of the scan
+	Began time.Time // when the scan began
 
 	choice *choice
 }
 
-// Part is a directory with the files that are taken from it. The part "/" has the single files and links outside of the others.
+// Part is one scanned directory, with the files that the snapshot includes from it. The special
+// part "/" holds the individual files and links that are outside all other parts.
 type Part struct {
 	Path string
-	Root *Entry // the root directory, with the directories down to Path
+	Root *Entry // the file system's root, with the directories down to Path
 
-	Withheld []string // the private files and directories of its installations
+	Withheld []string // the private files and directories that were left out
 }
 
 // Entry is a file, a directory or a symbolic link.
@@ -44,7 +45,7 @@ type Entry struct {
 	Children []*Entry // of a directory, sorted by name
 }
 
-// Take finds the files of a wish.
+// Take scans this host for the files that w asks for.
 func Take(ctx context.Context, w *Wish) (*Survey, error) {
 	c, err := choose(w)
 	if err != nil {
@@ -63,7 +64,8 @@ func Take(ctx context.Context, w *Wish) (*Survey, error) {
 	return &Survey{Parts: append(parts, c.singlesPart()), Env: c.variables(), Began: began, choice: c}, nil
 }
 
-// scanRoots returns a part for each of some roots, and their links whose targets are in no root.
+// scanRoots scans each directory in dirs into a Part. It also returns the symbolic links whose
+// targets are outside all roots.
 func (c *choice) scanRoots(ctx context.Context, dirs []string) (parts []*Part, linksOut []string, _ error) {
 	s := &scan{choice: c, turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	ctx, s.fail = context.WithCancelCause(ctx)
@@ -89,7 +91,7 @@ func (c *choice) scanRoots(ctx context.Context, dirs []string) (parts []*Part, l
 	return parts, slices.DeleteFunc(s.linksOut, isWithheld), nil
 }
 
-// scan reads directories on all cores. The choice is constant meanwhile.
+// scan reads directories in parallel. The choice must not change while it runs.
 type scan struct {
 	*choice
 	turns   chan struct{}
@@ -97,10 +99,10 @@ type scan struct {
 	fail    context.CancelCauseFunc
 
 	mu       sync.Mutex
-	linksOut []string // whose targets are in no root
+	linksOut []string // links whose targets are outside all roots
 }
 
-// enter fills a directory, on another goroutine if a core is free.
+// enter reads the directory at path into dir, in a new goroutine if a core is free.
 func (s *scan) enter(ctx context.Context, dir *Entry, path string, r reach) {
 	select {
 	case s.turns <- struct{}{}:
@@ -128,7 +130,7 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 
 	dir.Children = make([]*Entry, 0, len(infos))
 	for _, info := range infos {
-		if info.IsDir() && r <= programFiles { // a root there is a part of its own
+		if info.IsDir() && r <= programFiles { // if the subdirectory is a root, it is scanned as its own part
 			continue
 		}
 
@@ -152,13 +154,15 @@ func (s *scan) fill(ctx context.Context, dir *Entry, path string, r reach) {
 	}
 }
 
-// IsUnavailable reports whether a file has gone since it was listed, or the user may not read it. A snapshot does without it.
+// IsUnavailable reports whether err means that a file has disappeared since it was listed, or that
+// the user may not read it. A snapshot skips such files.
 func IsUnavailable(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR)
 }
 
 func readDir(path string) ([]fs.FileInfo, error) {
-	// os.Open makes four further system calls. With the dot, opening a pipe fails and does not block.
+	// os.Open would make four more system calls. The trailing dot makes the call fail instead of
+	// blocking if path is a pipe.
 	fd, err := syscall.Open(path+"/.", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
@@ -171,7 +175,7 @@ func readDir(path string) ([]fs.FileInfo, error) {
 	return infos, err
 }
 
-// takes reports whether a scan takes an entry.
+// takes reports whether a scan with reach r includes an entry with the given name and mode.
 func (r reach) takes(name string, mode fs.FileMode) bool {
 	switch r {
 	case sharedLibraries:
@@ -182,7 +186,8 @@ func (r reach) takes(name string, mode fs.FileMode) bool {
 	return r == allFiles || isPublic(mode)
 }
 
-// entryOf returns nil for a device, a pipe, a socket, and a link that has gone.
+// entryOf returns the Entry for a file, directory or link. It returns nil for a device, a pipe, a
+// socket, or a link that has disappeared.
 func entryOf(path string, info fs.FileInfo) *Entry {
 	e := &Entry{Name: info.Name(), Stamp: changes.StampOf(info)}
 	e.Mode &= fs.ModeType | fs.ModePerm
@@ -212,7 +217,7 @@ func (s *scan) noteLink(path, target string) {
 	s.linksOut = append(s.linksOut, path)
 }
 
-// singlesPart returns the part with the singles that no scan has taken.
+// singlesPart returns the part "/", which holds the entries of c.singles that no scan has covered.
 func (c *choice) singlesPart() *Part {
 	part := &Part{Path: "/", Root: newDir("")}
 
@@ -237,12 +242,14 @@ func (c *choice) singlesPart() *Part {
 	return part
 }
 
-// newDir returns a directory that only leads to others. It has no time, because that changes with entries that are not taken.
+// newDir returns a directory entry that exists only as the parent of others. It has no modification
+// time, because the real time changes with entries that aren't in the snapshot.
 func newDir(name string) *Entry {
 	return &Entry{Name: name, Stamp: changes.Stamp{Mode: fs.ModeDir | 0o755}}
 }
 
-// dirAt returns the directory at an absolute path, and adds the missing ones.
+// dirAt returns the directory at an absolute path below e, and creates any missing directories on
+// the way.
 func (e *Entry) dirAt(path string) *Entry {
 	for name := range strings.SplitSeq(path, "/") {
 		if name != "" {
@@ -252,7 +259,8 @@ func (e *Entry) dirAt(path string) *Entry {
 	return e
 }
 
-// insert adds a child unless there is one with its name, and returns that child.
+// insert adds child unless e already has a child with that name, and returns whichever is in the
+// tree.
 func (e *Entry) insert(child *Entry) *Entry {
 	at, found := e.search(child.Name)
 	if !found {
@@ -283,7 +291,8 @@ func (e *Entry) find(path string) *Entry {
 	return e
 }
 
-// Walk calls visit with each entry below the directory at path, parents first. The path of the root is "".
+// Walk calls visit for each entry below e, parents first. path is the path of e, which is "" for
+// the root, and visit receives the path of each entry's parent.
 func (e *Entry) Walk(path string, visit func(dir string, e *Entry)) {
 	for _, child := range e.Children {
 		visit(path, child)

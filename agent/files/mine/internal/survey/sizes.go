@@ -30,8 +30,9 @@ type sizedDir struct {
 	entry *Entry
 }
 
-// Largest returns up to count directories that a user could leave out. One with more than a tenth of all bytes gives way to its
-// entries if one of these is as large, so the result names /usr/lib/llvm and not /usr.
+// Largest returns up to count of the largest directories, as candidates for the user to exclude. A
+// directory is replaced by its subdirectories if one of them holds more than a tenth of the
+// snapshot, so the result lists /usr/lib/llvm rather than /usr.
 func (s *Survey) Largest(count int) (largest []catalog.DirSize) {
 	tenth := s.Bytes() / 10
 

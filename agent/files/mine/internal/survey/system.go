@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 )
 
-// systemDirOf returns the directory of the system that has a path, or "".
+// systemDirOf returns the system directory that contains path, or "". Files in the home directory
+// never belong to the system.
 func (c *choice) systemDirOf(path string) string {
 	at := slices.IndexFunc(c.system, func(dir string) bool { return isWithin(path, dir) })
 	if at < 0 || isWithin(path, c.home) && isWithin(c.home, c.system[at]) {
@@ -24,8 +25,9 @@ func (s *Survey) IsDiscovered(part *Part) bool {
 	return part.Path != "/" && s.choice.systemDirOf(part.Path) == "" && !s.choice.asked[part.Path]
 }
 
-// WasSystemSoftware reports whether a removed file was a public part of the system's programs and libraries. Settings and the
-// files of the user are not, because they may have been removed for a secret in them.
+// WasSystemSoftware reports whether a removed file was a world-readable system program or library.
+// It returns false for settings and the user's own files, which may have been removed because they
+// contained a secret.
 func (s *Survey) WasSystemSoftware(path string, mode fs.FileMode) bool {
 	c := s.choice
 	top := c.systemDirOf(path)
@@ -50,8 +52,8 @@ func (s *Survey) WasSystemSoftware(path string, mode fs.FileMode) bool {
 	return !c.isInDirOfUser(path, top)
 }
 
-// isInDirOfUser reports whether a directory between top and a path is closed, or belongs to the user. Ownership says nothing about
-// a user who owns the whole system, as root does.
+// isInDirOfUser reports whether a directory between top and path belongs to the user, or is
+// unreadable for others. Ownership is ignored if the user owns the whole system, as root does.
 func (c *choice) isInDirOfUser(path, top string) bool {
 	first, err := os.Lstat(c.system[0])
 	ownsSystem := err == nil && local.IsMine(first)

@@ -9,21 +9,25 @@ import (
 	"strings"
 )
 
-// A program that lacks a variable never looks for the path in it, so no worker can report that path. The evidence is here: the
-// file of the program contains the name of the variable.
+// If a variable isn't set in a task, the program never looks for the path in it, so no worker can
+// report that path as missing. This file detects the case locally instead, by searching the
+// program's file for the variable's name.
 
 const (
 	maxSearchedBytes = 64 << 20
-	minSearchedName  = 4 // a shorter one occurs in any large file
+	minSearchedName  = 4 // a shorter name occurs by chance in any large file
 )
 
-// UnsentVariable names a path in the user's home, and stays here.
+// UnsentVariable is an environment variable that points into the user's home directory and isn't
+// passed to tasks.
 type UnsentVariable struct {
 	Name string
-	File string // its value, if that is one regular file
+	File string // the variable's value, if that is a single regular file
 }
 
-// UnsentVariables returns those that some commands can read. A command is a path, or a name in PATH.
+// UnsentVariables returns the variables that tasks won't get but that the given commands may read,
+// because their files contain the variable's name. Each command is a path, or a name to look up in
+// PATH.
 func (s *Survey) UnsentVariables(commands []string) (found []UnsentVariable) {
 	c := s.choice
 	names := s.unsentPathVariables()
@@ -53,7 +57,8 @@ func (s *Survey) UnsentVariables(commands []string) (found []UnsentVariable) {
 	return found
 }
 
-// unsentPathVariables returns the variables that tasks lack, and that name a path which may be advised.
+// unsentPathVariables returns the variables that tasks won't get, and that point to a path in the
+// home directory which can be suggested to the user.
 func (s *Survey) unsentPathVariables() (names []string) {
 	c := s.choice
 	judge := NewJudge(func(name string) string { return c.Env[name] }, slices.Concat(c.Exclude, c.Private))
@@ -75,7 +80,8 @@ func (s *Survey) unsentPathVariables() (names []string) {
 	return names
 }
 
-// readProgram returns nil if a command is missing, unreadable or too large.
+// readProgram returns the contents of a command's file, or nil if it is missing, unreadable or too
+// large.
 func (c *choice) readProgram(command string) []byte {
 	dirs := filepath.SplitList(c.Env["PATH"])
 	if strings.Contains(command, "/") {
@@ -98,8 +104,8 @@ func (c *choice) readProgram(command string) []byte {
 	return nil
 }
 
-// containsWord ignores a name that is part of a longer one in capitals. Rust and Go store their strings without separators, so
-// other letters may surround it.
+// containsWord reports whether text contains name, other than as part of a longer upper-case name.
+// Lower-case letters may surround it, because Rust and Go store their strings without separators.
 func containsWord(text []byte, name string) bool {
 	continuesName := func(at int) bool {
 		if at < 0 || at >= len(text) {

@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// settings are the variables that choose programs and their language. They have no secrets.
+// settings are the variables that select programs and their locale. They contain no secrets, so
+// tasks always get them.
 var settings = []string{
 	"PATH", "HOME", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH", "PYTHONPATH", "PYTHONUSERBASE", "PYTHONNOUSERSITE", "CONDA_DEFAULT_ENV",
 	"PYENV_VERSION", "RBENV_VERSION", "NODENV_VERSION", "RUSTUP_TOOLCHAIN",
 }
 
-// shellVariables may name a path in an installation by chance.
+// shellVariables are never passed to tasks, even if they happen to point into an installation.
 var shellVariables = []string{"PWD", "OLDPWD", "TMPDIR", "_"}
 
-// variables returns those that tasks get, as NAME=value.
+// variables returns the environment variables that tasks get, as NAME=value.
 func (c *choice) variables() (env []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
 		value := c.Env[name]
@@ -36,7 +37,8 @@ func isOwnVariable(name string) bool {
 	return slices.Contains(shellVariables, name) || strings.HasPrefix(name, "SCAGENT_")
 }
 
-// pathsIn returns nil unless a value is a path, or a list of paths. A list with any other text may have a password.
+// pathsIn splits a value that is a path or a list of paths. It returns nil if the value contains
+// any other text, which could be a password.
 func pathsIn(value string) []string {
 	paths := filepath.SplitList(value)
 	isText := func(path string) bool {
@@ -50,7 +52,8 @@ func pathsIn(value string) []string {
 	return paths
 }
 
-// isInInstallation reports whether a value is an existing path in an installation, such as that of VIRTUAL_ENV or GDAL_DATA.
+// isInInstallation reports whether value is an existing path in an installation, as the value of
+// VIRTUAL_ENV or GDAL_DATA usually is.
 func (c *choice) isInInstallation(value string) bool {
 	path := realPath(value)
 	return path != "" && (c.roots[path] == allFiles || c.reachAbove(path) == allFiles)

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 
-// withhold removes the private files of installations from a scanned part, and lists them in it.
+// withhold removes the private files of installations from a scanned part, and lists them in
+// part.Withheld.
 func (c *choice) withhold(part *Part) {
 	for top, r := range c.roots {
 		dir := part.Root.find(top)
@@ -27,8 +28,9 @@ func (c *choice) withhold(part *Part) {
 	slices.Sort(part.Withheld)
 }
 
-// isOpen reports whether every user may read the bin of an installation, or its top if it has no bin. Otherwise a strict umask has
-// closed all files, and their modes do not show which are private.
+// isOpen reports whether all users can read an installation's bin directory, or its top directory
+// if it has no bin. If not, it was installed with a strict umask, and file modes don't reveal which
+// files are private.
 func isOpen(top string) bool {
 	info, err := os.Stat(filepath.Join(top, "bin"))
 	if err != nil {
@@ -37,7 +39,7 @@ func isOpen(top string) bool {
 	return err != nil || isPublic(info.Mode())
 }
 
-// isAsked reports whether Wish.Include has a path, or a directory above it.
+// isAsked reports whether Wish.Include contains path, or a directory above it.
 func (c *choice) isAsked(path string) bool {
 	for asked := range c.asked {
 		if isWithin(path, asked) {
@@ -47,14 +49,16 @@ func (c *choice) isAsked(path string) bool {
 	return false
 }
 
-// installation tells the private files of an open installation from its software.
+// installation separates the private files of a world-readable installation (see isOpen) from its
+// software.
 type installation struct {
 	*choice
 	top      string
 	recorded map[string]bool // nil until isRecorded needs it
 }
 
-// prune removes the private entries below a directory, and returns their paths. isClosed says that others cannot enter it.
+// prune removes the private entries below dir, and returns their paths. isClosed says that other
+// users can't enter dir.
 func (i *installation) prune(dir *Entry, path string, isClosed bool) (withheld []string) {
 	dir.Children = slices.DeleteFunc(dir.Children, func(e *Entry) bool {
 		isPrivate := isClosed || !isPublic(e.Mode)
@@ -78,13 +82,14 @@ func (i *installation) prune(dir *Entry, path string, isClosed bool) (withheld [
 	return withheld
 }
 
-// pruneDir is prune for a subdirectory. It returns just the path of a private one in which no file travels.
+// pruneDir removes the private entries below a subdirectory, and returns their paths. If the
+// subdirectory is private and no file in it remains, it returns just the subdirectory's own path.
 func (i *installation) pruneDir(dir *Entry, path string, isPrivate bool) (withheld []string) {
 	if i.roots[path] == allFiles || hasOnlyPackages(path) || isPrivate && i.isClosedPackage(path) {
 		return nil
 	}
 
-	isPrivate = isPrivate && i.roots[path] == 0 // a search path names it
+	isPrivate = isPrivate && i.roots[path] == 0 // a directory on a search path isn't private
 	withheld = i.prune(dir, path, isPrivate)
 
 	hasFiles := slices.ContainsFunc(dir.Children, func(e *Entry) bool { return !isLink(e) })
@@ -96,7 +101,8 @@ func (i *installation) pruneDir(dir *Entry, path string, isPrivate bool) (withhe
 
 func isLink(e *Entry) bool { return e.Target != "" }
 
-// isExecutable looks at the head of a file outside the directories of programs, because chmod -R 700 marks documents too.
+// isExecutable reports whether a file is a program. Outside the directories of programs, it also
+// checks the file's first bytes, because chmod -R 700 marks documents as executable too.
 func (i *installation) isExecutable(path string, mode fs.FileMode) bool {
 	if mode&0o111 == 0 {
 		return false
@@ -105,11 +111,12 @@ func (i *installation) isExecutable(path string, mode fs.FileMode) bool {
 		return true
 	}
 
-	head, _ := shebang.ReadHead(path) // an unreadable file cannot travel
+	head, _ := shebang.ReadHead(path) // an unreadable file can't be uploaded anyway
 	return bytes.HasPrefix(head, []byte("#!")) || bytes.HasPrefix(head, []byte("\x7fELF"))
 }
 
-// Compiled libraries count anywhere. Modules count only where interpreters look, because settings have the same suffixes.
+// These suffixes identify libraries. Compiled libraries are recognized anywhere, but modules only
+// where interpreters look for them, because settings files have the same suffixes.
 var (
 	compiledSuffixes = []string{".a", ".jar", ".rlib", ".node"}
 	moduleSuffixes   = []string{".py", ".pm", ".pl", ".rb", ".js", ".mjs", ".cjs", ".lua", ".tcl", ".php", ".sh", ".bash", ".R"}

@@ -1,15 +1,18 @@
-// Package gitcopy lists the files of a valid repository that needs no other, for any .git of this host. So a linked worktree
-// and a submodule, whose .git is only a pointer here, are repositories on a worker too.
+// Package gitcopy lists the files for a valid, self-contained copy of any .git on this host. This
+// makes a linked worktree or a submodule, whose .git is only a pointer, a working repository on a
+// worker too.
 //
-// A copy has as much history as its limit allows:
+// A copy contains as much history as its size limit allows. In order of preference:
 //
-//  1. All of it. The files of an ordinary repository travel as they are, without a call of git. Git packs borrowed objects,
-//     and lists the references of a reftable.
-//  2. The commit of HEAD, what the index needs, and the references to that commit. If even that is too large, it lacks
-//     the contents of files, as a partial clone does.
-//  3. No commit, if git fails or the repository has an unknown extension.
+//  1. All of it. The files of an ordinary repository are uploaded as they are, without running git.
+//     Git is used to pack objects borrowed from alternates, and to list the references in a
+//     reftable.
+//  2. The HEAD commit, the objects that the index needs, and the references to that commit. If even
+//     that is too large, file contents are omitted, as in a partial clone.
+//  3. No commits, if git fails or the repository uses an unknown extension.
 //
-// Only known names travel, because other programs keep keys and large stores in a .git.
+// Only files with known names are copied, because other programs keep keys and large stores in a
+// .git.
 package gitcopy
 
 import (
@@ -29,39 +32,41 @@ import (
 
 // Options describe a copy.
 type Options struct {
-	Limit project.Size // of the objects of all repositories of a project
-	Used  project.Size // by the earlier ones
+	Limit project.Size // the limit for the objects of all repositories in a project
+	Used  project.Size // how much of Limit earlier repositories have used
 
-	PackDir string // keeps the packs that git has made
+	PackDir string // the directory that caches the packs made by git
 }
 
-// Copy is a repository for a worker.
+// Copy lists the files of a repository as a worker should receive it.
 type Copy struct {
 	Files   []File // in the order of project.Compare
 	Objects project.Size
 
-	// IsRebuilt says that its files differ from those in the .git here, so its changes would not fit there.
+	// IsRebuilt says that the copy's files differ from the local .git, so a task's changes to it
+	// can't be applied locally.
 	IsRebuilt bool
-	// IsSelfContained says that the .git here needs no other directory.
+	// IsSelfContained says that the local .git doesn't depend on any other directory.
 	IsSelfContained bool
-	// Lack is the end of a sentence about missing history, or "".
+	// Lack describes missing history, in words that follow the repository's name in a message. It
+	// is empty if the history is complete.
 	Lack string
 }
 
-// File is a directory, a file of this host, or new contents.
+// File is an entry in a Copy: a directory, a local file (Source), or generated Contents.
 type File struct {
-	Name  string // below .git
+	Name  string // relative to .git
 	IsDir bool
 
 	Source   string
-	Info     fs.FileInfo // of Source; with Contents it only gives the time, and may be nil
+	Info     fs.FileInfo // describes Source; with Contents, it only supplies the time and may be nil
 	Contents []byte
 }
 
-// ErrNoRepository is the error for a .git that leads nowhere.
+// ErrNoRepository is returned if a .git is neither a directory nor a pointer to one.
 var ErrNoRepository = errors.New("not a repository")
 
-// Make lists the copy of a .git.
+// Make returns the files for a copy of the repository at dotGit.
 func Make(dotGit string, o Options) (*Copy, error) {
 	r, err := open(dotGit, o)
 	if err != nil {
@@ -108,13 +113,14 @@ func (r *repository) chooseHistory() *history {
 	return r.withoutCommits(why)
 }
 
-// These entries travel with any history.
+// These entries are copied regardless of how much history is.
 var (
 	ofRepository = []string{"description", "hooks", "info/attributes", "info/exclude"}
 	ofWorkTree   = []string{"index", "info/sparse-checkout"}
 )
 
-// addSettings adds all that does not depend on commits.
+// addSettings adds the files that don't depend on commits, such as the configuration, the hooks and
+// the index.
 func (r *repository) addSettings(h *history) error {
 	if err := h.files.addAll(r.common, ofRepository); err != nil {
 		return err

@@ -26,12 +26,13 @@ func (s fileSet) addDirs(names ...string) {
 	}
 }
 
-// addText adds new contents. dated gives their time, and may be nil.
+// addText adds a file with generated contents. dated supplies its modification time, and may be
+// nil.
 func (s fileSet) addText(name, text string, dated fs.FileInfo) {
 	s.put(File{Name: name, Contents: []byte(text), Info: dated})
 }
 
-// addAll adds those of some names that exist in a directory, with all below them.
+// addAll adds each of the named entries that exists in dir, with everything below it.
 func (s fileSet) addAll(dir string, names []string) error {
 	for _, name := range names {
 		err := walk(dir, name, stat(dir, name), func(f File) error {
@@ -45,7 +46,8 @@ func (s fileSet) addAll(dir string, names []string) error {
 	return nil
 }
 
-// walk visits an entry of a directory, and all below it, unless info is nil. It skips locks, links and sockets.
+// walk calls visit for the entry called name in dir, and for everything below it. It does nothing
+// if info is nil, and skips lock files, links and sockets.
 func walk(dir, name string, info fs.FileInfo, visit func(File) error) error {
 	source := filepath.Join(dir, name)
 	switch {
@@ -66,7 +68,7 @@ func walk(dir, name string, info fs.FileInfo, visit func(File) error) error {
 	}
 
 	for _, e := range entries {
-		info, _ := e.Info() // nil: git has just removed it
+		info, _ := e.Info() // nil if git has just removed it
 		if err := walk(dir, path.Join(name, e.Name()), info, visit); err != nil {
 			return err
 		}
@@ -74,7 +76,8 @@ func walk(dir, name string, info fs.FileInfo, visit func(File) error) error {
 	return nil
 }
 
-// stat returns nil for a missing file. It follows links, because tools link whole directories of a repository.
+// stat returns the FileInfo for a path, or nil if it is missing. It follows links, because some
+// tools link whole directories of a repository.
 func stat(elements ...string) fs.FileInfo {
 	info, _ := os.Stat(filepath.Join(elements...))
 	return info

@@ -20,7 +20,7 @@ func (r *repository) globalFilters() (filters gitdir.Config) {
 		return nil
 	}
 
-	// Git fails if it finds no such setting.
+	// Ignore the error, because git fails if no setting matches.
 	list, _ := gitcmd.Output(context.Background(), workTree, "config", "-z", "--get-regexp", `^filter\..+\.(clean|smudge)$`)
 	for setting := range strings.SplitSeq(list, "\x00") {
 		name, value, _ := strings.Cut(strings.TrimPrefix(setting, "filter."), "\n")

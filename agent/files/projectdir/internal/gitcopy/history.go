@@ -14,8 +14,8 @@ import (
 type history struct {
 	files    fileSet
 	objects  project.Size
-	settings gitdir.Config // beyond those of the repository
-	lack     string        // see Copy
+	settings gitdir.Config // settings to add to the repository's own
+	lack     string        // becomes Copy.Lack
 }
 
 // These entries describe an unfinished merge, rebase or bisection. They name commits, so they need the whole history.
@@ -27,7 +27,8 @@ var (
 func (r *repository) wholeHistory() (*history, error) {
 	h := &history{files: fileSet{}}
 
-	// References come first, because git writes them after their objects.
+	// List the references first. Git writes objects before the references to them, so no object
+	// will be missing.
 	if err := r.addAllReferences(h); err != nil {
 		return nil, err
 	}
@@ -78,7 +79,8 @@ func (r *repository) checkSize(h *history) error {
 	return nil
 }
 
-// addReachableObjects is for a repository that borrows objects. The other objects of the lender stay here.
+// addReachableObjects packs the reachable objects of a repository that borrows objects from an
+// alternate. The alternate's other objects aren't uploaded.
 func (r *repository) addReachableObjects(h *history) error {
 	all, err := r.askReferences()
 	if err != nil {
@@ -109,7 +111,8 @@ func (r *repository) isPartialClone() bool {
 	})
 }
 
-// addStagedObjects adds what the index has beyond HEAD, and some further objects. These change more often than HEAD does.
+// addStagedObjects adds a pack with the objects that are in the index but not in HEAD, plus the
+// ones listed in further. They get their own pack because they change more often than HEAD does.
 func (r *repository) addStagedObjects(h *history, head reference, further string, isPartial bool) error {
 	args := []string{"rev-list", "--objects", "--missing=allow-any", "--single-worktree", "--indexed-objects"}
 	if head.object != "" {
@@ -123,7 +126,8 @@ func (r *repository) addStagedObjects(h *history, head reference, further string
 	return r.addPack(h, packOrder{objects: staged + further, isPartial: isPartial})
 }
 
-// lastCommit returns a shallow history. why says what is wrong with the whole one.
+// lastCommit returns a shallow history with only the HEAD commit. why explains why the full history
+// can't be used.
 func (r *repository) lastCommit(why string) (*history, error) {
 	all, err := r.askReferences("--points-at=HEAD")
 	if err != nil {

@@ -13,23 +13,24 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Options.PackDir has a directory for each packOrder. An empty one says that the pack would be too large.
+// Options.PackDir has a subdirectory with these two files for each packOrder. An empty subdirectory
+// records that the pack would be too large.
 
 const (
 	packName  = "objects.pack"
 	indexName = "objects.idx"
 )
 
-// packOrder says which objects a pack has.
+// packOrder specifies which objects to put in a pack.
 type packOrder struct {
-	objects string // a line for each; or else:
-	tips    string // all that is reachable from these lines
+	objects string // the objects, one per line; ignored if tips is set
+	tips    string // include everything reachable from these objects, one per line
 	options []string
 
 	isPartial bool // the objects may refer to missing ones
 }
 
-// addPack adds a pack, which git makes only once.
+// addPack adds the pack for o to h. Packs are cached, so git builds each one only once.
 func (r *repository) addPack(h *history, o packOrder) error {
 	h.files.addDirs("objects/info", "objects/pack")
 	if o.objects+o.tips == "" {
@@ -38,7 +39,7 @@ func (r *repository) addPack(h *history, o packOrder) error {
 
 	key := fmt.Sprintf("%.20x", sha256.Sum256(fmt.Appendln(nil, r.common, readText(r.common, "shallow"), r.Limit.Bytes, o)))
 	dir := filepath.Join(r.PackDir, key)
-	if err := os.Chtimes(dir, time.Time{}, time.Now()); err != nil { // its time is that of the last use
+	if err := os.Chtimes(dir, time.Time{}, time.Now()); err != nil { // record the use; this fails if the pack isn't cached
 		if err := r.makePack(dir, o); err != nil {
 			return err
 		}
@@ -103,7 +104,7 @@ func (r *repository) writePack(dir string, o packOrder) (err error) {
 	}
 	defer pack.Close()
 
-	// Without a window, git reuses its deltas and seeks no others.
+	// With --window=0, git reuses existing deltas and doesn't search for new ones.
 	if err := r.run(&limitedWriter{to: pack, left: r.Limit.Bytes}, o.objects, "pack-objects", "--stdout", "--quiet", "--window=0"); err != nil {
 		return err
 	}
@@ -116,7 +117,8 @@ func (r *repository) writePack(dir string, o packOrder) (err error) {
 	return fsutil.SyncDir(dir)
 }
 
-// prunePacks removes the packs that are old or too many.
+// prunePacks removes cached packs that haven't been used for a week, and the least recently used
+// ones beyond the size limit.
 func prunePacks(dir string) {
 	const (
 		maxBytes = 1 << 30

@@ -9,8 +9,8 @@ import (
 // reference is a name with its value.
 type reference struct {
 	name   string
-	object string // empty: a branch without commits
-	target string // of a symbolic one
+	object string // empty for a branch without commits
+	target string // set for a symbolic reference
 }
 
 func (f reference) text() string {
@@ -30,7 +30,8 @@ func (r *repository) askHead() (reference, error) {
 	return reference{name: "HEAD", object: strings.TrimSpace(object), target: strings.TrimSpace(target)}, nil
 }
 
-// askReferences returns HEAD, followed by the references that options of for-each-ref select.
+// askReferences returns HEAD, followed by the references that git for-each-ref lists with the given
+// options.
 func (r *repository) askReferences(options ...string) ([]reference, error) {
 	head, err := r.askHead()
 	if err != nil {
@@ -50,7 +51,8 @@ func (r *repository) askReferences(options ...string) ([]reference, error) {
 	return all, nil
 }
 
-// addReferences writes the result of askReferences as files, which each git reads. Builds read the file of the current branch too.
+// addReferences adds the result of askReferences to h as plain files, which every version of git
+// can read. The current branch gets its own file, because build tools read it directly.
 func (r *repository) addReferences(h *history, all []reference) {
 	dated := cmp.Or(stat(r.own, "reftable/tables.list"), stat(r.own, "logs/HEAD"), stat(r.own, "HEAD"))
 	h.files.addDirs("refs/heads", "refs/tags")
@@ -70,7 +72,8 @@ func (r *repository) addReferences(h *history, all []reference) {
 	}
 }
 
-// addStashes writes the list of stashes of a reftable. Without it, git stash pop would remove the earlier ones too.
+// addStashes writes the stash reflog for a repository that uses reftable. Without it, git stash pop
+// would drop the older stashes too.
 func (r *repository) addStashes(h *history) error {
 	if _, hasStash := h.files["refs/stash"]; !hasStash {
 		return nil
@@ -89,10 +92,10 @@ func (r *repository) addStashes(h *history) error {
 	return nil
 }
 
-// stashLog is the only reflog that travels. The others may have addresses with credentials.
+// stashLog is the only reflog that is uploaded. The others may contain URLs with credentials.
 const stashLog = "logs/refs/stash"
 
-// objectsOf returns a line for each value.
+// objectsOf returns the object IDs of the references, one per line.
 func objectsOf(all []reference) string {
 	var lines strings.Builder
 	for _, f := range all {

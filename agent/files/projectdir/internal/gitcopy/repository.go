@@ -18,7 +18,7 @@ type repository struct {
 
 	dotGit string
 	own    string // the directory with HEAD and the index
-	common string // the one with the objects, which linked worktrees share
+	common string // the directory with the objects, which linked worktrees share
 	config gitdir.Config
 }
 
@@ -43,7 +43,8 @@ func resolve(dir, target string) string {
 	return filepath.Join(dir, target)
 }
 
-// isElsewhere reports whether a pointer or a link leads to the files.
+// isElsewhere reports whether the repository's files are stored somewhere else, and reached through
+// a .git pointer file or a link.
 func (r *repository) isElsewhere() bool {
 	for _, name := range []string{".", "objects", "refs"} {
 		if info, err := os.Lstat(filepath.Join(r.dotGit, name)); err == nil && !info.IsDir() {
@@ -69,10 +70,11 @@ func Submodules(workTree string) (paths []string) {
 
 var errTooLarge = errors.New("too large")
 
-// maxAnswerBytes ends the listing of a history at about a million objects, which no copy has room for.
+// maxAnswerBytes limits git's output. It cuts off the listing of a history at about a million
+// objects, which is more than any copy can hold.
 const maxAnswerBytes = 64 << 20
 
-// ask returns the standard output of git.
+// ask runs git in the repository with the given standard input, and returns its standard output.
 func (r *repository) ask(input string, args ...string) (string, error) {
 	var answer strings.Builder
 	err := r.run(&limitedWriter{to: &answer, left: maxAnswerBytes}, input, args...)
@@ -85,17 +87,17 @@ func (r *repository) run(out *limitedWriter, input string, args ...string) error
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Stdout = out
 
-	// Git would skip a damaged .git, and answer for one above it.
+	// Without a ceiling, git would skip a damaged .git and answer for a repository above it.
 	cmd.Env = append(cmd.Env, "GIT_CEILING_DIRECTORIES="+filepath.Dir(workTree), "GIT_NO_REPLACE_OBJECTS=1")
 
 	err := gitcmd.Run(context.Background(), cmd)
-	if out.err != nil { // git has only seen a broken pipe
+	if out.err != nil { // git's own error would only be a broken pipe
 		return out.err
 	}
 	return err
 }
 
-// limitedWriter fails with errTooLarge.
+// limitedWriter passes writes on until the limit is exceeded, and then fails with errTooLarge.
 type limitedWriter struct {
 	to   io.Writer
 	left int64
