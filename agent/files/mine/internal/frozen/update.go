@@ -43,7 +43,7 @@ type unreadFile struct {
 	size  int64
 	stamp changes.Stamp // only Mode is set if the stamp is too new to trust
 
-	mayBeStored bool // the size is unchanged, so maybe only the stamp is, as after a new hard link
+	mayBeStored bool // same size as before, so maybe only the stamp changed, as after a new hard link
 }
 
 func planUpdate(dir partDir, found *survey.Survey, part *survey.Part) *update {

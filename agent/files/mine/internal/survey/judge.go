@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Verdict says what to tell the user about a path that a task needed but the snapshot lacks. An
+// Verdict says what to tell the user about a path that a task looked for but the snapshot lacks. An
 // Advisable path can be suggested for -image-in, while a Private one may contain secrets.
 type Verdict int
 

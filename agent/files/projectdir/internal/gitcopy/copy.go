@@ -113,7 +113,7 @@ func (r *repository) chooseHistory() *history {
 	return r.withoutCommits(why)
 }
 
-// These entries are copied regardless of how much history is.
+// These entries are always copied, however much of the history the copy includes.
 var (
 	ofRepository = []string{"description", "hooks", "info/attributes", "info/exclude"}
 	ofWorkTree   = []string{"index", "info/sparse-checkout"}
