@@ -17,17 +17,18 @@ const charsPerStep = 64
 // env is the state of one evaluation.
 type env struct {
 	n        *Node
-	item     any // # in a condition on items, as fromJSON reads it
-	index    int // #index
-	steps    int // left
+	item     any // the value of # in a condition on a list's items, before fromJSON
+	index    int // the value of #index
+	steps    int // the remaining budget of steps
 	patterns map[ast.Node]*pattern
-	check    *check // not nil: the source is checked, see compile
+	check    *check // non-nil while compile is checking the source
 
-	last reading // of the current operand
-	left reading // during a comparison, of its left operand
+	last reading // the last value that the current operand read
+	left reading // during a comparison, the last value that the left operand read
 }
 
-// pass returns an unknown operand as the value of a term whose value would be of a kind.
+// pass propagates the unknown operand u as the value of the enclosing term. While the source is
+// being checked, it also marks the value with k, the kind that the term would have.
 func (e *env) pass(u *unknown, k kind) any {
 	if e.check == nil || u.kind == k {
 		return u
@@ -38,7 +39,8 @@ func (e *env) pass(u *unknown, k kind) any {
 	return &typed
 }
 
-// wrong returns the value of a term whose operand n is of the kind got instead of want.
+// wrong reports that the operand n has the kind got instead of want. This is a compile error while
+// the source is being checked, and otherwise yields an unknown value.
 func (e *env) wrong(n ast.Node, got, want kind) any {
 	hint := ""
 	if got == isText && want == isBool {
@@ -48,7 +50,7 @@ func (e *env) wrong(n ast.Node, got, want kind) any {
 	return &unknown{cause: mismatch, node: n, got: got, want: want}
 }
 
-// as evaluates n, whose value is of the kind want or unknown.
+// as evaluates n and checks that its value has the kind want. If it doesn't, the result is unknown.
 func (e *env) as(want kind, n ast.Node) any {
 	v := e.eval(n)
 	if got := kindOf(v); got != want && got != "" {
@@ -57,7 +59,8 @@ func (e *env) as(want kind, n ast.Node) any {
 	return v
 }
 
-// chain evaluates the first part of a chain, which may be longer than MaxDepth.
+// chain evaluates the left part of a chain such as a and b and c, or a.b.c. It doesn't count as a
+// level of nesting, so a chain may be longer than MaxDepth.
 func (e *env) chain(n ast.Node) any {
 	if e.check == nil {
 		return e.eval(n)
@@ -67,7 +70,7 @@ func (e *env) chain(n ast.Node) any {
 	return e.eval(n)
 }
 
-// eval returns the value of n for the node.
+// eval returns the value of the term n for the node e.n.
 func (e *env) eval(n ast.Node) any {
 	if c := e.check; c != nil {
 		c.terms++
@@ -108,7 +111,7 @@ func (e *env) eval(n ast.Node) any {
 		return e.pointer(n)
 	case *ast.MemberNode:
 		return e.member(n)
-	case *ast.ChainNode: // a?.b is a.b, because a may be missing in any case
+	case *ast.ChainNode: // a?.b is the same as a.b, because a is always allowed to be missing
 		return e.chain(n.Node)
 	case *ast.UnaryNode:
 		return e.unary(n)
@@ -167,7 +170,7 @@ func (e *env) name(n *ast.IdentifierNode) any {
 	return e.fail(n, "unknown name %[1]s; hint: write data.%[1]s or facts.%[1]s, or \"%[1]s\" for a string", name)
 }
 
-// read returns the value of x, which is in a document or a list.
+// read converts x, an element of a document or a list, to a value. It also records x in e.last.
 func (e *env) read(x any, n ast.Node) any {
 	if u, is := x.(*unknown); is {
 		return u
@@ -259,7 +262,8 @@ func (e *env) unary(n *ast.UnaryNode) any {
 	return calculate(n.Operator, int64(0), v, n)
 }
 
-// junction returns a and b if stop is false, and a or b if stop is true.
+// junction evaluates "and" if stop is false, and "or" if stop is true. stop is the operand value
+// that decides the result on its own.
 func (e *env) junction(n *ast.BinaryNode, stop bool) any {
 	a := e.chain(n.Left)
 	if got := kindOf(a); got != isBool && got != "" {
@@ -276,7 +280,7 @@ func (e *env) junction(n *ast.BinaryNode, stop bool) any {
 	return b
 }
 
-// conditional is cond ? a : b. It is unknown if cond is.
+// conditional evaluates cond ? a : b. The result is unknown if cond is unknown.
 func (e *env) conditional(n *ast.ConditionalNode) any {
 	v := e.as(isBool, n.Cond)
 	if e.check != nil {
@@ -292,7 +296,8 @@ func (e *env) conditional(n *ast.ConditionalNode) any {
 	return v
 }
 
-// common returns the value of a term that is either a or b, as far as the compiler knows it.
+// common returns the compile-time value of a term that evaluates to either a or b. The value is
+// unknown, but has a kind if a and b have the same kind.
 func common(a, b any, n ast.Node) any {
 	u := &unknown{cause: notFetched, node: n}
 	if kindOf(a) == kindOf(b) {
@@ -301,7 +306,7 @@ func common(a, b any, n ast.Node) any {
 	return u
 }
 
-// array is a list in the source. It is unknown if one of its items is.
+// array evaluates a list literal. The result is unknown if any item is unknown.
 func (e *env) array(n *ast.ArrayNode) any {
 	items := make([]any, len(n.Nodes))
 	for i, node := range n.Nodes {
@@ -314,8 +319,9 @@ func (e *env) array(n *ast.ArrayNode) any {
 	return items
 }
 
-// fail records the first error of a source that is checked. Operands among args appear as their source. The result is of any kind, so that it causes no
-// other error.
+// fail records a compile error at n, if the source is being checked and has no error yet. Syntax
+// nodes in args are printed as source text. It returns an unknown value without a kind, so that it
+// causes no further errors.
 func (e *env) fail(n ast.Node, format string, args ...any) any {
 	if e.check != nil && e.check.err == nil {
 		for i, a := range args {

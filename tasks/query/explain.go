@@ -10,15 +10,15 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// Explain names at most maxReasons different reasons. Why names the values of at most
-// maxReadings fields.
+// Explain lists at most maxReasons different reasons. Why shows the values of at most maxReadings
+// fields.
 const (
 	maxReasons  = 5
 	maxReadings = 3
 )
 
-// Why says for people whether n matches q, and why not: "matches", "data.gpu is missing",
-// "facts.cpus >= 2 is false (facts.cpus is 1)".
+// Why returns a human-readable explanation of whether n matches q, such as "matches", "data.gpu is
+// missing" or "facts.cpus >= 2 is false (facts.cpus is 1)".
 func (q *Query) Why(n *Node) string {
 	clause, u := q.obstacle(n)
 	switch {
@@ -32,9 +32,10 @@ func (q *Query) Why(n *Node) string {
 	return u.sentence()
 }
 
-// Explain says for people, on one line, how many of the nodes match, and why the others do not.
-// The parameter what is the word for a node, such as "worker". The reason for a node is the first operand
-// of the topmost "and" that is not true. Explain takes about as long as Match for each node.
+// Explain returns a one-line, human-readable summary of how many of the nodes match, and why the
+// others don't. what is the noun to use for a node, such as "worker". The reason given for a node
+// is the first operand of the top-level "and" that isn't true. For each node, Explain takes about
+// as long as Match.
 func (q *Query) Explain(what string, nodes []Node) string {
 	if len(nodes) == 0 {
 		return "there are no " + what + "s"
@@ -43,10 +44,10 @@ func (q *Query) Explain(what string, nodes []Node) string {
 	// Nodes have the same reason if both the clause and its value are equal.
 	type obstacle struct {
 		clause ast.Node
-		why    unknown // zero: it is false
+		why    unknown // zero if the clause is false
 	}
 	count := map[obstacle]int{}
-	var order []obstacle // as found
+	var order []obstacle // in the order in which they were found
 	matches := 0
 
 	for i := range nodes {
@@ -113,8 +114,8 @@ func noneOf(n int, what string) string {
 	return fmt.Sprintf("none of the %d %ss", n, what)
 }
 
-// obstacle returns the first operand of the topmost "and" that is not true for n, and why; nil: it is false. The
-// clause is nil if n matches.
+// obstacle returns the first operand of the top-level "and" that isn't true for n, or nil if n
+// matches. why says why that operand is unknown, and is nil if it is false.
 func (q *Query) obstacle(n *Node) (clause ast.Node, why *unknown) {
 	e := q.on(n)
 	for _, clause := range operands(q.root) {
@@ -140,8 +141,9 @@ func operands(n ast.Node) []ast.Node {
 	return []ast.Node{n}
 }
 
-// reason says why a clause is not true for n nodes, as in "have no data.gpu". A zero u means that it is false, and a nil
-// clause that the documents of the nodes have not been fetched.
+// reason returns a phrase that says why a clause isn't true for n nodes, such as "have no
+// data.gpu". u is zero if the clause is false. clause is nil if the nodes' documents haven't been
+// fetched.
 func reason(n int, clause ast.Node, u *unknown) string {
 	if clause == nil {
 		return verb(n, "hasn't reported its", "haven't reported their") + " details yet"
@@ -163,7 +165,8 @@ func reason(n int, clause ast.Node, u *unknown) string {
 	return "can't be checked for " + source(clause) + " (" + u.sentence() + ")"
 }
 
-// sharedReason is reason as a whole sentence, for a reason that applies to all n nodes.
+// sharedReason returns a complete sentence for the case that all n nodes fail to match for the same
+// reason.
 func sharedReason(n int, what string, clause ast.Node, u *unknown) string {
 	isFalse := clause != nil && u.cause == "" && absentField(clause, u) == nil
 
@@ -186,7 +189,7 @@ func sharedReason(n int, what string, clause ast.Node, u *unknown) string {
 
 // absentField returns the field whose absence alone explains why a clause is not true, or nil.
 func absentField(clause ast.Node, u *unknown) ast.Node {
-	call, isHas := clause.(*ast.CallNode) // version is no condition, and all other functions are built into expr
+	call, isHas := clause.(*ast.CallNode) // the call must be has: version isn't a condition, and the rest are expr builtins
 	switch {
 	case u.cause == "" && isHas:
 		return call.Arguments[0]
@@ -224,8 +227,8 @@ func (u *unknown) sentence() string {
 	return source(u.node) + " " + string(u.cause)
 }
 
-// reader finds the fields that a clause reads, and whether it has more than one comparison, so that a missing
-// field is not the whole explanation.
+// reader collects the fields that a clause reads. complex is set if the clause has more than one
+// comparison, in which case a missing field isn't the whole explanation.
 type reader struct {
 	fields  []ast.Node
 	complex bool
@@ -262,7 +265,7 @@ func (r *reader) visit(n ast.Node) {
 		r.visit(n.Arguments[0])
 	case *ast.BuiltinNode:
 		for _, a := range n.Arguments {
-			_, perItem := a.(*ast.PredicateNode) // whose fields depend on the item
+			_, perItem := a.(*ast.PredicateNode) // its fields depend on the item
 			r.complex = r.complex || perItem
 			r.visit(a)
 		}

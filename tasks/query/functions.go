@@ -8,7 +8,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// functions lists the available functions, for the error about any other.
+// functions lists the supported functions, for the error message about an unknown one.
 const functions = "has, version, len, any, all, none, one, count, filter, map, sum, min, max, abs, int, float, lower, upper and trim"
 
 func (e *env) noFunction(n ast.Node, name string) any {
@@ -47,7 +47,7 @@ func isPath(n ast.Node) bool {
 	return false
 }
 
-// builtin evaluates a function that expr has.
+// builtin evaluates a call to one of expr's built-in functions.
 func (e *env) builtin(n *ast.BuiltinNode) any {
 	switch n.Name {
 	case "any", "all", "none", "one", "count", "filter", "map", "sum":
@@ -168,7 +168,7 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 		}
 	}
 
-	if best == nil { // of an empty list
+	if best == nil { // all the lists were empty
 		return &unknown{cause: missing, node: n}
 	}
 	if e.steps < 0 {
@@ -182,7 +182,8 @@ func (u *unknown) mayHaveNumbers() bool {
 	return u.kind == "" || u.kind == isNumber || u.kind == isList
 }
 
-// spoils reports whether an item with the unknown value makes the whole result of a function of a list unknown.
+// spoils reports whether a single item with the unknown value u makes the whole result of the given
+// list function unknown.
 func (u *unknown) spoils(function string) bool {
 	if u.cause == exhausted {
 		return true
@@ -197,12 +198,13 @@ func (u *unknown) spoils(function string) bool {
 	return false
 }
 
-// overItems evaluates a function of a list and a term for each item.
+// overItems evaluates a function that applies a term to each item of a list, such as any, filter or
+// sum.
 func (e *env) overItems(n *ast.BuiltinNode) any {
 	body := ast.Node(&ast.PointerNode{}) // count and sum use # if there is no term
 	body.SetLocation(n.Location())
 	if len(n.Arguments) > 1 {
-		body = n.Arguments[1].(*ast.PredicateNode).Node // as the parser makes it
+		body = n.Arguments[1].(*ast.PredicateNode).Node // the parser always wraps the term in a PredicateNode
 	}
 
 	each := func() any { return e.as(isBool, body) }
@@ -221,7 +223,7 @@ func (e *env) overItems(n *ast.BuiltinNode) any {
 	}
 
 	list := e.as(isList, n.Arguments[0])
-	item, index := e.item, e.index // of the function around this one
+	item, index := e.item, e.index // save the item of an enclosing list function
 	defer func() { e.item, e.index = item, index }()
 
 	// While the source is checked, the term is evaluated once, for an item of any kind.
@@ -263,7 +265,7 @@ func (e *env) overItems(n *ast.BuiltinNode) any {
 			chosen = append(chosen, x)
 		}
 
-		switch { // the answer is certain
+		switch { // stop as soon as the answer is certain
 		case v == true && n.Name == "any", v == false && n.Name == "all":
 			return v
 		case v == true && n.Name == "none", len(chosen) > 1 && n.Name == "one":

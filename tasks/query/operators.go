@@ -61,7 +61,7 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	return e.fail(n, "operator %s isn't supported", op)
 }
 
-// coalesce is a ?? b: b if a is missing or null.
+// coalesce evaluates a ?? b, which is b if a is missing or null, and otherwise a.
 func (e *env) coalesce(n *ast.BinaryNode, a any) any {
 	if e.check != nil {
 		return common(a, e.eval(n.Right), n)
@@ -73,7 +73,8 @@ func (e *env) coalesce(n *ast.BinaryNode, a any) any {
 	return a
 }
 
-// result returns the answer of a comparison, unless e has no steps left.
+// result returns b, the answer of a comparison. It returns an unknown value instead if the
+// evaluation has run out of steps.
 func (e *env) result(b bool, n ast.Node) any {
 	if e.steps < 0 {
 		return &unknown{cause: exhausted, node: n}
@@ -97,7 +98,7 @@ func (e *env) equality(n *ast.BinaryNode, a, b any) any {
 
 func isOrdered(k kind) bool { return k == isNumber || k == isText || k == isVersion }
 
-// order is < and the like, for numbers, strings and versions.
+// order evaluates <, <=, > and >= for numbers, strings and versions.
 func (e *env) order(n *ast.BinaryNode, a, b any) any {
 	k, l := kindOf(a), kindOf(b)
 	switch {
@@ -113,7 +114,7 @@ func (e *env) order(n *ast.BinaryNode, a, b any) any {
 		return e.pass(u, isBool)
 	}
 
-	// A mismatch names the right operand if the left one is a literal.
+	// If the left operand is a literal, blame a mismatch on the right operand.
 	_, isString := n.Left.(*ast.StringNode)
 	_, isInteger := n.Left.(*ast.IntegerNode)
 	leftIsLiteral := isString || isInteger

@@ -14,12 +14,12 @@ import (
 	"github.com/expr-lang/expr/parser"
 )
 
-// Limits of a source. The parser recurses at each bracket, so MaxSourceBytes also
-// bounds its stack.
+// These constants limit the size of an expression. The parser recurses at each bracket, so
+// MaxSourceBytes also bounds its stack.
 const (
 	MaxSourceBytes = 4096
 	MaxTerms       = 1000 // names, values, operators and calls
-	MaxDepth       = 100  // levels of nesting; a chain of "and", "or", "+" or dots is one
+	MaxDepth       = 100  // levels of nesting; a chain of "and", "or", "+" or dots counts as one
 )
 
 // parse returns the syntax tree of src.

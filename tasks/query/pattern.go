@@ -18,8 +18,8 @@ const (
 
 var errPatternSize = errors.New("the pattern is too large; hint: use smaller repeat counts")
 
-// pattern is a regular expression with its size, to which the time for a byte of the
-// subject is proportional.
+// pattern is a compiled regular expression with its estimated size. The matching time per byte of
+// text is proportional to that size.
 type pattern struct {
 	re   *regexp.Regexp
 	size int

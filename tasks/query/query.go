@@ -6,34 +6,35 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// Node describes one node to queries.
+// Node contains the properties of a node that a query can test.
 type Node struct {
 	Name  string
 	Role  []string
 	Data  any  // from Decode or package json: map[string]any, []any, string, float64 or json.Number, bool, nil
-	Facts any  // as Data
+	Facts any  // the same types as Data
 	Slots int  // the number of tasks that it can run at the same time
 	Free  int  // the number of free slots
-	Known bool // false: Data and Facts have not been fetched, and terms that use them are unknown
+	Known bool // false until Data and Facts are fetched; terms that use them are then unknown
 }
 
-// compiled is an expression that has no errors. It is constant.
+// compiled is a parsed and checked expression. It is immutable.
 type compiled struct {
 	source   string
 	root     ast.Node
-	patterns map[ast.Node]*pattern // the constant ones, by their operators
+	patterns map[ast.Node]*pattern // the constant patterns, keyed by their matches operator
 }
 
-// check is the state of a check, in which each term is evaluated once, with a node whose documents are not
-// fetched. It finds terms whose kinds do not fit, whatever the node.
+// check is the state of the compile-time check. The check evaluates each term once against a node
+// whose documents aren't fetched, to find terms that have the wrong kind on every node.
 type check struct {
 	source string
 	terms  int   // evaluated so far
-	depth  int   // of nested terms
-	err    error // the first
+	depth  int   // the current nesting depth
+	err    error // the first error found
 }
 
-// compile checks src. want is the kind that it must have; empty: any.
+// compile parses and checks src, and returns the kind of its result. want is the required kind, or
+// empty to accept any.
 func compile(src string, want kind) (c *compiled, k kind, err error) {
 	c = &compiled{source: src, patterns: map[ast.Node]*pattern{}}
 	c.root, err = parse(src)
@@ -49,13 +50,13 @@ func compile(src string, want kind) (c *compiled, k kind, err error) {
 	return c, k, e.check.err
 }
 
-// on returns an evaluation of c for a node.
+// on returns the state for evaluating c against n.
 func (c *compiled) on(n *Node) *env { return &env{n: n, steps: maxSteps, patterns: c.patterns} }
 
 // String returns the source.
 func (c *compiled) String() string { return c.source }
 
-// Query is a compiled condition. It is constant, and safe for concurrent use.
+// Query is a compiled condition. It is immutable, and safe for concurrent use.
 type Query struct{ *compiled }
 
 // Compile compiles src, which must be boolean. An error is one line, which says
@@ -71,8 +72,8 @@ func Compile(src string) (*Query, error) {
 // Match reports whether q is true for n, and neither false nor unknown. It does not change n.
 func (q *Query) Match(n *Node) bool { return q.on(n).as(isBool, q.root) == true }
 
-// Preference is a compiled expression that ranks nodes. It is constant, and safe
-// for concurrent use.
+// Preference is a compiled expression that ranks nodes. It is immutable, and safe for concurrent
+// use.
 type Preference struct{ *compiled }
 
 // CompilePreference compiles src, which must be boolean or a number.

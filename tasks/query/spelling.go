@@ -9,10 +9,11 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// The flag -data KEY=VALUE makes a number of rack=4, and a string of rack=4b. The author of a query need not know which. So a
-// number or a boolean in a document equals the string that spells it.
+// The flag -data KEY=VALUE stores rack=4 as a number but rack=4b as a string. The author of a query
+// shouldn't have to know which it is, so a number or a boolean in a document equals the string that
+// spells it.
 
-// spells reports whether x is a string, and the spelling of y.
+// spells reports whether x is the string form of y, which must be a number or a boolean.
 func spells(x, y any) bool {
 	text, isText := x.(string)
 	if !isText {
@@ -41,7 +42,8 @@ type reading struct {
 	written any // as it is in the document
 }
 
-// spelled returns the value of the operand. A number keeps its spelling, because the version 3.10 is not "3.1".
+// spelled returns v in its original spelling if v is the number that r read from a document, and
+// otherwise returns v unchanged. The spelling matters because the version 3.10 is not "3.1".
 func (r reading) spelled(v any) any {
 	if number, ok := r.written.(json.Number); ok && v == r.value {
 		return number
@@ -49,7 +51,8 @@ func (r reading) spelled(v any) any {
 	return v
 }
 
-// equalsBySpelling compares parts of the left and the right operand that differ in their kinds.
+// equalsBySpelling compares two values of different kinds, x from the left operand and y from the
+// right. They are equal if one was read from a document and the other is the string that spells it.
 func (e *env) equalsBySpelling(x, y any) bool {
 	return e.left.exists && spells(y, x) || e.last.exists && spells(x, y)
 }

@@ -16,8 +16,8 @@ import (
 
 // A value is nil, a bool, an int64, a float64, a string, a []any, a map[string]any, a version or an *unknown.
 
-// kind is the type of a value, with its article as in "is a string". It is empty for an unknown value whose
-// kind is unknown too.
+// kind is the type of a value, written with its article for use in messages such as "is a string".
+// It is empty if the type isn't known.
 type kind string
 
 const (
@@ -56,7 +56,7 @@ type cause string
 
 const (
 	missing    cause = "is missing"
-	notFetched cause = "is not fetched yet" // the document
+	notFetched cause = "is not fetched yet" // the node's document hasn't been fetched
 	mismatch   cause = "is of the wrong kind"
 	divByZero  cause = "divides by zero"
 	outOfRange cause = "is out of range" // arithmetic overflow, or not a finite number
@@ -64,19 +64,20 @@ const (
 	notNumeric cause = "is not a string with a number"
 	notVersion cause = "is not a version"
 	badItem    cause = "has an item that is not a number"
-	exhausted  cause = "is too expensive to evaluate" // see maxSteps
+	exhausted  cause = "is too expensive to evaluate" // the evaluation exceeded maxSteps
 )
 
-// unknown is the value of a term that has none.
+// unknown is the result of a term that has no value. It records why.
 type unknown struct {
 	cause     cause
-	node      ast.Node // that caused it
-	got, want kind     // of a mismatch
-	kind      kind     // that the value would have, as far as the compiler knows
+	node      ast.Node // the term that caused it
+	got, want kind     // set for a mismatch
+	kind      kind     // the kind that the value would have, as far as the compiler knows
 }
 
-// undecided reports whether v is unknown for a reason outside of the node's data. No function may treat such a
-// value as an answer.
+// undecided reports whether v is unknown because the documents aren't fetched or the evaluation ran
+// out of steps, rather than because of the node's data. No function may treat such a value as an
+// answer.
 func undecided(v any) bool {
 	u, ok := v.(*unknown)
 	return ok && (u.cause == notFetched || u.cause == exhausted)
@@ -104,7 +105,8 @@ func Decode(document []byte) any {
 	return x
 }
 
-// fromJSON returns the value of x; ok is false if JSON has no such value, or a number is too large.
+// fromJSON converts a decoded JSON value to the evaluator's representation. ok is false if x isn't
+// a JSON value, or is a number that is too large.
 func fromJSON(x any) (v any, ok bool) {
 	switch x := x.(type) {
 	case nil, bool, string, int64, []any, map[string]any, version:
@@ -119,8 +121,8 @@ func fromJSON(x any) (v any, ok bool) {
 	return nil, false
 }
 
-// numberOf returns a finite number. It is an integer if f is whole and at most 2^53. Above that, float64 cannot
-// represent every integer.
+// numberOf converts f to an int64 if it is a whole number of at most 2^53, above which a float64
+// can't represent every integer. Otherwise it returns f. ok is false if f is infinite or NaN.
 func numberOf(f float64) (v any, ok bool) {
 	const exact = 1 << 53
 	if f == math.Trunc(f) && math.Abs(f) <= exact {

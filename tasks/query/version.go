@@ -46,7 +46,7 @@ func parseVersion(s string) (v version, ok bool) {
 
 		number, attached, builds := groups[1], groups[2], groups[3]
 		v.number = parseDotted(number)
-		if len(attached) > 1 { // such as rc1 or a1, which is ignored with everything after it
+		if len(attached) > 1 { // a suffix such as rc1 or a1 is ignored, with everything after it
 			return v, true
 		}
 

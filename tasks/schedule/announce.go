@@ -4,34 +4,39 @@ import (
 	"iter"
 )
 
-// This file announces queued tasks to the busy workers that will probably get them, so that these can fetch the inputs
-// meanwhile. An announced task stays in its queue. So it delays no task that goes before it, and an idle worker gets
-// it without a recall.
+// This file announces queued tasks to the busy workers that will probably get them, so that those
+// workers can prefetch the inputs. A worker prefetches for two queued tasks per task that it has.
+// The inputs of tasks that -j holds back aren't prefetched.
 //
-// A worker with room skips the tasks that were announced to others, as long as their class has other tasks of the
-// same priority.
+// An announced task stays in its queue. It therefore delays no task that comes before it, and an
+// idle worker can get it at once, without a recall.
+//
+// A worker with room skips the tasks that were announced to others, as long as their class has
+// other tasks of the same priority.
 
 const (
-	// announcedPerTask is how many tasks are announced to a worker for each that occupies it. With one, its link would
-	// be idle from the end of an input until the next announcement.
+	// announcedPerTask is how many tasks are announced to a worker for each task that it has. With
+	// only one, its link would be idle between finishing one download and the next announcement.
 	announcedPerTask = 2
 	// maxAnnouncedTo bounds the queued tasks that are announced to one worker.
 	maxAnnouncedTo = 32
-	// maxAnnounced bounds them for all workers together, and so the cost of a search in a queue.
+	// maxAnnounced limits the announced tasks across all workers, and thereby the cost of searching
+	// a queue.
 	maxAnnounced = 1024
 	// maxFruitless is how many searches in a row may find no task to announce. The next decision continues with the
 	// next worker, so that the cost of a decision does not grow with the pool.
 	maxFruitless = 32
 )
 
-// announcement is the promise of a task to a worker. It lasts until the task leaves that worker, or goes to another.
+// announcement records that a worker was told to expect a task. It lasts until the task leaves that
+// worker, or goes to another.
 type announcement struct {
 	to      *Worker
 	skipped int  // how often other workers have skipped the task
-	held    bool // the worker held the inputs before, so the task waits longer for it: see wasPassedEnough
+	held    bool // the worker already had the inputs, so the task waits longer for it; see wasPassedEnough
 }
 
-// announcer has the announcements of a Scheduler.
+// announcer tracks which tasks a Scheduler has announced to which workers.
 type announcer struct {
 	of     map[*Task]*announcement
 	queued int // announced tasks that are queued
@@ -42,8 +47,8 @@ type announcer struct {
 // announce announces tasks to the workers in turn, until each has enough.
 func (s *Scheduler) announce() {
 	a := &s.announced
-	passed := 0    // workers since the last announcement
-	fruitless := 0 // searches for these workers
+	passed := 0    // workers visited since the last announcement
+	fruitless := 0 // unsuccessful searches since the last announcement
 
 	for a.open > 0 && a.queued < maxAnnounced && passed < len(s.workers) {
 		if fruitless == maxFruitless {
@@ -85,8 +90,8 @@ func (s *Scheduler) announceTo(w *Worker, t *Task) {
 	s.act(Action{Kind: Announce, Task: t, Worker: w})
 }
 
-// nextToAnnounce returns the task that w would get after its announced ones. It returns nil if that task has no inputs,
-// or the same as the one before it.
+// nextToAnnounce returns the task that w would get after the tasks already announced to it. It
+// returns nil if that task has no inputs, or has the same inputs as the previous task.
 func (s *Scheduler) nextToAnnounce(w *Worker) *Task {
 	next := s.firstUnannounced(&w.queue, w)
 	for _, c := range s.classes {
@@ -109,13 +114,14 @@ func (s *Scheduler) nextToAnnounce(w *Worker) *Task {
 	return next
 }
 
-// getsInputsOf reports whether w has or fetches the inputs of t for the task before it.
+// getsInputsOf reports whether w already has or is fetching t's inputs, because its previous task
+// uses the same ones.
 func (w *Worker) getsInputsOf(t *Task) bool {
 	return w.lastWithInputs != nil && w.lastWithInputs.Inputs == t.Inputs
 }
 
-// forgetInputsOf is called when t leaves w or its announcement ends. The inputs of t may not have arrived, or w may
-// remove them.
+// forgetInputsOf stops assuming that w has t's inputs. It is called when t leaves w or its
+// announcement ends, because the download may be incomplete, or w may remove the files.
 func (w *Worker) forgetInputsOf(t *Task) {
 	if w.lastWithInputs == t {
 		w.lastWithInputs = nil
@@ -142,7 +148,8 @@ func (s *Scheduler) firstUnannounced(q *queue, w *Worker) *Task {
 // suits reports whether w may run t, given that it matches the class of t.
 func (s *Scheduler) suits(t *Task, w *Worker) bool { return !s.isSuspended(t) && !s.Avoids(t, w) }
 
-// peersOf ranges over t and the tasks of equal priority behind it in its queue, as far as w may run them.
+// peersOf yields t and the tasks of equal priority behind it in its queue, skipping those that w
+// may not run.
 func (s *Scheduler) peersOf(t *Task, w *Worker) iter.Seq[*Task] {
 	return func(yield func(*Task) bool) {
 		unfit := 0
@@ -168,12 +175,14 @@ func (s *Scheduler) isPromisedElsewhere(t *Task, w *Worker) bool {
 	return a != nil && a.to != w && s.isOpen(a.to) && !s.isOverdue(a)
 }
 
-// isOverdue reports whether an announced task was skipped as often as there are announced tasks.
+// isOverdue reports whether an announced task has waited long enough for its worker that another
+// may take it. That is so once it has been skipped as many times as there are announced tasks.
 func (s *Scheduler) isOverdue(a *announcement) bool {
 	return !a.held && a.skipped >= s.announced.queued
 }
 
-// countQueued is called when t enters a queue, with n = 1, and when it leaves one, with n = -1.
+// countQueued updates the announcement counters. Call it with n = 1 when t enters a queue, and with
+// n = -1 when it leaves one.
 func (s *Scheduler) countQueued(t *Task, n int) {
 	if t.Inputs == 0 {
 		return
@@ -187,7 +196,8 @@ func (s *Scheduler) countQueued(t *Task, n int) {
 	}
 }
 
-// settleAnnouncement is called before the queued task t goes to w.
+// settleAnnouncement updates the announcements just before the queued task t is assigned to w. If t
+// was announced to another worker, that announcement is withdrawn.
 func (s *Scheduler) settleAnnouncement(t *Task, w *Worker) {
 	w.overtaken = false
 	if t.Inputs == 0 {
@@ -230,7 +240,7 @@ func (s *Scheduler) withdraw(t *Task) {
 	}
 }
 
-// withdrawAll ends the announcements to w, which forgets them with its link.
+// withdrawAll ends all announcements to w. The worker forgets them when its link closes.
 func (s *Scheduler) withdrawAll(w *Worker) {
 	for t, a := range s.announced.of {
 		if a.to == w {

@@ -14,8 +14,8 @@ type asideKey struct {
 	place  place
 }
 
-// SetAside records whether the worker of t has set its attempt aside until its path is free.
-// With false, it also ends SetAsideForSpace.
+// SetAside records whether t's worker has set the attempt aside, without a slot, until the path of
+// its project is free. Passing false also undoes SetAsideForSpace.
 func (s *Scheduler) SetAside(t *Task, is bool) {
 	switch {
 	case is:

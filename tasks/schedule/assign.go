@@ -2,12 +2,13 @@ package schedule
 
 import "github.com/scagent/scagent/tasks"
 
-// Queue queues t. again means that t was queued before, and returns to its place.
+// Queue adds t to its queue. If again is true, t was queued before, and returns to the position
+// that its age gives it.
 func (s *Scheduler) Queue(t *Task, again bool) {
 	g := t.Group
 	q := t.queue()
 	if !again && (q.n == 0 || t.Class.key.group.IsZero()) {
-		g.setTurn(max(g.turn(), s.turn+1)) // behind the groups that wait
+		g.setTurn(max(g.turn(), s.turn+1)) // go behind the groups that are already waiting
 	}
 
 	q.add(t, again)
@@ -19,7 +20,8 @@ func (s *Scheduler) Queue(t *Task, again bool) {
 	}
 }
 
-// Take gives t, which is in no queue, to w. The master calls it for the attempts of its earlier starts.
+// Take records that t, which must not be queued, is on w. The master calls it to restore the
+// attempts that it made before a restart.
 func (s *Scheduler) Take(t *Task, w *Worker) {
 	if w.claimant == t {
 		w.claimant = nil
@@ -46,8 +48,8 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.act(Action{Kind: Assign, Task: t, Worker: w})
 }
 
-// Replace gives the room of t, which was just assigned, to another queued task. It reports whether that task may run
-// there. If so, t is in no queue afterwards.
+// Replace gives the worker to which t was just assigned to the queued task other instead. It
+// reports whether other may run there. If so, t is afterwards neither assigned nor queued.
 func (s *Scheduler) Replace(t, other *Task) bool {
 	w := t.Worker
 	if !other.Queued() || other.Bound != nil && other.Bound != w {
@@ -65,7 +67,8 @@ func (s *Scheduler) Replace(t, other *Task) bool {
 	return fits
 }
 
-// Free frees the room of t's attempt, which is over. The worker still has the attempt, until Release.
+// Free frees the slots and resources of t's attempt, which has ended. The attempt stays on its
+// worker until Release is called.
 func (s *Scheduler) Free(t *Task) {
 	s.SetAside(t, false)
 	s.use(t.Worker, t, -1)
@@ -74,7 +77,8 @@ func (s *Scheduler) Free(t *Task) {
 	t.Worker.ending++
 }
 
-// Suspend keeps the queued tasks of a group from workers, or ends that. c is the class of a task.
+// Suspend stops or resumes assigning g's queued tasks to workers. c is the class of one of those
+// tasks.
 func (s *Scheduler) Suspend(g *Group, c *Class, suspended bool) {
 	if suspended {
 		s.suspended[g] = struct{}{}
@@ -102,8 +106,9 @@ func (s *Scheduler) dequeue(t *Task) {
 	}
 }
 
-// wakeSavers wakes the workers that may save their room for t, which has left its queue. The class keeps a saver while
-// any worker saves for another of its tasks, so that this worker is woken in its turn.
+// wakeSavers wakes the workers that may have been reserving slots for t, which has left its queue.
+// If any worker is still reserving slots for another task of the class, it becomes Class.saver, so
+// that it is woken later.
 func (s *Scheduler) wakeSavers(t *Task) {
 	c := t.Class
 	last := c.saver
@@ -123,19 +128,19 @@ func (s *Scheduler) wakeSavers(t *Task) {
 	}
 }
 
-// savesForTaskOf reports whether w saves its room for a task in the queue of c.
+// savesForTaskOf reports whether w is reserving its free slots for a task in c's queue.
 func (w *Worker) savesForTaskOf(c *Class) bool {
 	t := w.savesFor
 	return t != nil && t.Queued() && t.queue() == &c.queue
 }
 
-// Release takes t from its worker or its queue.
+// Release removes t from its worker or its queue, and frees its slots.
 func (s *Scheduler) Release(t *Task) {
 	if t.Queued() {
 		s.dequeue(t)
 	}
 	s.withdraw(t)
-	s.Wake(t.Bound) // it may be kept for t alone
+	s.Wake(t.Bound) // the worker may have been kept only for t
 
 	w := t.Worker
 	if w == nil {
@@ -143,7 +148,7 @@ func (s *Scheduler) Release(t *Task) {
 	}
 
 	s.SetAside(t, false)
-	if t.Step == Ending { // the room is already free
+	if t.Step == Ending { // Free has already freed the slots
 		w.ending--
 	} else {
 		s.use(w, t, -1)
@@ -163,8 +168,8 @@ func (s *Scheduler) Release(t *Task) {
 	s.Wake(w)
 }
 
-// vacate frees w for the tasks of g, unless it has another of them. A restart restores attempts that their worker had
-// given back, so it may find two on one worker.
+// vacate lets other tasks of g go to w, unless w still has another of them. A worker can have two,
+// because a restart also restores attempts that the worker had given back.
 func (g *Group) vacate(w *Worker) {
 	delete(g.Apart, w.ID)
 
@@ -176,8 +181,8 @@ func (g *Group) vacate(w *Worker) {
 	}
 }
 
-// SetApart notes that t is on a worker or has run there, so that other tasks of its group go elsewhere if they must
-// go to different workers.
+// SetApart records that t is on a worker or has run there. If the tasks of its group must run on
+// different workers, the others then avoid that worker.
 func (s *Scheduler) SetApart(t *Task, worker string) {
 	g := t.Group
 	if g.Apart == nil {
@@ -187,10 +192,11 @@ func (s *Scheduler) SetApart(t *Task, worker string) {
 	s.wakeClass(t.Class) // the others may now return to workers on which they failed
 }
 
-// isOpen reports whether w gets tasks that other workers may run too.
+// isOpen reports whether w currently accepts tasks that aren't bound to it.
 func (s *Scheduler) isOpen(w *Worker) bool { return w.Listed && !w.Draining && !s.paused(w) }
 
-// isOpenFor is isOpen for the tasks of a class.
+// isOpenFor reports whether w currently accepts tasks of c. Unlike isOpen, it lets a draining
+// worker take the calls that its own functions are waiting for.
 func (s *Scheduler) isOpenFor(w *Worker, c *Class) bool {
 	return w.Listed && (!w.Draining || w.hasCallerOf(c)) && !s.paused(w)
 }
@@ -199,7 +205,7 @@ func (s *Scheduler) paused(w *Worker) bool {
 	return s.Suspended || s.Only != "" && w.ID != s.Only || s.now.Before(w.PausedUntil)
 }
 
-// mayRun reports whether w may run t, apart from its room.
+// mayRun reports whether w may run t, without checking whether it has free slots and resources.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
 	if s.isSuspended(t) || s.hasRunAsideOn(t, w) || !s.isOpenFor(w, t.Class) {
 		return false
@@ -210,7 +216,7 @@ func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
 	return s.mayPass(t, w)
 }
 
-// mayPass reports whether t may get the room of w although w saves that for another task.
+// mayPass reports whether t may use w's free slots even if w is reserving them for another task.
 func (s *Scheduler) mayPass(t *Task, w *Worker) bool {
 	first := w.savesFor
 	switch {
@@ -252,14 +258,14 @@ func (s *Scheduler) fill(w *Worker) {
 		}
 
 		w.savesFor = t
-		if w.usedSlots() != w.Info.Slots { // a full worker has compared only its bound tasks
+		if w.usedSlots() != w.Info.Slots { // a full worker has considered only its bound tasks
 			w.claimant = t
 		}
 		saving = true
 		if t.Bound == nil {
 			t.Class.saver = w
 		}
-		if !s.special && !w.hasBacklog(t.Class) { // all tasks take slots and nothing else
+		if !s.special && !w.hasBacklog(t.Class) { // every task needs slots, so none can pass t
 			return
 		}
 	}
@@ -274,8 +280,9 @@ func (s *Scheduler) fill(w *Worker) {
 	s.recallFor(w)
 }
 
-// next returns the next task for w. If w has too little room for it, w must save what it has. While it does so,
-// next returns only tasks that have room and may pass.
+// next returns the next task for w, or nil. If that task needs more than w has free, w must reserve
+// its free slots for it. The caller then passes saving as true, and next returns only tasks that
+// fit and may overtake the waiting task.
 func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	next := s.nextBound(w)
 	if next != nil && (saving || s.leavesRoom(next, w)) {
@@ -298,7 +305,8 @@ func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	return next
 }
 
-// leavesRoom reports whether t has to leave the room of w to a task of another owner.
+// leavesRoom reports whether t must wait because w is reserving its free slots for another owner's
+// task.
 func (s *Scheduler) leavesRoom(t *Task, w *Worker) bool {
 	return w.savesFor != nil && t.mustRespect(w.savesFor, w) && s.savedFor(w) != nil
 }
@@ -318,7 +326,7 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 	return t
 }
 
-// firstBound returns the next of the queued tasks that only w may run, or nil.
+// firstBound returns the next queued task that only w may run, or nil.
 func (w *Worker) firstBound() (first *Task) {
 	if w.Unavailable {
 		return w.firstAdmitted()
@@ -335,14 +343,16 @@ func (w *Worker) firstBound() (first *Task) {
 	return first
 }
 
-// neverFits reports whether it is certain that w has too little for a task of c, or cannot give it its environment.
-// The resources of a worker are known only with its document.
+// neverFits reports whether w certainly can't run a task of c, because it is too small or can't
+// provide the environment. A worker's resources are known only once its full description has been
+// fetched.
 func (w *Worker) neverFits(c *Class) bool {
 	certain := w.Listed && (w.Info.Known || !c.special())
 	return certain && (c.sizeMismatch(w).Found() || c.environmentMismatch(w).Found())
 }
 
-// passingBound returns the first of the tasks that only w may run, that has room and may pass.
+// passingBound returns the first task bound to w that fits now, and may overtake any task for which
+// w is reserving slots. It returns nil if there is none.
 func (s *Scheduler) passingBound(w *Worker) *Task {
 	n := 0
 	for t := range w.queue.each() {
@@ -358,19 +368,21 @@ func (s *Scheduler) passingBound(w *Worker) *Task {
 	return nil
 }
 
-// shouldSave reports whether w should save its free room for t, which needs more. Otherwise small tasks could take each
-// slot that becomes free, and t would wait for ever. Only one worker does this for a class.
+// shouldSave reports whether w should reserve its free slots for t, which needs more than are free.
+// Without this, small tasks could take each slot as it becomes free, and t would wait forever. Only
+// one worker reserves slots for a class at a time.
 func (s *Scheduler) shouldSave(w *Worker, t *Task) bool {
 	c := t.Class
-	if c.key.slots == tasks.NoSlot && c.key.need == "" { // it is first in line, and gets the next place for such tasks
+	if c.key.slots == tasks.NoSlot && c.key.need == "" { // t needs no slot, and is already first in line for the next place for such tasks
 		return false
 	}
 
-	if w.hasBacklog(c) { // t waits for the link, and other tasks may use the slots
+	if w.hasBacklog(c) { // t is waiting for file transfers, so other tasks may use the slots
 		return false
 	}
 
-	// A worker with more tasks than slots saves too: short tasks wait there, so no slot would ever be free.
+	// A worker with more tasks than slots must reserve too. Short tasks are queued there, so
+	// otherwise no slot would ever be free.
 	if w.usedSlots() == w.Info.Slots || s.hasItsShare(t, w) {
 		return false
 	}
@@ -382,7 +394,7 @@ func (s *Scheduler) shouldSave(w *Worker, t *Task) bool {
 	return other.savesFor != t || s.savedFor(other) == nil
 }
 
-// savedFor returns the task for which w saves its free room, or nil.
+// savedFor returns the task for which w is reserving its free slots, or nil.
 func (s *Scheduler) savedFor(w *Worker) *Task {
 	t := w.savesFor
 	if t == nil {
@@ -397,11 +409,12 @@ func (s *Scheduler) savedFor(w *Worker) *Task {
 	return w.savesFor
 }
 
-// maxSkipped is how many tasks at the front of a queue are skipped in search of one that may start.
+// maxSkipped is the most tasks at the front of a queue that are skipped when searching for one that
+// may start.
 const maxSkipped = 64
 
-// front ranges over the first queued tasks of c, up to the first that may go to any worker that matches. Those behind
-// it have to wait too.
+// front yields c's queued tasks, up to and including the first that has no restrictions of its own.
+// If that task can't start, the tasks behind it can't either.
 func (s *Scheduler) front(c *Class) func(func(*Task) bool) {
 	return func(yield func(*Task) bool) {
 		n := 0
@@ -452,7 +465,8 @@ func (s *Scheduler) assignToBest(t *Task) bool {
 	return w != nil
 }
 
-// First returns a queued task of the run whose tasks wait in line, see Class, or nil.
+// First returns the first queued task of the run with the id group, or nil. It finds only runs that
+// have their own Class.
 func (s *Scheduler) First(group tasks.ID) *Task {
 	for _, c := range s.classes {
 		if c.key.group == group && c.queue.n > 0 {

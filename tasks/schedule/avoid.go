@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Aversion says why a task should not go to a worker. A higher value is a better reason.
+// Aversion says why a task should avoid a worker. A higher value is a stronger reason.
 type Aversion uint8
 
 const (
 	Failed  Aversion = iota + 1 // it ran there and failed; it may return if it has failed everywhere
 	Unable                      // the worker could not start it; it may return if no other worker matches
-	Refused                     // the worker never accepts it
+	Refused                     // the worker will never accept it
 )
 
 // Avoid notes why t should not go to a worker.
@@ -41,15 +41,15 @@ func (s *Scheduler) Forgive(t *Task, why Aversion) {
 	}
 }
 
-// restricted reports whether t must not go to some of the workers that match its class.
+// restricted reports whether t must avoid some of the workers that match its class.
 func (s *Scheduler) restricted(t *Task) bool { return s.differs(t) || s.isRunRestricted(t) }
 
 func (s *Scheduler) isRunRestricted(t *Task) bool {
 	return s.barsOf(t) != nil || s.mayAvoidWindows(t) || s.hasRunAside(t)
 }
 
-// differs reports whether t has restrictions that other tasks of its class may not have. Tasks behind t may go to
-// these workers first.
+// differs reports whether t has restrictions that other tasks of its class may not share. If so,
+// tasks behind t may overtake it on the workers that t can't use.
 func (s *Scheduler) differs(t *Task) bool {
 	if s.isRunRestricted(t) && t.Class.key.group.IsZero() {
 		return true
@@ -83,9 +83,12 @@ func (t *Task) Elsewhere(worker string) bool {
 	return o != nil && o != t
 }
 
-// HasWorker reports whether t can go to a worker other than not, now or when one has room. Workers that t avoids for
-// why, or for a better reason, do not count, nor do barred ones. Suspected workers, and those that get fewer tasks of
-// its program, do not count for Failed. They are still better than a worker that cannot start the task.
+// HasWorker reports whether some worker other than not could run t, either now or once it has free
+// slots. It ignores barred workers, and workers that t avoids for the reason why or a stronger one.
+//
+// If why is Failed, it also ignores suspected workers and workers that the circuit breaker limits.
+// For a stronger why they do count, because they are still better than a worker that can't start
+// the task.
 func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 	c := t.Class
 	if !s.restricted(t) && (not == nil || !c.fits[not.index].idle) {

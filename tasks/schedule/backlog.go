@@ -1,19 +1,24 @@
 package schedule
 
-// The room of a task is free while its files travel to the master. If the link is slower than the tasks, these files
-// would fill the disk of the worker. So a worker with a backlog gets no more tasks of that class.
+// A task's slots are freed while its result files are still being sent to the master. If the link
+// is slower than the tasks, those files would fill the worker's disk.
+//
+// A worker therefore gets no more tasks of a class while it has more unsent results of that class
+// than slots, and they total more than 16 MiB. The tasks of a list form one class, and so do single
+// tasks that have outputs and equal targets.
 
-// maxBacklogBytes is the size of the files that may wait at a worker, whatever their number.
+// maxBacklogBytes is the total size of unsent result files that a worker may always have,
+// regardless of their number.
 const maxBacklogBytes = 16 << 20
 
-// backlog has the results of one class whose files wait at a worker, or are on their way.
+// backlog counts the results of one class whose files are still on a worker or in transit.
 type backlog struct {
 	results int
 	bytes   int64
 }
 
-// Returning notes that the files of a task of c, with their size in bytes, begin to travel from w. The caller calls
-// arrived when the transfer has ended.
+// Returning records that w has started to send the result files of a task of c, which total the
+// given number of bytes. The caller must call arrived when the transfer ends.
 func (s *Scheduler) Returning(w *Worker, c *Class, bytes int64) (arrived func()) {
 	w.addBacklog(c, 1, bytes)
 	return func() {

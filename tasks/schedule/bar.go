@@ -2,25 +2,26 @@ package schedule
 
 import "time"
 
-// This file keeps all tasks of a run from a worker that lacks something which they need. The breaker would find such
-// a worker only after several failures, and would go on probing it. A bar ends with the run, or when the agent of the
-// worker is restarted.
+// This file implements bars. A bar keeps all tasks of a run away from a worker that lacks something
+// they need. The circuit breaker would detect that worker only after several failures, and would
+// keep probing it. A bar ends with the run, or when the worker's agent restarts.
 
-// returnWait is how long the tasks of a run wait for a worker that has ceased to match, if only barred workers are
-// left and some tasks have succeeded. The worker may only be restarting.
+// returnWait is how long a run waits for a worker that has stopped matching, because the worker may
+// only be restarting. It applies if only barred workers are left and some of the run's tasks have
+// succeeded.
 const returnWait = time.Minute
 
-// bar keeps the tasks of a run from one worker.
+// bar keeps the tasks of a run away from one worker.
 type bar struct {
-	boot   string // of the worker
-	strict bool   // it holds even if no other worker is left
+	boot   string // the worker's boot id; a restart ends the bar
+	strict bool   // it applies even if no other worker is left
 }
 
-// bars has the bars of one run.
+// bars lists the workers from which one run is barred.
 type bars struct {
 	byWorker map[string]bar // by id
-	givesUp  bool           // see GiveUpIfBarred
-	reports  bool           // see ReportIfBarred
+	givesUp  bool           // set by GiveUpIfBarred
+	reports  bool           // set by ReportIfBarred
 }
 
 // barsOf returns the bars of t's run, or nil if it has none.
@@ -44,15 +45,17 @@ func (bs *bars) on(w *Worker) (bar, bool) {
 	return b, true
 }
 
-// Bar keeps the tasks of t's run from the worker of t, and recalls those that wait there.
+// Bar keeps all tasks of t's run away from t's current worker, and recalls those that are waiting
+// there.
 func (s *Scheduler) Bar(t *Task) {
 	t.Worker.environments.remove(t.Class.environment)
 	t.Worker.processes.remove(t.Class.process)
 	s.addBar(t, true)
 }
 
-// Suspect is Bar for as long as another worker may do better. It does nothing if a task of the run has succeeded on
-// the worker of t, and such a success ends it.
+// Suspect bars t's run from t's current worker, but only while another worker might do better. It
+// does nothing if a task of the run has already succeeded on that worker, and a later success there
+// lifts the bar.
 func (s *Scheduler) Suspect(t *Task) {
 	if !s.HasSucceeded(t) {
 		s.addBar(t, false)
@@ -109,8 +112,8 @@ func (s *Scheduler) Succeeded(t *Task) {
 // HasSucceeded reports whether a task of t's run has succeeded on the worker of t.
 func (s *Scheduler) HasSucceeded(t *Task) bool { return s.succeeded[t.Group][t.Worker.ID] }
 
-// GiveUpIfBarred makes the scheduler give up the queued tasks of a run for which only barred workers are left, now
-// and later. Until then they wait.
+// GiveUpIfBarred makes the scheduler emit GiveUp for each of g's queued tasks that has only barred
+// workers left, now or later. By default, those tasks keep waiting.
 func (s *Scheduler) GiveUpIfBarred(g *Group) {
 	if bs := s.bars[g]; bs != nil && !bs.givesUp {
 		bs.givesUp = true
@@ -118,7 +121,8 @@ func (s *Scheduler) GiveUpIfBarred(g *Group) {
 	}
 }
 
-// ReportIfBarred asks for one action AllBarred, as soon as only barred workers are left for a queued task of a run.
+// ReportIfBarred requests a single AllBarred action, which is emitted as soon as one of g's queued
+// tasks has only barred workers left.
 func (s *Scheduler) ReportIfBarred(g *Group) {
 	if bs := s.bars[g]; bs != nil && !bs.reports {
 		bs.reports = true
@@ -126,7 +130,8 @@ func (s *Scheduler) ReportIfBarred(g *Group) {
 	}
 }
 
-// reportBarred answers ReportIfBarred if that is due for the queued task t.
+// reportBarred emits the AllBarred action for the queued task t, if ReportIfBarred requested it and
+// only barred workers are left.
 func (s *Scheduler) reportBarred(t *Task) {
 	if bs := s.barsOf(t); bs != nil && bs.reports && s.OnlyBarredLeft(t) {
 		bs.reports = false
@@ -152,7 +157,7 @@ func (s *Scheduler) Ended(g *Group) {
 	}
 }
 
-// Barred returns the workers that match t and on which Bar has barred its run, sorted by name.
+// Barred returns the workers that match t but from which Bar has excluded its run, sorted by name.
 func (s *Scheduler) Barred(t *Task) (ws []*Worker) {
 	bs := s.barsOf(t)
 	for _, w := range s.workers {
@@ -168,7 +173,8 @@ func (s *Scheduler) Barred(t *Task) (ws []*Worker) {
 	return ws
 }
 
-// OnlyBarredLeft reports whether workers match t, and Bar keeps it from all that it could go to.
+// OnlyBarredLeft reports whether some workers match t, but Bar has excluded it from every one that
+// it could otherwise use.
 func (s *Scheduler) OnlyBarredLeft(t *Task) bool {
 	if s.barsOf(t) == nil || s.HasWorker(t, Refused, nil) {
 		return false
@@ -178,7 +184,8 @@ func (s *Scheduler) OnlyBarredLeft(t *Task) bool {
 	return !mayReturn && len(s.Barred(t)) > 0
 }
 
-// givesUp reports whether the queued task t has to end.
+// givesUp reports whether the queued task t must end because only barred workers are left and
+// GiveUpIfBarred was called.
 func (s *Scheduler) givesUp(t *Task) bool {
 	bs := s.barsOf(t)
 	return bs != nil && bs.givesUp && s.OnlyBarredLeft(t)

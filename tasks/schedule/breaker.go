@@ -32,14 +32,15 @@ const (
 // failurePauses are the pauses of a limited worker that keeps failing.
 var failurePauses = backoff.Pauses{First: 5 * time.Second, Max: 5 * time.Minute}
 
-// breaker has the recent outcomes of one program, since its first failure.
+// breaker is the circuit breaker for one program. It records the program's recent outcomes on each
+// worker, starting at its first failure.
 type breaker struct {
 	program string
 	workers map[*Worker]*outcomes
 	failing int       // how many workers have a streak of at least minStreak
 	limited int       // how many workers get fewer tasks of the program
 	last    time.Time // when the newest outcome came
-	cause   string    // of the newest failure
+	cause   string    // why the newest failure happened
 }
 
 // outcomes counts how attempts of the program ended on one worker.
@@ -86,7 +87,8 @@ func (b *breaker) tasksOn(w *Worker) (ts []*Task) {
 // covers reports whether t runs the program.
 func (b *breaker) covers(t *Task) bool { return t.Program != nil && *t.Program == b.program }
 
-// Count updates the breaker of t's program with the outcome of t's attempt, which its worker still has.
+// Count updates the circuit breaker of t's program with the outcome of t's attempt. Call it before
+// releasing t from its worker.
 func (s *Scheduler) Count(t *Task, o *tasks.Outcome, now time.Time) {
 	w := t.Worker
 	if t.Program == nil || w == nil {
@@ -158,7 +160,8 @@ func (s *Scheduler) countFailure(b *breaker, r *outcomes, t *Task) {
 	}
 }
 
-// compare limits the workers that are worse with the program than the others. t is the task that ended last.
+// compare limits the workers on which the program fails significantly more often than elsewhere. t
+// is the task that ended last.
 func (s *Scheduler) compare(b *breaker, t *Task) {
 	done, failed := 0, 0 // done counts only workers with a streak below minStreak
 	for _, r := range b.workers {
@@ -188,8 +191,9 @@ func (s *Scheduler) compare(b *breaker, t *Task) {
 	}
 }
 
-// survivors returns how many tasks of the program run on other workers, and began there before the last minStreak
-// failures on w. They stand for successes if tasks take so long that none has ended yet.
+// survivors counts the program's tasks that are still running on other workers, and started before
+// the last minStreak failures on w. They are treated as successes when tasks take so long that none
+// has ended yet.
 func (s *Scheduler) survivors(b *breaker, w *Worker) int {
 	since := slices.Min(b.workers[w].failedAt[:])
 	n := 0
@@ -206,7 +210,8 @@ func (s *Scheduler) survivors(b *breaker, w *Worker) int {
 	return n
 }
 
-// limit limits w, and recalls the tasks of the program that wait there. t is the task that ended last.
+// limit restricts w to one task of the program at a time, and recalls the program's tasks that are
+// waiting there. t is the task that ended last.
 func (s *Scheduler) limit(b *breaker, w *Worker, t *Task) {
 	r := b.workers[w]
 	r.limited = true
@@ -239,7 +244,7 @@ func (s *Scheduler) limit(b *breaker, w *Worker, t *Task) {
 	s.recall(w, slices.DeleteFunc(b.tasksOn(w), func(t *Task) bool { return !t.waits() }))
 }
 
-// lift ends the limit of w.
+// lift lets w get any number of the program's tasks again.
 func (s *Scheduler) lift(b *breaker, w *Worker) {
 	if r := b.workers[w]; r.limited {
 		r.limited = false

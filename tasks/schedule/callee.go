@@ -10,11 +10,11 @@ import (
 
 // This file matches Python and Node tasks, and remembers which workers have a warm process for them.
 
-// calleeKey is the part of a key for these tasks.
+// calleeKey is the part of a class key that applies to Python and Node tasks.
 type calleeKey struct {
 	inRepository bool
 	fromPath     bool   // the interpreter is the usual one in the worker's PATH
-	version      string // of the interpreter; empty: any
+	version      string // the interpreter's version; empty accepts any
 }
 
 func calleeKeyOf(t *tasks.Task) calleeKey {
@@ -31,20 +31,20 @@ func calleeKeyOf(t *tasks.Task) calleeKey {
 	}
 }
 
-// calleeFlags has the flags by which users know the kinds.
+// calleeFlags maps task kinds to their command-line flags, for use in messages.
 var calleeFlags = map[tasks.Kind]string{tasks.Python: "-py", tasks.Node: "-node"}
 
-// kindMismatch returns the reason for a worker that lacks the kind of c.
+// kindMismatch returns the mismatch to report for a worker that doesn't support c's kind of task.
 func (c *Class) kindMismatch(w *Worker) tasks.Mismatch {
 	kind := c.key.kind
-	if kind.HasCallee() && slices.Contains(w.Info.Kinds, tasks.Command) { // no policy separates the two
+	if kind.HasCallee() && slices.Contains(w.Info.Kinds, tasks.Command) { // no policy allows commands but not calls, so the worker must be too old
 		return tooOldFor(calleeFlags[kind])
 	}
 	return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(kind)}
 }
 
-// calleeMismatch returns the reason why w cannot call the function of c, as far as its document shows. The worker finds
-// the other reasons when it starts the interpreter.
+// calleeMismatch returns why w can't call c's Python or Node function, judging by what w
+// advertises. The worker detects any other problems when it starts the interpreter.
 func (c *Class) calleeMismatch(w *Worker) tasks.Mismatch {
 	k := &c.key.callee
 	switch {
@@ -60,7 +60,8 @@ func (c *Class) calleeMismatch(w *Worker) tasks.Mismatch {
 	return tasks.Mismatch{}
 }
 
-// pythonMismatch returns the reason why a worker has no Python of a version, which may be empty.
+// pythonMismatch returns a mismatch if w has no Python of the given version. An empty version
+// accepts any.
 func pythonMismatch(w *tasks.Worker, version string) tasks.Mismatch {
 	if version == "" || len(w.Pythons) == 0 {
 		if slices.Contains(w.Interpreters, "python3") || slices.Contains(w.Interpreters, "python") {
@@ -77,8 +78,9 @@ func pythonMismatch(w *tasks.Worker, version string) tasks.Mismatch {
 	return tasks.Mismatch{Code: tasks.MismatchInterpreter, Needs: "python" + version, Has: strings.Join(w.Pythons, ", ")}
 }
 
-// processOf returns an id for the process that serves a task, or 0 if the task needs none. It only guides a preference, so it
-// is less exact than the key of the worker.
+// processOf returns an id for the interpreter process that would serve a task, or 0 if the task
+// needs none. The id only guides a preference, so it is less exact than the key that the worker
+// itself uses.
 func processOf(sub *tasks.Submission) environmentID {
 	t := &sub.Task
 	if t.Callee == nil {

@@ -2,10 +2,12 @@ package schedule
 
 import "github.com/scagent/scagent/tasks/store/release"
 
-// A worker before release 6 continues from the state in a checkpoint, but not with its results. So a task with a checkpoint
-// goes to a newer worker if one is free. Once it has results, it waits for such a worker, unless none matches.
+// A worker older than release 6 resumes from a checkpoint's state, but drops the results saved with
+// it. A task with a checkpoint therefore goes to a newer worker if one is free. Once the task has
+// saved results, it waits for a newer worker, unless none matches.
 
-// carrierRank says how well w carries the results of a task of c. It is 0 for a worker without free slots.
+// carrierRank rates how well w's release preserves the results saved in a checkpoint, for a task of
+// c. Higher is better. It is 0 if w has no free slots.
 func (c *Class) carrierRank(w *Worker) int {
 	switch {
 	case !c.key.checkpoint || !w.hasFreeSlots(c):

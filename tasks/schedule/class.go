@@ -12,37 +12,39 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Class has all tasks of one owner with the same demands, so that the workers that match are found once, and not for each task.
-// Other options, such as the priority, may differ within a class.
+// Class groups the tasks of one owner that have the same requirements, so that the matching workers
+// are found once rather than for each task. Other options, such as the priority, may differ within
+// a class.
 type Class struct {
-	// LostMatch is the time of the last call of Actions before a worker ceased to match; zero: none has.
+	// LostMatch is roughly when a worker last stopped matching, as given by the preceding call of
+	// Actions. It is zero if none has.
 	LostMatch time.Time
 
 	key         key
-	share       *share            // of the owner
-	where       *query.Query      // nil: none
-	prefer      *query.Preference // nil: none
-	needs       []string          // interpreters
-	only        []string          // names and ids of workers; empty: all
+	share       *share            // the owner's share of the slots
+	where       *query.Query      // may be nil
+	prefer      *query.Preference // may be nil
+	needs       []string          // the required interpreters
+	only        []string          // names and ids of the allowed workers; empty allows all
 	except      []string
-	resources   tasks.Resources // that a task takes beside slots; nil: none
-	environment environmentID   // of the tasks; in the class of a run, that of the first
-	process     environmentID   // likewise, see processOf
+	resources   tasks.Resources // what a task needs besides slots; may be nil
+	environment environmentID   // the tasks' setup and image; in a run's own class, taken from the first task
+	process     environmentID   // the tasks' processOf; in a run's own class, taken from the first task
 	usesFree    bool            // a query uses the number of free slots, which changes from task to task
-	usesFigures bool            // see QueriesFigures
+	usesFigures bool            // a query uses a worker's free slots, free memory or load
 
 	queue      queue         // tasks for any worker that matches
-	tasks      int           // see Enter
-	typicalRun time.Duration // exponentially weighted mean; 0: no attempt has ended
-	saver      *Worker       // reserves its free room for the first task in queue
+	tasks      int           // the reference count kept by Enter and Leave
+	typicalRun time.Duration // exponentially weighted mean run time; 0 until an attempt has ended
+	saver      *Worker       // the worker that is reserving slots for the first queued task
 	due        bool          // in Scheduler.dueClasses
-	removed    bool          // see Removed
+	removed    bool          // the scheduler has dropped the class
 
 	// fits says by Worker.index how each worker matches.
 	fits     []fit
 	matching int // how many workers match
-	// ready has all matching workers with room. It may also have others, which are removed when a task looks for a
-	// worker.
+	// ready contains every matching worker that can take a task. It may also contain others, which
+	// are removed when a task next looks for a worker.
 	ready []*Worker
 }
 
@@ -56,36 +58,36 @@ type fit struct {
 
 // key identifies a class.
 type key struct {
-	group                                 tasks.ID // not zero: the class is for one run, whose tasks wait in line
+	group                                 tasks.ID // if set, the class belongs to this one run, whose tasks are served in order
 	kind                                  tasks.Kind
 	function, where, prefer, interpreters string
 	only, except                          string
 	owner                                 string
 	force                                 bool // also accepts unavailable workers
-	trusted                               bool // see tasks.Target.Trusted
+	trusted                               bool // excludes workers that have only a worker token
 	once                                  bool // at-most-once tasks
 	usesSlot                              bool
-	returnsFiles                          bool // a backlog of files must not delay tasks without any
+	returnsFiles                          bool // kept apart so that a backlog of files doesn't delay tasks without any
 	slots                                 int  // as in tasks.Options
 	depth                                 int  // as in tasks.Task
-	prefersMounts                         bool // see project.go
+	prefersMounts                         bool // prefers workers that can mount the project at its own path
 	need, ship                            string
 
-	lone       bool   // see lone.go; the next fields are set only for lone tasks
+	lone       bool   // a command submitted by itself; the next three fields are set only then
 	from       string // the submitter's node, if that isn't the master's own
 	hasProject bool
 	usesPath   bool // the command or a build file contains the project's path
 
 	checkpoint  bool             // the tasks have a checkpoint
 	setup       bool             // the tasks have a setup
-	feature     *release.Feature // the newest that their worker needs; nil: none
-	platforms   string           // of their image; empty: they have none
-	environment environmentID    // 0 in the class of a run, which would otherwise hash it for each task
-	process     environmentID    // likewise
+	feature     *release.Feature // the newest feature that the worker must support; may be nil
+	platforms   string           // the platforms of the tasks' image; empty without an image
+	environment environmentID    // 0 in a run's own class, to avoid hashing it for each task
+	process     environmentID    // also 0 in a run's own class
 	callee      calleeKey
 }
 
-// maxIdleClasses is how many classes without tasks are kept for similar tasks to come.
+// maxIdleClasses is how many empty classes are kept in case similar tasks are submitted.
 const maxIdleClasses = 16
 
 // keyOf returns the key for a submission. group is as for Scheduler.Class.
@@ -137,8 +139,9 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	return k
 }
 
-// Class returns the class of a submission. group is the id of its run if that has several tasks for any worker, and
-// zero otherwise. The caller must call Enter.
+// Class returns the class for a submission, creating it if necessary. If the run has several tasks
+// that aren't bound to particular workers, pass its id as group. Otherwise pass zero. The caller
+// must call Enter on the result.
 func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error) {
 	k := keyOf(sub, group)
 	if s.latest != nil && s.latest.key == k {
@@ -185,7 +188,7 @@ func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 	c.usesFigures = NeedOf(t) == QueriesFigures
 	c.environment = environmentOf(&sub.Task)
 	c.process = processOf(sub)
-	if c.HasEnvironment() { // it may bring the interpreter
+	if c.HasEnvironment() { // the environment may provide the interpreter
 		c.needs = nil
 	}
 	if k.only != "" {
@@ -224,7 +227,8 @@ func (s *Scheduler) removeIdle() {
 // Removed reports whether the scheduler has dropped c, which had no tasks. Scheduler.Class then makes a new class.
 func (c *Class) Removed() bool { return c.removed }
 
-// Enter counts one more task of c that has not ended, or another user. Without any, c may be removed.
+// Enter adds a reference to c, usually for a task that hasn't ended. A class without references may
+// be removed.
 func (s *Scheduler) Enter(c *Class) {
 	if c.tasks == 0 {
 		s.idle--
@@ -232,7 +236,7 @@ func (s *Scheduler) Enter(c *Class) {
 	c.tasks++
 }
 
-// Leave is the reverse of Enter.
+// Leave drops a reference that Enter added.
 func (s *Scheduler) Leave(c *Class) {
 	c.tasks--
 	if c.tasks == 0 {
@@ -278,7 +282,8 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 	}
 }
 
-// evaluate reports whether w matches c with a number of free slots, and how much the tasks prefer it.
+// evaluate reports whether w would match c if it had the given number of free slots, and returns
+// its preference score.
 func (c *Class) evaluate(w *Worker, free int) (bool, float64) {
 	if c.abilityMismatch(w).Found() || c.sizeMismatch(w).Found() {
 		return false, 0
@@ -324,10 +329,11 @@ func (c *Class) swapReady(i, j int) {
 	c.fits[c.ready[j].index].ready = int32(j + 1)
 }
 
-// IsShort reports whether the tasks are known to take less time than a sync of a slow disk.
+// IsShort reports whether c's tasks typically take less than 20 ms, about the time to sync a slow
+// disk.
 func (c *Class) IsShort() bool { return c.typicalRun > 0 && c.typicalRun < 20*time.Millisecond }
 
-// Observe updates the typical run time with that of one attempt.
+// Observe updates c's typical run time with the run time of one attempt.
 func (c *Class) Observe(o *tasks.Outcome) {
 	if o.Started.IsZero() {
 		return // it never ran
@@ -344,8 +350,8 @@ func (c *Class) Observe(o *tasks.Outcome) {
 // Kind returns the kind of the tasks.
 func (c *Class) Kind() tasks.Kind { return c.key.kind }
 
-// SharesProcess reports whether the tasks are functions that run in their worker's own process, and for which no other
-// function waits.
+// SharesProcess reports whether c's tasks are functions that run inside the worker's own process,
+// and weren't called by another function that is waiting for them.
 func (c *Class) SharesProcess() bool {
 	return c.key.kind == tasks.Function && c.key.ship == "" && !c.isNested()
 }
@@ -362,7 +368,7 @@ func (c *Class) Matches(w *Worker) bool {
 // Score returns how much the tasks of c prefer w.
 func (c *Class) Score(w *Worker) float64 { return c.fits[w.index].score }
 
-// Matched reports whether some worker matches c, also if all its slots are busy.
+// Matched reports whether some worker matches c, even if all its slots are busy.
 func (c *Class) Matched() bool { return c.matching > 0 && !c.usesFree }
 
 // Matching returns the workers that match c now, in any order.
@@ -376,5 +382,5 @@ func (s *Scheduler) Matching(c *Class) []*Worker {
 	return ws
 }
 
-// BindsTasks reports whether each task of a target is for a certain worker.
+// BindsTasks reports whether a target binds each of its tasks to one particular worker.
 func BindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }

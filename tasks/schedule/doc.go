@@ -1,87 +1,71 @@
-// Package schedule decides which worker runs which task, and when. It does no I/O, starts no goroutines and reads no
-// clock. It is no part of the stable API, except for the types that this exposes.
+// Package schedule decides which worker runs which task, and when. It does no I/O, starts no
+// goroutines and reads no clock. It is one of scagent's building blocks, and isn't meant for direct
+// use, though its exported names stay compatible.
 //
-// The caller reports what happens: a worker changes (Scheduler.Update), a task is queued (Queue), leaves its worker
-// (Release) or has ended (Count). Then it carries out what Actions returns, such as the assignment of a task to a
-// worker. A Scheduler is not safe for concurrent use.
+// The caller reports events: a worker changes (Scheduler.Update), or a task is queued (Queue),
+// leaves its worker (Release) or ends (Count). It then carries out the decisions that Actions
+// returns, such as assigning a task to a worker. A Scheduler is not safe for concurrent use.
+//
+// # Terms
+//
+//   - A Group contains the tasks of one run, which is a single submission.
+//   - A Class contains the tasks of one owner that have the same requirements.
+//   - A task is bound if only one particular worker may run it.
+//   - A worker has room for a task if it can be sent that task now. This usually means free slots
+//     and resources, but short tasks may also be sent ahead to wait at the worker.
 //
 // # Order
 //
-// A worker that has room gets the first task, in this order, that it may run:
+// When a worker has room, it gets the first task that it may run, in this order:
 //
-//  1. the highest priority, after the calls for which functions wait, see nested.go
-//  2. the owner who holds the fewest slots, see share.go
-//  3. a task that only this worker may run
-//  4. the run whose turn it is: of the runs of an owner, none gets a second turn while another waits
+//  1. the highest priority, except that calls for which a function is waiting come first
+//     (nested.go)
+//  2. the owner who holds the fewest slots (share.go)
+//  3. a task that is bound to this worker
+//  4. the run whose turn it is: none of an owner's runs gets a second turn while another is waiting
 //  5. the oldest task
 //
-// A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
-// as long as other workers match. If several workers have room for a task, it goes to the one that the target
-// prefers. Among these it goes to one with a free slot that mounts its project, or else has its environment, or else has its
-// inputs, and then to the least loaded. A command that was submitted by itself goes to the worker that is least
-// loaded with it, and rather to another host than to the submitter's own, see lone.go.
+// A worker may run a task if it matches the target and hasn't refused the task. A task doesn't
+// return to a worker on which it failed as long as other workers match.
 //
-// Tasks with input files deviate a little from the order of age: a worker skips those that were announced to another
-// worker, and prefers those whose inputs it holds. A task is skipped a bounded number of times, and only for another task
-// of the same class and priority.
+// If several workers have room for a task, it goes to the one that the target prefers. Among
+// equally preferred workers, it goes to one with a free slot that can mount its project, or else
+// has its environment, or else has its inputs. After that, the least loaded worker wins. A command
+// that was submitted by itself goes to the worker whose load would be lowest with it, and prefers
+// another host to the submitter's own (lone.go).
 //
-// # Inputs and results
-//
-// A free worker looks for a task whose inputs it has among the next 64 of equal priority, and in large pools among 256.
-// Without such a task it gets another. About as many later tasks may overtake a task. The 8 largest inputs count.
-//
-// The master remembers which workers have a file of at least 128 KiB, and other workers get it from them. A restarted
-// agent, a new leader of the keepers and a temporary master lack that knowledge, so the inputs of their first tasks may
-// travel again.
-//
-// A busy worker fetches the inputs of two queued tasks for each task that it has.
-// These tasks stay queued, so an idle worker gets them at once. The inputs of tasks that -j holds back are not fetched
-// ahead.
-//
-// A worker gets no more tasks of a list while more of their results wait there than it has slots, with more than 16 MiB
-// together. Single tasks with outputs and equal targets count as one list.
-//
-// # Moves
-//
-// A task whose program has not started moves to an idle worker that would start it in half the remaining time:
-//
-//   - After 2 s of waiting for inputs, it moves to a worker that has them, or that has received files fast enough in
-//     the last 10 minutes.
-//   - Its first move may also lead to a worker of unknown speed, if the rest of the inputs would take 30 times as long
-//     as the task has waited.
-//   - After 10 s of waiting for a setup or an image, it moves to a worker that has prepared them in half the time that
-//     the task has waited.
-//
-// A command that was submitted by itself doesn't move to a smaller worker or to the submitter's host to save an upload,
-// unless it has no project and the rest of the upload would take a minute.
+// Tasks with input files deviate a little from the order of age. A worker skips tasks that were
+// announced to another worker, and prefers tasks whose inputs it already has. A task is skipped
+// only a limited number of times, and only for another task of the same class and priority.
 //
 // # Files
 //
-//   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task
+//   - class.go: a Class tracks which workers match its tasks, so the cost of scheduling a task
 //     depends neither on the number of workers nor on the length of the queue.
-//   - share.go: the slots that owners hold, and their order.
-//   - room.go: the room of a worker, with more tasks than slots if they are short.
-//   - needs.go: resources such as GPUs, and tasks with no slot or all.
+//   - share.go: sharing slots fairly among owners.
+//   - room.go: how many tasks a worker can take, which exceeds its slots if they are short.
+//   - needs.go: resources such as GPUs, and tasks that take no slot or all slots.
 //   - nested.go: calls that borrow the slots of the functions that wait for them.
 //   - environment.go: setups and images.
-//   - project.go: workers that show a project at its own path.
-//   - assign.go: the choice of a task for a worker, and the room that is reserved for a task with several slots.
-//   - pick.go, lone.go: the choice of a worker for a task.
-//   - recall.go: tasks that wait at one worker while another has room.
-//   - move.go: tasks that one worker prepares while another could start them sooner.
-//   - announce.go: queued tasks whose inputs a busy worker fetches ahead.
-//   - locality.go: workers that hold the inputs of a task.
-//   - backlog.go: workers whose results leave more slowly than their tasks end.
-//   - avoid.go, breaker.go: workers on which a task, or its program, fails.
-//   - bar.go: workers that lack something which all tasks of a run need.
-//   - aside.go: attempts that wait at their worker without a slot.
+//   - project.go: workers that can mount a project at its original path.
+//   - assign.go: choosing a task for a worker, and reserving slots for a task that needs several.
+//   - pick.go, lone.go: choosing a worker for a task.
+//   - recall.go: taking back tasks that wait at one worker while another has room.
+//   - move.go: moving a task that is being prepared to a worker that could start it sooner.
+//   - announce.go: letting a busy worker prefetch the inputs of queued tasks.
+//   - locality.go: preferring workers that already have a task's inputs.
+//   - backlog.go: throttling workers that produce results faster than they can send them.
+//   - avoid.go, breaker.go: avoiding workers on which a task, or its program, fails.
+//   - bar.go: excluding workers that lack something which all tasks of a run need.
+//   - aside.go: attempts that wait at their worker without using a slot.
 //   - further.go: tasks with several attempts at once.
-//   - wait.go: the reason why a task waits.
+//   - wait.go: explaining why a task waits.
 //
-// # Reasons for waiting
+// # Adding a reason for waiting
 //
-// A new reason belongs in Class.Lacks if a worker does not match the task. The scheduler then also keeps the task away
-// from the worker, and submit -dry-run shows the text. It belongs in Scheduler.why if the worker matches and has no
-// room. Package master adds the reasons that are no decision of the scheduler, such as a worker that is not reached.
-// All that the scheduler knows of a worker's host is in tasks.Worker.
+// If the reason means that a worker doesn't match the task, add it to Class.abilityMismatch, which
+// is behind Class.Lacks. The scheduler then also keeps the task away from that worker, and submit
+// -dry-run shows the text. If the worker matches but has no room, add it to Scheduler.wait. Package
+// master adds the reasons that the scheduler doesn't decide, such as an unreachable worker.
+// Everything that the scheduler knows about a worker's host is in tasks.Worker.
 package schedule

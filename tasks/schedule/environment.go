@@ -13,8 +13,8 @@ import (
 // maxEnvironments is how many environments are remembered for each worker.
 const maxEnvironments = 32
 
-// environmentID identifies a setup and an image; 0 stands for neither. It only guides a preference, so it is less
-// exact than the key in the cache of a worker.
+// environmentID identifies a combination of a setup and an image, and is 0 for a task with neither.
+// It only guides a preference, so it is less exact than the key in a worker's cache.
 type environmentID uint64
 
 var environmentSeed = maphash.MakeSeed()
@@ -79,8 +79,9 @@ func (c *Class) runsPrograms() bool {
 	return k.kind.RunsPrograms() || k.ship != ""
 }
 
-// environmentMismatch returns the reason why w cannot run tasks with the setup, the image and the checkpoint of c,
-// or without them.
+// environmentMismatch returns why w can't run c's tasks because of their setup, image or
+// checkpoint, or because w accepts only tasks with an image. It returns the zero value if there is
+// no such problem.
 func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	k, info := &c.key, &w.Info
 	hasImage := k.platforms != ""
@@ -102,10 +103,10 @@ func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	return tasks.Mismatch{}
 }
 
-// Prepared notes that the worker of t has the environment of t.
+// Prepared records that t's worker has t's setup and image ready.
 func (s *Scheduler) Prepared(t *Task) { t.Worker.environments.add(t.Class.environment) }
 
-// recentIDs has the environments or the processes of a worker, the latest last.
+// recentIDs lists the environments or processes that a worker has used recently, newest last.
 type recentIDs []environmentID
 
 // add makes id the latest, unless it is 0.
@@ -125,7 +126,8 @@ func (r *recentIDs) remove(id environmentID) {
 	*r = slices.DeleteFunc(*r, func(o environmentID) bool { return o == id })
 }
 
-// warmth says how much of the start of a task a worker can skip.
+// warmth says how much of a task's startup a worker can skip, because it already has the
+// environment or a running process.
 type warmth uint8
 
 const (
@@ -134,7 +136,8 @@ const (
 	hasProcess
 )
 
-// prefersWarm reports whether the warmth of workers can differ for c.
+// prefersWarm reports whether c's tasks start faster on a worker that already has their environment
+// or process.
 func (c *Class) prefersWarm() bool { return c.environment != 0 || c.process != 0 }
 
 // warmthOf returns the warmth of w for a task of c. A worker without free slots counts as cold.

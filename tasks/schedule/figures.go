@@ -6,8 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Need says how much tasks depend on the figures of workers: their busy slots and their load. Workers without a link
-// do not report these.
+// Need says how much scheduling depends on workers' current figures, meaning their busy slots and
+// their load. A worker reports these only while it has a link to the master.
 type Need uint8
 
 const (
@@ -16,7 +16,7 @@ const (
 	QueriesFigures      // a query uses the figures
 )
 
-// NeedOf returns how much a target depends on figures.
+// NeedOf returns how much a target depends on workers' current load figures.
 func NeedOf(t *tasks.Target) Need {
 	namesWorkers := t.All || len(t.On) > 0
 	switch {
@@ -35,7 +35,7 @@ func mentionsFigures(query string) bool {
 
 var figureName = regexp.MustCompile(`\b(free|free_memory|load)\b`)
 
-// Need returns how much the unfinished tasks depend on figures.
+// Need returns how much the unfinished tasks depend on workers' current load figures.
 func (s *Scheduler) Need() (need Need) {
 	for _, c := range s.classes {
 		switch {

@@ -2,10 +2,12 @@ package schedule
 
 import "slices"
 
-// A task may have several attempts at once. Each older one has a detached copy of the Task, which holds its room on the
-// worker. The Task itself can then be queued again. It goes to no worker that has one of its copies.
+// A task may have several attempts at once. Each older attempt is represented by a detached copy of
+// the Task, which occupies its slots on the worker. The Task itself can then be queued again, but
+// isn't assigned to a worker that has one of its copies.
 
-// Detach moves the attempt of t to a copy of t, and returns the copy. Release ends the copy.
+// Detach transfers t's current attempt to a copy of t and returns the copy, so that t can start
+// another attempt. Call Release on the copy when its attempt ends.
 func (s *Scheduler) Detach(t *Task) *Task {
 	s.withdraw(t)
 
@@ -31,7 +33,8 @@ func (s *Scheduler) Detach(t *Task) *Task {
 	return detached
 }
 
-// forgetDetached is called when t leaves its worker.
+// forgetDetached removes t from the list of detached copies, if it is one. It is called when t
+// leaves its worker.
 func (s *Scheduler) forgetDetached(t *Task) {
 	copies := s.copiesOf(t)
 	i := slices.Index(copies, t)
@@ -68,8 +71,9 @@ func (s *Scheduler) HasOtherWorker(t *Task) bool {
 	return s.HasWorker(t, Refused, t.Worker)
 }
 
-// AssignIdle gives t, which has no worker, to a usable worker on which it starts at once. It reports
-// whether there was one. Queued tasks lose nothing, because they have had their choice of these slots.
+// AssignIdle assigns t, which has no worker, to a usable worker that can start it at once. It
+// reports whether it found one. This takes nothing from queued tasks, because they have already
+// been offered these slots.
 func (s *Scheduler) AssignIdle(t *Task, usable func(*Worker) bool) bool {
 	c := t.Class
 	var best *Worker
@@ -93,7 +97,7 @@ func (s *Scheduler) AssignIdle(t *Task, usable func(*Worker) bool) bool {
 	return true
 }
 
-// hasIdleSlots reports whether a task of c would not wait at w.
+// hasIdleSlots reports whether w could start a task of c at once.
 func (w *Worker) hasIdleSlots(c *Class) bool {
 	return w.hasRoom(c) && w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
 }

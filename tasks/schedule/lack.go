@@ -1,10 +1,12 @@
 package schedule
 
-// lacks has the workers that lack a function or a program of one run: by its name, and by the id of the worker, its boot.
+// lacks records the workers that are missing a function or program that one run needs. It maps the
+// program's name and then a worker's id to that worker's boot id.
 type lacks map[string]map[string]string
 
-// Lacks makes the tasks of t's run with the program of t avoid its worker, as if it had been Unable to start each of them.
-// A success of a function there ends that, and so does a restart of the worker.
+// Lacks records that t's worker is missing t's program. The run's tasks that use this program then
+// avoid the worker, as if it had been Unable to start each of them. This ends when a function call
+// succeeds there, or when the worker restarts.
 func (s *Scheduler) Lacks(t *Task) {
 	if s.lacks[t.Group] == nil {
 		s.lacks[t.Group] = lacks{}

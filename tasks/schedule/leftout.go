@@ -8,20 +8,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// laterFacts are the facts that workers without resources do not report.
+// laterFacts lists the facts that older workers don't report. These are the workers that report no
+// resources either.
 var laterFacts = []string{"distribution", "release", "free_disk"}
 
-// Release returns the release of w, as far as its document shows it.
+// Release returns w's scagent release, as far as that can be told from what w advertises.
 func (w *Worker) Release() release.Number { return release.Of(release.Worker(&w.Info)) }
 
-// tooOldFor returns a reason for which an upgrade of the worker is the remedy.
+// tooOldFor returns the mismatch for a worker that must be upgraded to support feature.
 func tooOldFor(feature string) tasks.Mismatch {
 	return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: feature}
 }
 
-// LeftOut returns why w gets no task of c although the target may mean it: w is too old or untrusted, or lacks the
-// environment or the interpreter of a function. It returns the zero value for a worker that matches,
-// and for one that the target excludes in any case.
+// LeftOut returns why w gets no task of c even though the user may have meant to include it: w is
+// too old, is untrusted, or lacks the environment or a function's interpreter. It returns the zero
+// value if w matches, or if the target would exclude w anyway.
 func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 	if c.fits[w.index].now {
 		return tasks.Mismatch{}

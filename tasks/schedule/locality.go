@@ -6,8 +6,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/hints"
 )
 
-// This file brings tasks to the workers that hold their inputs. It only chooses among the tasks of one class and
-// priority, and among the workers that have room. So no worker idles for it, and no other owner waits longer.
+// This file steers tasks to the workers that already have their inputs. It only chooses among the
+// tasks of one class and priority, and among the workers that have room. It therefore never leaves
+// a worker idle, or makes another owner wait longer.
+//
+// A free worker looks for a task whose inputs it has among the next 64 tasks of equal priority, or
+// up to 256 in large pools. If there is none, it takes another task. A task may be overtaken by
+// about that many later tasks. Only a task's 8 largest inputs are considered.
+//
+// The master remembers which workers have a file of at least 128 KiB, and other workers fetch it
+// from them. A restarted agent, a newly elected leader of the keepers and a temporary master don't
+// have that knowledge, so the inputs of their first tasks may be transferred again.
 
 const (
 	// A worker chooses among windowPerWorker tasks for each worker that matches, within these bounds.
@@ -15,7 +24,8 @@ const (
 	minWindow       = 64
 	maxWindow       = 256
 
-	// MinSavedBytes is the smallest transfer that is worth a worker with more load.
+	// MinSavedBytes is the least amount of transfer that must be saved to justify choosing a busier
+	// worker.
 	MinSavedBytes = 1 << 20
 )
 
@@ -25,29 +35,31 @@ type File struct {
 	Bytes int64
 }
 
-// Files has the inputs that decide where a task should run.
+// Files lists the inputs of a task that influence where it should run.
 type Files struct {
 	List   []File
 	passed int // how many later tasks have overtaken the task
 
-	siblings hints.Key // zero: none
+	siblings hints.Key // the key passed to AddSiblings, or zero
 }
 
-// AddSiblings lets the tasks with the same key prefer one worker. The key counts as an input, which a worker holds as soon as
-// it gets one of them.
+// AddSiblings makes tasks with the same key prefer the same worker. The key is treated as an extra
+// input file, which a worker is assumed to have as soon as it gets one of those tasks.
 func (f *Files) AddSiblings(key hints.Key) {
 	f.siblings = key
 	f.List = append(f.List, File{Key: key, Bytes: MinSavedBytes})
 }
 
-// attractSiblings is called when t goes to w.
+// attractSiblings records that t is going to w, so that tasks with the same AddSiblings key prefer
+// w.
 func (s *Scheduler) attractSiblings(t *Task, w *Worker) {
 	if files := s.filesOf(t); files != nil && files.siblings != (hints.Key{}) {
 		s.Hints.Note(files.siblings, w.ID)
 	}
 }
 
-// affinity says how well a queued task suits a worker. More is better.
+// affinity rates how well a queued task suits a worker, judging by where its inputs are. Higher is
+// better.
 type affinity int
 
 const (
@@ -57,10 +69,10 @@ const (
 	heldHere                          // the worker holds all of its inputs
 )
 
-// window returns among how many unannounced tasks of c a worker chooses.
+// window returns how many unannounced tasks of c a worker examines when choosing one.
 func (c *Class) window() int { return min(max(windowPerWorker*c.matching, minWindow), maxWindow) }
 
-// filesOf returns the files of t, or nil if they have no say in its place.
+// filesOf returns t's input files, or nil if they don't influence where t runs.
 func (s *Scheduler) filesOf(t *Task) *Files {
 	if s.FilesOf == nil || t.Bound != nil {
 		return nil
@@ -68,7 +80,8 @@ func (s *Scheduler) filesOf(t *Task) *Files {
 	return s.FilesOf(t)
 }
 
-// choose returns the task that w gets when t is next for it.
+// choose returns the task to give to w, given that t is next in the queue. This is t or a later
+// task that suits w better because of its inputs.
 func (s *Scheduler) choose(t *Task, w *Worker) *Task {
 	if t.Bound != nil || s.endsSearch(t, w) {
 		return t
@@ -90,8 +103,9 @@ func (s *Scheduler) choose(t *Task, w *Worker) *Task {
 	return chosen
 }
 
-// bestFrom returns the first task with the best affinity to w, from t on. If all were announced to other workers, it
-// returns the last, whose inputs are the least likely to have arrived.
+// bestFrom searches the queue from t onwards, and returns the first task with the highest affinity
+// to w. If all the tasks were announced to other workers, it returns the last one, whose inputs are
+// the least likely to have been downloaded.
 func (s *Scheduler) bestFrom(t *Task, w *Worker) (best *Task) {
 	most := promisedElsewhere
 	left := t.Class.window()
@@ -121,7 +135,8 @@ func (s *Scheduler) bestFrom(t *Task, w *Worker) (best *Task) {
 	return best
 }
 
-// endsSearch reports whether w may take no task behind t.
+// endsSearch reports whether the search for w's next task must stop at t, because t may not be
+// skipped.
 func (s *Scheduler) endsSearch(t *Task, w *Worker) bool {
 	if s.filesOf(t) == nil {
 		return !s.isPromisedElsewhere(t, w)
@@ -134,14 +149,16 @@ func (s *Scheduler) endsSearch(t *Task, w *Worker) bool {
 	return a != nil && !a.held && (a.to == w || s.isOverdue(a))
 }
 
-// wasPassedEnough reports whether t has to go to the next worker, wherever its inputs are.
+// wasPassedEnough reports whether t has been overtaken so often that it must go to the next free
+// worker, wherever its inputs are.
 func (s *Scheduler) wasPassedEnough(t *Task) bool {
 	files := s.filesOf(t)
 	return files != nil && files.passed >= t.Class.window()+s.announced.queued
 }
 
-// announceInPlaceOf returns the task that is announced to w when t is the first unannounced one. It returns nil if
-// the queue is short, and other workers hold the inputs of all its tasks: these will probably run them.
+// announceInPlaceOf picks the task to announce to w, searching from t, the first unannounced task.
+// It returns nil if the queue is short and other workers have the inputs of all its tasks, because
+// those workers will probably run them.
 func (s *Scheduler) announceInPlaceOf(t *Task, w *Worker) *Task {
 	best := t
 	most := heldElsewhere
@@ -169,7 +186,8 @@ func (s *Scheduler) announceInPlaceOf(t *Task, w *Worker) *Task {
 	return best
 }
 
-// affinityOf compares the inputs of t that w holds with those of the other workers that may run t.
+// affinityOf rates t for w by comparing how much of t's inputs w has with how much the other
+// eligible workers have.
 func (s *Scheduler) affinityOf(t *Task, w *Worker) affinity {
 	files := s.filesOf(t)
 	if files == nil {
@@ -190,8 +208,8 @@ func (s *Scheduler) affinityOf(t *Task, w *Worker) affinity {
 	return neutral
 }
 
-// lackingBytes returns the size of the files that w probably has to fetch. A file with a full list of holders may have
-// many more, so it does not count.
+// lackingBytes returns the size of the files that w probably has to fetch. It ignores a file whose
+// list of holders is full, because w may be one of many unlisted holders.
 func (s *Scheduler) lackingBytes(files *Files, w *Worker) (n int64) {
 	for _, f := range files.List {
 		holders := s.Hints.Holders(f.Key)
@@ -225,7 +243,8 @@ func (s *Scheduler) heldBytes(files *Files, w *Worker) (n int64) {
 	return n
 }
 
-// preferHolder returns the worker that holds the most of the inputs of t, among those that can replace picked.
+// preferHolder returns the worker that has the most of t's inputs, among picked and the workers
+// that suit t equally well.
 func (s *Scheduler) preferHolder(t *Task, picked *Worker) *Worker {
 	files := s.filesOf(t)
 	if files == nil {

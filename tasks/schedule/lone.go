@@ -124,8 +124,8 @@ func (s *Scheduler) explainKeeping(t *Task, chosen, passedOver *Worker) {
 	}
 }
 
-// offerElsewhere is called when w is about to take the lone task t because it was woken first. It assigns t
-// to a better worker that is free as well, and reports whether it has done so.
+// offerElsewhere is called when w is about to take the lone task t only because it was woken first.
+// If a better worker is also free, it assigns t to that worker and returns true.
 func (s *Scheduler) offerElsewhere(t *Task, w *Worker) bool {
 	t.Class.makeReady(w)
 
@@ -149,8 +149,9 @@ func (c *Class) beatsSubmitter(w, own *Worker, countsMounts bool) bool {
 	return c.compare(w, own, countsMounts) >= 0
 }
 
-// holdsInVain reports whether the lone task t should leave for picked although holder has its files. That applies
-// only to the submitter's host. A project always leaves it, because one upload serves all of its later jobs.
+// holdsInVain reports whether a lone task of c should go to picked even though holder already has
+// its files. This applies only if holder is the submitter's host. A project always goes to picked,
+// because one upload serves all of its later jobs.
 func (c *Class) holdsInVain(holder, picked *Worker, savesMuch bool) bool {
 	if !c.key.lone || !c.isSubmitter(holder) || !picked.hasFreeSlots(c) {
 		return false

@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// abilityMismatch returns the reason why w does not match c. It checks neither the query nor what sizeMismatch does.
+// abilityMismatch returns why w doesn't match c, or the zero value. It doesn't evaluate the
+// target's query, and leaves slots and resources to sizeMismatch.
 func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	k := &c.key
 	switch {
@@ -31,7 +32,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case !w.Info.Known:
 		isPlainCommand := k.kind == tasks.Command && k.feature == nil
 		if isPlainCommand && c.where == nil && !c.special() {
-			return tasks.Mismatch{} // a command needs nothing from the document
+			return tasks.Mismatch{} // a plain command can run without knowing the worker's details
 		}
 		return tasks.Mismatch{Code: tasks.MismatchUndescribed}
 	case !slices.Contains(w.Info.Kinds, k.kind):

@@ -14,10 +14,12 @@ func (c *Class) slotsOn(w *Worker) int {
 	return max(0, c.key.slots)
 }
 
-// special reports whether the tasks of c go only to workers that know resources.
+// special reports whether c's tasks use -need, -slots 0, -slots all or {%}, and so require a worker
+// that supports resources.
 func (c *Class) special() bool { return c.key.need != "" || c.key.slots < 0 || c.key.usesSlot }
 
-// sizeMismatch returns what w has too little of for a task of c even when it is idle.
+// sizeMismatch returns a mismatch if w has too few slots or resources for a task of c even when it
+// is idle.
 func (c *Class) sizeMismatch(w *Worker) tasks.Mismatch {
 	if c.key.slots > w.Info.Slots {
 		return tasks.Mismatch{Code: tasks.MismatchSlots, Needs: strconv.Itoa(c.key.slots)}
@@ -40,13 +42,14 @@ func (c *Class) sizeMismatch(w *Worker) tasks.Mismatch {
 	}
 }
 
-// missingResource returns a resource of which w has too little free for a task of c, or "".
+// missingResource returns the name of a resource that w doesn't have enough of free for a task of
+// c, or "".
 func (w *Worker) missingResource(c *Class) string {
 	return w.Info.Resources.Lacks(c.resources, w.resources)
 }
 
-// delays reports whether a task of c would take something for which the task t waits at w. While t lacks a resource,
-// others may use the slots.
+// delays reports whether starting a task of c on w would take slots or resources that t is waiting
+// for. While t is waiting for a resource, other tasks may use the slots.
 func (c *Class) delays(t *Task, w *Worker) bool {
 	for name, n := range c.resources {
 		needed := t.Class.resources[name]
@@ -59,11 +62,12 @@ func (c *Class) delays(t *Task, w *Worker) bool {
 	return bothTakeSlots && w.missingResource(t.Class) == ""
 }
 
-// maxHolders is how many tasks shortageOn names.
+// maxHolders is the most tasks that shortageOn lists as using a resource.
 const maxHolders = 4
 
-// shortageOn returns which resource a task of c lacks on w and which tasks have it, or that w has a backlog of files.
-// Otherwise it returns nil.
+// shortageOn explains why a task of c must wait at w for something other than slots: either w has a
+// backlog of result files, or other tasks are using a resource that it needs. It returns nil if
+// neither applies.
 func (c *Class) shortageOn(w *Worker) *tasks.Wait {
 	if w.hasBacklog(c) {
 		return &tasks.Wait{Code: tasks.WaitBacklog, Worker: w.Info.Name, Backlog: w.backlogs[c].results}

@@ -2,20 +2,23 @@ package schedule
 
 import "github.com/scagent/scagent/tasks"
 
-// A function that waits for a call lends its slots to deeper calls, see tasks.Task.Depth. Only the worker knows which functions wait.
-// So the tasks of a lower depth do not count against the room for such a call, and the worker queues it if it has no slot to lend.
+// A function that is waiting for a call lends its slots to calls with a greater tasks.Task.Depth.
+// Only the worker knows which functions are waiting. The scheduler therefore ignores tasks of a
+// lower depth when it checks for free slots, and the worker queues the call if it has no slot to
+// lend.
 
-// taken counts the slots that some tasks take, and the tasks that take all.
+// taken is the slot usage of some tasks. slots counts individual slots, and whole counts the tasks
+// that take all of a worker's slots.
 type taken struct{ slots, whole int }
 
-// isNested reports whether functions wait for the tasks of c.
+// isNested reports whether c's tasks were called by running functions, which are waiting for them.
 func (c *Class) isNested() bool { return c.key.depth > 0 }
 
 // hasCallerOf reports whether the function that waits for a task of c runs on w. That function must be able to finish, so w
 // accepts the task even while it drains or is unavailable.
 func (w *Worker) hasCallerOf(c *Class) bool { return w.IsLocal && c.isNested() }
 
-// useNested counts n tasks of c, which may be negative.
+// useNested adds n tasks of c to w's slot usage at their depth. n is negative when tasks leave.
 func (w *Worker) useNested(c *Class, n int) {
 	now := w.nested[c.key.depth]
 	if c.key.slots == tasks.AllSlots {
@@ -44,7 +47,8 @@ func (w *Worker) slotsFromDepth(least int) (slots int) {
 	return slots
 }
 
-// startRank is higher for a worker that is more likely to start a nested task at once. The function that waits runs on the local one.
+// startRank rates how likely w is to start a nested task of c at once. Higher is better. The local
+// worker beats other busy ones, because the waiting function runs there.
 func (c *Class) startRank(w *Worker) int {
 	switch {
 	case !c.isNested(), w.hasFreeSlots(c) && w.Info.Available && !w.Draining:

@@ -5,8 +5,9 @@ import (
 	"iter"
 )
 
-// maxCompared is the largest number of workers that are all compared for a task. Of more, two random ones are
-// compared. That spreads the load nearly as well (Mitzenmacher, "The Power of Two Choices", 2001).
+// maxCompared is the most workers that pick compares exhaustively. If there are more, it compares
+// two random ones, which spreads the load nearly as well (Mitzenmacher, "The Power of Two Choices",
+// 2001).
 const maxCompared = 16
 
 // pick returns the worker for t, or nil if none has room. Lone tasks use placeLone instead.

@@ -7,17 +7,19 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// Tools such as CMake store the path of a project. Only a worker with mounts shows the submitter's path, so a task goes to
-// such a worker if one is free.
+// Tools such as CMake store a project's absolute path. Only a worker that supports mounts can
+// provide the project at the submitter's path, so a task goes to one of those workers if one is
+// free.
 
-// prefersMounts is false for a path of Windows, which no worker can show. It is also false for a task that requires the
-// path, because all workers that run it are equal.
+// prefersMounts reports whether t should prefer workers that can mount its project at the original
+// path. It is false for a Windows path, which no worker can mount. It is also false if t requires
+// the path, because then every worker that runs t can mount it.
 func prefersMounts(t *tasks.Task) bool {
 	return t.Project != nil && path.IsAbs(t.Project.Path) && !project.RequiresPath(t)
 }
 
-// mountRank is 1 if w would show the project of a task of c at once, and otherwise 0. A worker that runs images has proved
-// that it can mount.
+// mountRank returns 1 if c's tasks prefer mounts and w is free and can mount their project, and
+// otherwise 0. A worker that runs images has proved that it can mount.
 func (c *Class) mountRank(w *Worker) int {
 	if c.key.prefersMounts && w.Info.Images != "" && w.hasFreeSlots(c) {
 		return 1

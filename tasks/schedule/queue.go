@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// list is a list of tasks. A task is in one list at most: in a queue, or in that of its worker.
+// list is a doubly linked list of tasks. A task is in at most one list: a queue's, or its worker's.
 type list struct {
 	first, last *Task
 	n           int
-	bytes       int // of their specs
+	bytes       int // the total size of the tasks' specs
 }
 
 // insert adds t behind another task or, if that is nil, at the front.
@@ -66,21 +66,22 @@ func (l *list) each() iter.Seq[*Task] {
 	}
 }
 
-// queue has tasks by priority, then by owner, and then by age. Only the queue of a worker has several owners.
+// queue orders tasks by priority, then by owner, and then by age. Only a worker's queue can contain
+// tasks of several owners.
 type queue struct {
 	levels []level // the highest priority last; none is empty
 	n      int
 }
 
-// level has the tasks of one priority and owner.
+// level is the part of a queue with the tasks of one priority and owner.
 type level struct {
 	priority int
 	owner    string
 	list
 }
 
-// maxPassed is how many older tasks a task passes at most when it returns to a queue. With this bound, thousands of
-// tasks can return at the same time, if their worker is lost.
+// maxPassed limits how far a returning task searches for its position in a queue. The limit keeps
+// the cost low when a worker is lost and thousands of tasks return at once.
 const maxPassed = 1000
 
 // find returns the index at which the level of t is or would be, and whether it is there.
@@ -155,7 +156,7 @@ func (q *queue) leaders(yield func(*Task) bool) {
 	}
 }
 
-// leads reports whether t is one of the leaders.
+// leads reports whether t is its owner's first task at the highest priority in q.
 func (q *queue) leads(t *Task) bool {
 	for leader := range q.leaders {
 		if leader == t {

@@ -25,11 +25,13 @@ func (s *Scheduler) SetLoad(w *Worker, slots int) {
 	s.roomChanged(w)
 }
 
-// Report handles a report of w about its load. w may now have room, or tasks may wait there for those of others.
+// Report handles a load report from w. As a result, w may get more tasks, or tasks that are waiting
+// there behind other masters' tasks may be recalled.
 func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	s.SetLoad(w, slots)
 
-	// The answer to a recall may have been lost with a link. It may also still be on its way, so recalledFor stays.
+	// The answer to a recall may have been lost with a link, so wake the workers that wait for it.
+	// The answer may also still be on its way, so keep recalledFor.
 	s.wakeRecallers(w)
 
 	// The worker is stalled if the same task still waits first in line.
@@ -54,8 +56,9 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	s.wakeTakers(t)
 }
 
-// wakeTakers wakes the workers with room that match a task which waits at a worker, from the task first on. Each worker
-// reports once a second, so the others must stay asleep.
+// wakeTakers wakes the workers that have free slots and match one of the waiting tasks in a
+// worker's list, starting at first. It wakes no others, because every worker's report triggers this
+// once a second.
 func (s *Scheduler) wakeTakers(first *Task) {
 	var classes []*Class
 	for t := first; t != nil; t = t.next {
@@ -75,7 +78,8 @@ func (s *Scheduler) wakeTakers(first *Task) {
 	}
 }
 
-// Unlinked is called when the connection to w has ended. w does not return the tasks that were recalled.
+// Unlinked is called when the connection to w has ended. Any recalls sent to w will then go
+// unanswered.
 func (s *Scheduler) Unlinked(w *Worker) {
 	w.Linked = false
 	w.Holders = nil
@@ -86,14 +90,15 @@ func (s *Scheduler) Unlinked(w *Worker) {
 	s.Returned(w)
 }
 
-// Returned is called after from has answered a recall. Some tasks may have started instead, so that the workers for which
-// they were recalled need others.
+// Returned is called after the worker from has answered a recall. Some of the recalled tasks may
+// have started instead, so the workers that were to get them must look for other tasks.
 func (s *Scheduler) Returned(from *Worker) {
 	s.wakeRecallers(from)
 	from.recalledFor = nil
 }
 
-// wakeRecallers lets the workers for which tasks were recalled from a worker look for tasks.
+// wakeRecallers wakes the workers that are waiting for tasks recalled from the worker from, so that
+// they look for tasks again.
 func (s *Scheduler) wakeRecallers(from *Worker) {
 	for _, w := range from.recalledFor {
 		w.awaitsRecall = false
@@ -120,7 +125,8 @@ func (s *Scheduler) recallFor(w *Worker) {
 	}
 }
 
-// recallOlder recalls the tasks that wait at stalled workers if they go before t, which w gets now.
+// recallOlder is called when w is about to get t. It recalls tasks that are stuck at stalled
+// workers and should run before t.
 func (s *Scheduler) recallOlder(w *Worker, t *Task) {
 	for from, first := range s.stalled {
 		if !first.before(t, w) {
@@ -141,8 +147,9 @@ func (s *Scheduler) recallOlder(w *Worker, t *Task) {
 	}
 }
 
-// replaceRecalled gives a worker that other masters use a later task for each recalled one, and reports whether there were
-// enough. Without a waiting task, an owner would lose the next free slot there. The task except goes elsewhere.
+// replaceRecalled sends w a later task in place of each recalled one, if other masters also use w.
+// An owner with no task waiting there would lose w's next free slot. It reports whether it replaced
+// them all. It doesn't use the task except, which is going to another worker.
 func (s *Scheduler) replaceRecalled(w *Worker, recalled []*Task, except *Task) bool {
 	if w.others == 0 {
 		return false
@@ -162,9 +169,11 @@ func (s *Scheduler) replaceRecalled(w *Worker, recalled []*Task, except *Task) b
 	return true
 }
 
-// recallFrom recalls tasks that wait at from and that w can run, the newest first. They take at most free slots, and it
-// returns them and their slots. A task is recalled only once within a second. Otherwise workers that have room in turn
-// could exchange it all the time.
+// recallFrom recalls tasks that are waiting at the worker from and that w could run, newest first,
+// up to a total of free slots. It returns those tasks and the slots that they take.
+//
+// A task is recalled at most once a second. Otherwise workers that become free in turn could pass
+// it back and forth.
 func (s *Scheduler) recallFrom(from, w *Worker, free int) (ts []*Task, taken int) {
 	if free <= 0 || from == w || !from.Linked {
 		return nil, 0

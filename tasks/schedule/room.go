@@ -7,19 +7,23 @@ import (
 )
 
 const (
-	// maxAhead bounds the tasks of a class that all workers together get beyond their room, apart from one each.
+	// maxAhead limits how many tasks of a class are sent ahead to wait at workers, across all
+	// workers. Each worker may get one more than its share.
 	maxAhead = 4096
-	// leastRun is the time for which a task takes a slot even if it does nothing. More tasks ahead would only fill the
-	// memory of the worker.
+	// leastRun is the minimum time for which a task occupies a slot, even if it does nothing.
+	// Assuming less would send more tasks ahead, which would only fill the worker's memory.
 	leastRun = 2 * time.Microsecond
-	// maxSpecBytes bounds the specs of the tasks that a worker has, since a link closes when 64 MiB are pending.
+	// maxSpecBytes limits the total size of the encoded tasks on one worker, because a link closes
+	// when 64 MiB are pending.
 	maxSpecBytes = 16 << 20
-	// maxAheadBytes bounds the specs of the tasks beyond its room. Specs have small files inside, and cancels and calls
-	// wait behind them on a slow link.
+	// maxAheadBytes limits the total size of the encoded tasks that are sent ahead to one worker.
+	// Encoded tasks include small files, and on a slow link they would delay cancellations and
+	// calls.
 	maxAheadBytes = 1 << 20
 )
 
-// hasRoom reports whether w can get one more task of c.
+// hasRoom reports whether w can be sent one more task of c, either to start at once or to wait
+// there.
 func (w *Worker) hasRoom(c *Class) bool {
 	switch {
 	case w.tasks.bytes > maxSpecBytes, w.hasBacklog(c):
@@ -43,9 +47,10 @@ func (w *Worker) hasFreeSlots(c *Class) bool {
 	return w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
 }
 
-// ahead returns how many tasks of c may wait at w, beyond its room: as many as end during a round trip, so that w
-// never waits for the next. It is 0 for long tasks, which other workers may be able to start earlier, and for
-// at-most-once tasks, since each of them waits for a grant.
+// ahead returns how many tasks of c may be sent to w beyond its slots, to wait there. This is about
+// as many as end during a round trip, so that w never idles waiting for the next. It is 0 for long
+// tasks, which another worker might start sooner, and for at-most-once tasks, which each wait for a
+// grant anyway.
 func (w *Worker) ahead(c *Class) int {
 	if c.typicalRun == 0 || !w.Linked {
 		return 0
@@ -74,10 +79,12 @@ func (w *Worker) ahead(c *Class) int {
 	return int(min(n, 1+int64(share)))
 }
 
-// mayWaitAtWorker reports whether a worker may get tasks of c beyond its room.
-// Tasks with -need or -slots all and at-most-once tasks may not. A worker shares its slots only among the owners of waiting
-// tasks, so the owners of such tasks on one master get a single share together. If only one task fits on the worker, the
-// masters alternate, however long their tasks run.
+// mayWaitAtWorker reports whether tasks of c may be sent to a worker before it has free slots for
+// them. At-most-once tasks and tasks with -need or -slots all may not.
+//
+// This affects fairness, because a worker shares its slots only among the owners of tasks that are
+// waiting there. On one master, the owners of tasks that may not wait get a single share between
+// them. If only one task fits on the worker, the masters alternate, however long their tasks run.
 func (c *Class) mayWaitAtWorker() bool {
 	needsOnlySlots := c.key.need == "" && c.key.slots >= 0
 	return needsOnlySlots && !c.key.once
@@ -94,7 +101,8 @@ func (w *Worker) load() float64 {
 	return float64(w.usedSlots()+w.others)/float64(max(1, w.Info.Slots)) + w.Info.Others
 }
 
-// use marks the room for n tasks like t on w as used, or as free if n is negative.
+// use marks the slots and resources for n tasks like t as used on w, or frees them if n is
+// negative.
 func (s *Scheduler) use(w *Worker, t *Task, n int) {
 	if c := t.Class; c.key.slots == tasks.AllSlots {
 		w.whole += n
@@ -111,7 +119,8 @@ func (s *Scheduler) use(w *Worker, t *Task, n int) {
 	s.roomChanged(w)
 }
 
-// roomChanged is called when tasks of this master or of others use more or less of w.
+// roomChanged updates the scheduler's state after w's used slots have changed, through this
+// master's tasks or another's.
 func (s *Scheduler) roomChanged(w *Worker) {
 	wasCrowded := w.crowded
 	w.crowded = w.usedSlots() > 0 && w.usedSlots()+w.others > w.Info.Slots

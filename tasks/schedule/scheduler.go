@@ -10,52 +10,53 @@ import (
 	"github.com/scagent/scagent/tasks/store/hints"
 )
 
-// Scheduler has the workers and the queued tasks of one master.
+// Scheduler assigns one master's queued tasks to its workers. It is not safe for concurrent use.
 type Scheduler struct {
 	Random    *rand.Rand // chooses among workers with equal load
-	Suspended bool       // no worker gets tasks; the caller calls Wake for all workers after a change
-	Only      string     // if set, the id of the only worker that gets tasks; changed as Suspended is
+	Suspended bool       // no worker gets tasks; after changing it, call Wake for every worker
+	Only      string     // if set, only the worker with this id gets tasks; after changing it, call Wake for every worker
 
-	// FilesOf returns the files of a task, the same value each time, or nil. Hints has their holders. Both may be nil together.
+	// FilesOf returns a task's input files or nil, and must return the same value each time. Hints
+	// records which workers have those files. Either both fields are set, or both are nil.
 	FilesOf func(*Task) *Files
 	Hints   *hints.Table
 
 	// HasEarlierResults reports whether the checkpoint of a task has output files. It may be nil.
 	HasEarlierResults func(*Task) bool
 
-	now        time.Time // of the last call of Actions
-	actions    []Action  // that Actions has not returned yet
-	dueClasses []*Class  // with tasks that may get a worker
-	dueWorkers []*Worker // that may get tasks
+	now        time.Time // the time passed to the last call of Actions
+	actions    []Action  // decisions that Actions hasn't yielded yet
+	dueClasses []*Class  // classes whose tasks may be able to get a worker
+	dueWorkers []*Worker // workers that may be able to get tasks
 
 	candidates []*Worker // a buffer for placeLone
 
-	workers  []*Worker // by Worker.index; nil: free
+	workers  []*Worker // indexed by Worker.index; unused entries are nil
 	byID     map[string]*Worker
 	classes  []*Class
 	byKey    map[key]*Class
-	latest   *Class              // that Class returned last; the next submission is often like it
+	latest   *Class              // the last result of Class, because the next submission is often similar
 	idle     int                 // how many classes have no tasks
 	usesFree bool                // some class had Class.usesFree
 	special  bool                // some class had resources or no slots
 	turn     uint64              // the highest Group.turn that has got a task
-	breakers map[string]*breaker // by program: those with recent failures
+	breakers map[string]*breaker // by program, for programs with recent failures
 
 	shares    map[string]*share // by owner
 	ownerTurn uint64            // the highest share.turn
 
-	bars      map[*Group]*bars           // see Bar
-	lacks     map[*Group]lacks           // see Lacks
+	bars      map[*Group]*bars           // the workers from which each run is barred
+	lacks     map[*Group]lacks           // the workers that are missing a run's programs
 	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
 
-	unixRuns       map[*Group]bool // see AvoidWindows
+	unixRuns       map[*Group]bool // the runs passed to AvoidWindows
 	hasSeenWindows bool
 
-	suspended map[*Group]struct{}  // see Suspend
-	crowded   map[*Worker]struct{} // workers with too little room for the tasks of all masters
+	suspended map[*Group]struct{}  // the runs passed to Suspend
+	crowded   map[*Worker]struct{} // workers that have more tasks from all masters than slots
 	stalled   map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
 
-	detached map[tasks.ID][]*Task // see Detach
+	detached map[tasks.ID][]*Task // the copies made by Detach, by task id
 
 	// These count the attempts that are set aside.
 	aside       map[asideKey]int
@@ -63,7 +64,7 @@ type Scheduler struct {
 
 	announced announcer
 
-	badStep error // see Advance
+	badStep error // an invalid transition seen by Advance, for Check
 }
 
 // New returns a Scheduler without workers.
@@ -95,10 +96,10 @@ type ActionKind uint8
 const (
 	Assign    ActionKind = iota + 1 // send Task to Worker
 	Recall                          // ask Worker to return Tasks, which have not started
-	Refuse                          // end Task: Worker, the only one that may run it, has too little room, even if idle
-	Limit                           // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
+	Refuse                          // end Task: it is bound to Worker, which is too small for it even when idle
+	Limit                           // show Text, which says why Worker gets fewer tasks of Program, to the followers of the runs of Tasks
 	Lift                            // Worker gets all tasks of Program again
-	Wait                            // call Wake for Worker after For
+	Wait                            // call Wake for Worker after the duration For
 	Match                           // Worker has more free slots now, and may match a submission
 	Forget                          // Worker is gone, and has no tasks: call Remove unless something else needs it
 	GiveUp                          // end Task: only barred workers are left for it, the first of which is Worker
@@ -123,8 +124,8 @@ type Action struct {
 // Due reports whether Actions has something to decide. Most changes need no decision.
 func (s *Scheduler) Due() bool { return len(s.dueWorkers)+len(s.dueClasses)+len(s.actions) > 0 }
 
-// Actions decides what follows from all changes since the last call, and yields it. The loop may change the
-// Scheduler.
+// Actions makes the decisions that follow from all changes since the last call, and yields them.
+// The body of the loop may modify the Scheduler.
 func (s *Scheduler) Actions(now time.Time) iter.Seq[Action] {
 	return func(yield func(Action) bool) {
 		s.now = now
@@ -191,7 +192,8 @@ func (s *Scheduler) wakeClass(c *Class) {
 // Failing returns how many programs have failed recently.
 func (s *Scheduler) Failing() int { return len(s.breakers) }
 
-// Idle reports whether no task has entered a class, waits or has a worker.
+// Idle reports whether the scheduler has no tasks at all: no class is in use, and no task is queued
+// or on a worker.
 func (s *Scheduler) Idle() bool {
 	busy := func(w *Worker) bool { return w != nil && (w.usedSlots() != 0 || w.tasks.n+w.queue.n > 0) }
 	return !slices.ContainsFunc(s.workers, busy) && s.idle == len(s.classes) && len(s.crowded)+len(s.detached)+len(s.announced.of)+s.announced.open == 0

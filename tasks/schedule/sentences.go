@@ -7,16 +7,20 @@ import (
 
 // This file gives the scheduler's reasons as sentences for people. Code that branches on a reason uses its fields.
 
-// Unavailable is the start of what Lacks returns for a worker that accepts no tasks.
+// Unavailable is the prefix of the reason that Class.Lacks returns for a worker that accepts no
+// tasks.
 const Unavailable = "unavailable"
 
-// Lacks returns the reason why w does not match c, or "". It checks neither the query nor what TooLarge does.
+// Lacks returns a sentence that says why w doesn't match c, or "". It doesn't evaluate the target's
+// query, and leaves slots and resources to TooLarge.
 func (c *Class) Lacks(w *Worker) string { return wording.Mismatch(c.abilityMismatch(w)) }
 
-// LacksEnvironment returns the reason of Lacks if it concerns the setup, the image or the checkpoint of c, or "".
+// LacksEnvironment returns a sentence that says why w can't provide c's setup, image or checkpoint,
+// or "" if it can.
 func (c *Class) LacksEnvironment(w *Worker) string { return wording.Mismatch(c.environmentMismatch(w)) }
 
-// TooLarge returns what w has too little of for a task of c even when it is idle, or "".
+// TooLarge returns a sentence that says which slots or resources w lacks for a task of c even when
+// it is idle, or "".
 func (c *Class) TooLarge(w *Worker) string { return wording.Mismatch(c.sizeMismatch(w)) }
 
 // Judge reports whether w matches c now, and why.
@@ -27,7 +31,8 @@ func (c *Class) Judge(w *Worker) (matches bool, why string) {
 	return true, "matches"
 }
 
-// LeavesOut is LeftOut as a sentence.
+// LeavesOut returns a sentence that says why w is left out although the user may have meant to
+// include it, or "". It is the text form of LeftOut.
 func (c *Class) LeavesOut(w *Worker) string { return wording.Mismatch(c.LeftOut(w)) }
 
 // IsTooOld reports whether a reason of LeavesOut says that the worker needs an upgrade.
@@ -35,14 +40,15 @@ func (c *Class) LeavesOut(w *Worker) string { return wording.Mismatch(c.LeftOut(
 // Deprecated: Compare the code of Class.LeftOut with tasks.MismatchTooOld.
 func IsTooOld(why string) bool { return oldtext.IsTooOld(why) }
 
-// WaitsFor returns which resource a task of c lacks on w and which tasks have it, or that w has a backlog of files.
-// Otherwise it returns "".
+// WaitsFor returns a sentence that says which resource a task of c is waiting for on w and which
+// tasks are using it, or that w has a backlog of result files. It returns "" if neither applies.
 func (c *Class) WaitsFor(w *Worker) string { return wording.Wait(c.shortageOn(w)) }
 
-// HeldBy is SlotHolders as an addition to a sentence.
+// HeldBy describes whose tasks occupy the slots that t is waiting for, as a phrase to append to a
+// sentence. It is the text form of SlotHolders.
 func (s *Scheduler) HeldBy(t *Task) string { return wording.Holders(s.SlotHolders(t)) }
 
-// Why is Wait as a sentence.
+// Why returns a sentence that says why t is still queued. It is the text form of Wait.
 func (s *Scheduler) Why(t *Task, known map[*Class]string) string {
 	return perClass(s, t, known, func(t *Task) string { return wording.Wait(s.wait(t)) })
 }

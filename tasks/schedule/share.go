@@ -8,34 +8,38 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Owners share the slots equally, however long their tasks run. A free slot of a worker goes to the owner that
+// Owners share the slots equally, however long their tasks run. A worker's free slot goes to the
+// owner that
 //
 //  1. holds the fewest slots of this worker,
-//  2. holds the fewest slots of all workers, if both tasks may run on any worker,
-//  3. has held the slots of this worker for the shortest time,
+//  2. holds the fewest slots across all workers, if both tasks may run on any worker,
+//  3. has held this worker's slots for the shortest time,
 //  4. has waited longest for a task there.
 //
-// The later rules divide what the first cannot, such as a worker with one slot. The second has its condition because an
-// owner with many tasks on some workers would otherwise never be next on a special one.
+// The later rules break ties that the first can't, such as on a worker with one slot. The second
+// rule is conditional because an owner with many tasks on ordinary workers would otherwise never
+// get a turn on a special one.
 
-// share is the record of one owner. Tasks without an owner have one together.
+// share tracks one owner's use of slots, for fair scheduling. All tasks without an owner have one
+// share between them.
 type share struct {
 	owner   string
-	classes int    // that refer to it
+	classes int    // the number of classes that refer to it
 	turn    uint64 // when it last got a task, on any worker
 	held    int    // the sum of seat.held
-	seats   []seat // by Worker.index; it may be shorter
+	seats   []seat // indexed by Worker.index; may be shorter than Scheduler.workers
 }
 
-// seat is the record of an owner at one worker.
+// seat tracks one owner's use of one worker.
 type seat struct {
-	turn  uint64 // when it last got a task there; 0: never
-	slots int    // that its tasks take, or wait for at the worker
-	whole int    // how many of them take all slots
-	held  int    // both together, and at most the slots of the worker
+	turn  uint64 // when the owner last got a task there; 0 if never
+	slots int    // the slots that its tasks use or wait for at the worker
+	whole int    // the number of its tasks that take all slots
+	held  int    // the total of slots and whole in slots, capped at the worker's slots
 
-	// used is the seconds of its ended attempts, times their slots. At least Worker.floor counts, which follows the owners
-	// that hold slots. So a new or idle owner begins level with them, and saves no credit.
+	// used is the total slot-seconds of the owner's ended attempts. It is treated as at least
+	// Worker.floor, which tracks the owners that currently hold slots. A new or idle owner
+	// therefore starts level with them, and can't save up credit.
 	used float64
 }
 
@@ -51,7 +55,7 @@ func (s *Scheduler) joinShare(owner string) *share {
 	return sh
 }
 
-// leaveShare is the reverse of joinShare.
+// leaveShare drops a class's reference to sh, and removes sh when no class uses it.
 func (s *Scheduler) leaveShare(sh *share) {
 	sh.classes--
 	if sh.classes == 0 {
@@ -67,7 +71,7 @@ func (sh *share) seatAt(w *Worker) seat {
 	return sh.seats[w.index]
 }
 
-// allocSeat returns the seat at w for a change.
+// allocSeat returns a pointer to the owner's seat at w, allocating the seat if necessary.
 func (sh *share) allocSeat(w *Worker) *seat {
 	for w.index >= len(sh.seats) {
 		sh.seats = append(sh.seats, seat{})
@@ -75,7 +79,7 @@ func (sh *share) allocSeat(w *Worker) *seat {
 	return &sh.seats[w.index]
 }
 
-// clearSeats forgets what owners have used of w, whose index the next worker gets.
+// clearSeats forgets every owner's use of w, because its index will be reused for another worker.
 func (s *Scheduler) clearSeats(w *Worker) {
 	for _, sh := range s.shares {
 		if w.index < len(sh.seats) {
@@ -84,7 +88,7 @@ func (s *Scheduler) clearSeats(w *Worker) {
 	}
 }
 
-// usedAt returns the time that counts for an owner at w.
+// usedAt returns the slot-seconds that the owner is considered to have used on w.
 func (sh *share) usedAt(w *Worker) float64 { return max(sh.seatAt(w).used, w.floor) }
 
 // compareOwners orders the owners of two tasks for a free slot of w.
@@ -105,7 +109,8 @@ func (t *Task) compareOwners(o *Task, w *Worker) int {
 	)
 }
 
-// runsAnywhere reports whether neither the target nor the needs of t select workers.
+// runsAnywhere reports whether t may run on any worker, because neither its target nor its resource
+// needs narrow the choice.
 func (t *Task) runsAnywhere() bool {
 	k := &t.Class.key
 	selects := k.where != "" || k.only != "" || k.except != "" || k.need != ""
@@ -134,7 +139,7 @@ func (s *Scheduler) takeTurn(t *Task, w *Worker) {
 	w.floor = least
 }
 
-// Charge counts the run time of the current attempt of t, which has ended with o, for its owner.
+// Charge adds the run time of t's current attempt, which ended with o, to its owner's usage.
 func (t *Task) Charge(o *tasks.Outcome) {
 	if o.Started.IsZero() {
 		return // it never ran
@@ -159,8 +164,10 @@ func (t *Task) occupy(w *Worker, n int) {
 	own.held = held
 }
 
-// hasItsShare reports whether t must leave w to the short tasks of other owners that wait there. These owners seem to hold
-// all slots, so t is always first, and its owner would get one slot after the other.
+// hasItsShare reports whether t's owner already has a fair share of w, so that t must yield to
+// other owners' short tasks that are waiting there. Because of those waiting tasks, the other
+// owners appear to hold all slots. Without this check, t would always come first, and its owner
+// would take one slot after another.
 func (s *Scheduler) hasItsShare(t *Task, w *Worker) bool {
 	own := t.Class.share
 	if w.usedSlots() <= max(w.Info.Slots, own.seatAt(w).slots) {
@@ -176,7 +183,8 @@ func (s *Scheduler) hasItsShare(t *Task, w *Worker) bool {
 		}
 	}
 
-	// An owner without a slot gets more than an equal part now and then, since its task could not run otherwise.
+	// An owner with no slot occasionally gets more than an equal share, because its task could
+	// never run otherwise.
 	held := own.seatAt(w).held
 	exceedsPart := held+t.Class.slotsOn(w) > w.Info.Slots/owners
 	return owners > 1 && exceedsPart && (held > 0 || hasUsedMore)
@@ -189,9 +197,10 @@ func (s *Scheduler) competes(sh *share, t *Task) bool {
 	})
 }
 
-// standby returns how many tasks of c wait at w for the sake of their owner's share. Where other masters compete, the
-// worker gives a free slot to an owner that has a task waiting there. An owner that holds all slots would have none, and
-// would lose them whatever it has used.
+// standby returns how many extra tasks of c to keep waiting at w in order to protect their owner's
+// share. When several masters compete, the worker gives a free slot only to an owner that has a
+// task waiting there. An owner that holds all slots would have no task waiting, and would lose the
+// slots regardless of its usage.
 func (w *Worker) standby(c *Class) int {
 	if w.Linked && w.others > 0 && c.mayWaitAtWorker() {
 		return 1
@@ -199,12 +208,14 @@ func (w *Worker) standby(c *Class) int {
 	return 0
 }
 
-// maxOwnersWithRoom bounds the tasks that a worker gets for several owners, as a multiple of its slots.
+// maxOwnersWithRoom limits how many tasks a worker is sent on behalf of several owners, as a
+// multiple of its slots.
 const maxOwnersWithRoom = 4
 
-// needsRoomByOwner reports whether each owner gets the room of a whole master at w. Where other masters compete, the worker
-// shares its slots among the owners, but only those that have a task waiting there. Priorities must be equal, because the worker
-// compares them only among the tasks of one owner.
+// needsRoomByOwner reports whether each owner should be able to send w as many tasks as a whole
+// master could. This is needed when other masters compete, because the worker shares its slots only
+// among owners that have a task waiting there. It requires the queued tasks to have equal
+// priorities, because the worker compares priorities only within one owner's tasks.
 func (s *Scheduler) needsRoomByOwner(w *Worker) bool {
 	if !w.Linked || w.others == 0 || len(s.shares) < 2 {
 		return false
@@ -225,7 +236,8 @@ func (s *Scheduler) needsRoomByOwner(w *Worker) bool {
 	return w.queue.n == 0
 }
 
-// slotsBefore returns the slots of w that count against a further task of c.
+// slotsBefore returns how many of w's slots count as used when deciding whether it can take another
+// task of c.
 func (w *Worker) slotsBefore(c *Class) int {
 	isWithinBound := w.slots < maxOwnersWithRoom*w.Info.Slots
 	if w.roomByOwner && isWithinBound && c.mayWaitAtWorker() {
@@ -234,11 +246,13 @@ func (w *Worker) slotsBefore(c *Class) int {
 	return w.slots
 }
 
-// claims reports whether t had the turn at w, and waits there for more room. The turn of its owner may pass meanwhile,
-// through other tasks. If t then lost the room that w has saved, it could wait for ever.
+// claims reports whether t won its turn at w, and is waiting there for more slots to become free.
+// It keeps this claim even if other tasks use up its owner's turn in the meantime. If it lost the
+// reserved slots, it could wait forever.
 func (t *Task) claims(w *Worker) bool { return w.claimant == t && w.savesFor == t }
 
-// mustRespect reports whether t has to leave the room of w to the task for which w saves it, also in its own turn.
+// mustRespect reports whether t must leave w's reserved slots to the task saved, even when it is
+// t's turn.
 func (t *Task) mustRespect(saved *Task, w *Worker) bool {
 	isRival := t.Class.share != saved.Class.share && t.rank() == saved.rank()
 	return isRival && saved.claims(w)
@@ -250,7 +264,8 @@ type Holder struct {
 	Slots int
 }
 
-// SlotHolders returns whose tasks take the slots for which t waits. It returns nil if all of them belong to the owner of t.
+// SlotHolders returns the owners whose tasks occupy the slots that t is waiting for. It returns nil
+// if all those tasks belong to t's own owner.
 func (s *Scheduler) SlotHolders(t *Task) (list []tasks.SlotHolder) {
 	holders := s.holders(t)
 	if !slices.ContainsFunc(holders, func(h Holder) bool { return h.Owner != t.Class.key.owner }) {

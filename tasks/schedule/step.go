@@ -2,7 +2,7 @@ package schedule
 
 import "github.com/scagent/scagent/tasks/internal/moves"
 
-// Step is the phase of the attempt that a Task stands for, as far as the master knows.
+// Step is the phase that a Task's current attempt has reached, as far as the master knows.
 type Step uint8
 
 const (
@@ -14,10 +14,11 @@ const (
 	Granting // the grant is being written to the journal, and is sent after that
 	Granted
 	Started
-	Ending // is over, and its room is free: the master still stores its result
+	Ending // is over and its slots are free, but the master is still storing its result
 )
 
-// Steps has the transitions of an attempt. A broken link can lose a worker's answers, so an attempt may skip steps.
+// Steps lists the allowed transitions of an attempt. A broken link can lose a worker's answers, so
+// an attempt may skip steps.
 var Steps = moves.New("an attempt", map[Step][]Step{
 	NoAttempt: {Assigned},
 	Assigned:  {NoAttempt, Recording, Offered},
@@ -34,8 +35,9 @@ func (s Step) String() string {
 	return moves.Name(s, "none", "assigned", "recording", "offered", "accepted", "granting", "granted", "started", "ending")
 }
 
-// Advance is the only function that changes the step of t. Check reports a transition that Steps lacks.
-// The steps NoAttempt and Ending change the room of a worker, so the master reaches them by Release and Free.
+// Advance sets t's step, and is the only function that does so. If Steps doesn't allow the
+// transition, Check reports it later. Moving to NoAttempt or Ending frees slots, so the master must
+// use Release or Free for those.
 func (s *Scheduler) Advance(t *Task, to Step) {
 	if err := Steps.Use(t.Step, to); err != nil {
 		s.badStep = err

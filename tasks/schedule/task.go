@@ -6,40 +6,41 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Task is a task that has not ended. The caller embeds it in its own type. There may be millions.
+// Task is the scheduler's view of a task that hasn't ended. The caller embeds it in its own type.
+// It is kept small, because there may be millions.
 type Task struct {
 	ID      tasks.ID
 	Group   *Group
 	Class   *Class
 	Owner   any     // the caller's value that embeds the Task
 	Bound   *Worker // the only worker that may run it, or nil
-	Program *string // see Scheduler.Count; may be nil
+	Program *string // the program's name, for the circuit breaker; may be nil
 	Spec    []byte  // the encoded task
 
-	Worker     *Worker // of the current attempt, or nil
-	StartedAt  Stamp   // of the current attempt, or of the last that has started
+	Worker     *Worker // the worker of the current attempt, or nil
+	StartedAt  Stamp   // when the most recently started attempt started
 	recalledAt uint16  // when it was last recalled: the low bits of the Unix seconds
-	Inputs     uint16  // a digest of the contents that a worker has to fetch; 0: none. Constant while it is queued
+	Inputs     uint16  // a digest of the contents that a worker must fetch, or 0; constant while queued
 	Step       Step
-	Stop       tasks.StopReason // not 0: the task is to be stopped, and does not move
-	Running    bool             // for the caller
+	Stop       tasks.StopReason // if set, the task is being stopped and won't move
+	Running    bool             // used only by the caller
 	place      place
 
 	prev, next *Task               // neighbours in a list
 	avoided    map[string]Aversion // by id of a worker; nil for most tasks
 }
 
-// Group has the tasks of one run.
+// Group contains the state that the tasks of one run share.
 type Group struct {
 	Options *tasks.Options
-	// Apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
-	// or has run there.
+	// Apart is non-nil if the tasks must run on different workers. It maps a worker's id to the
+	// task that is there or has run there.
 	Apart map[string]*Task
 
 	// There may be millions of groups, so the turn has only 48 bits, and shares a word with the boost.
 	turnLow  uint32
 	turnHigh uint16
-	boost    int16 // is added to the priority of the options, with overflow
+	boost    int16 // added to Options.Priority; may overflow
 }
 
 // turn orders groups: the one with the lowest turn gets the next task.
@@ -50,10 +51,12 @@ func (g *Group) setTurn(turn uint64) {
 	g.turnHigh = uint16(turn >> 32)
 }
 
-// SetPriority replaces the priority of the options. Both have 16 bits. No task of g may be queued.
+// SetPriority overrides the priority in g's options. Both priorities must fit in 16 bits. None of
+// g's tasks may be queued during the call.
 func (g *Group) SetPriority(priority int) { g.boost = int16(priority - g.Options.Priority) }
 
-// Priority returns the priority of the options, or its replacement.
+// Priority returns g's current priority, which comes from its options unless SetPriority has
+// overridden it.
 func (g *Group) Priority() int { return int(int16(g.Options.Priority) + g.boost) }
 
 // Stamp is a time in Unix nanoseconds; 0 is the zero time.
@@ -86,8 +89,8 @@ type place uint8
 const (
 	elsewhere place = iota
 	inQueue
-	asideForPath  // at its worker, see SetAside
-	asideForSpace // likewise, see SetAsideForSpace
+	asideForPath  // at its worker, until its project's path is free
+	asideForSpace // at its worker, until the disk has space
 )
 
 // rank is the priority by which tasks are ordered. Tasks without a slot are first, because they never wait for one.
@@ -102,7 +105,8 @@ func (t *Task) rank() int {
 	return tier<<16 + t.Group.Priority()
 }
 
-// waits reports whether t was sent to a worker, may wait there, and may go to another one.
+// waits reports whether t was sent to a worker but hasn't started, and could still be recalled for
+// another worker.
 func (t *Task) waits() bool {
 	return (t.Step == Offered || t.Step == Accepted) && t.Bound == nil && t.Stop == 0
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Wait returns the reason why t, which may go to several workers, is queued. Tasks of a class usually have the same
-// reason, which known caches if it is not nil.
+// Wait returns why t, a task that isn't bound to one worker, is still queued. Tasks of a class
+// usually have the same reason, so it is cached in known, unless known is nil.
 func (s *Scheduler) Wait(t *Task, known map[*Class]*tasks.Wait) *tasks.Wait {
 	return perClass(s, t, known, s.wait)
 }
@@ -28,7 +28,7 @@ func perClass[T any](s *Scheduler, t *Task, known map[*Class]T, explain func(*Ta
 
 func (s *Scheduler) wait(t *Task) *tasks.Wait {
 	c := t.Class
-	n, avoided := 0, 0 // workers that match: those that t can go to, and those that it avoids
+	n, avoided := 0, 0 // matching workers that t can use, and those that it avoids
 	hasSibling := false
 	var shortage *tasks.Wait
 
@@ -74,7 +74,7 @@ func (s *Scheduler) BoundWait(t *Task) *tasks.Wait {
 	return wait
 }
 
-// waitForSlots returns the reason of a task of c that lacks only slots.
+// waitForSlots returns the reason to report for a task of c that is waiting only for free slots.
 func (c *Class) waitForSlots() *tasks.Wait {
 	wait := &tasks.Wait{Code: tasks.WaitSlots, AllSlots: c.key.slots == tasks.AllSlots}
 	if c.key.slots > 1 {

@@ -2,8 +2,9 @@ package schedule
 
 import "github.com/scagent/scagent/tasks"
 
-// WantedSlots returns the slots for the tasks that wait here or in the queue of a worker. It leaves out bound tasks,
-// because no further worker could run them.
+// WantedSlots returns how many more slots would be needed to run the tasks that are queued here or
+// waiting at a worker. It leaves out tasks that are bound to one worker, because an additional
+// worker couldn't run them.
 func (s *Scheduler) WantedSlots() (n int64) {
 	for _, c := range s.classes {
 		n += c.wantedSlots()
@@ -22,7 +23,8 @@ func (s *Scheduler) WantedSlots() (n int64) {
 	return n
 }
 
-// wantedSlots returns the slots for the queue of c. Tasks that take no slot still need one worker.
+// wantedSlots returns how many slots c's queued tasks need. If no worker matches, the result is at
+// least 1, because even tasks that take no slot need a worker.
 func (c *Class) wantedSlots() int64 {
 	n := LeastSlots(c.queue.n, c.key.slots)
 	if c.queue.n > 0 && c.matching == 0 {
@@ -31,7 +33,8 @@ func (c *Class) wantedSlots() int64 {
 	return n
 }
 
-// LeastSlots returns how many slots count tasks take on the smallest workers. each is their tasks.Options.Slots.
+// LeastSlots returns the minimum number of slots that count tasks need, given that their
+// tasks.Options.Slots is each. A task that takes all of a worker's slots counts as one.
 func LeastSlots(count, each int) int64 {
 	if each == tasks.NoSlot {
 		return 0

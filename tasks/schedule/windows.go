@@ -1,7 +1,7 @@
 package schedule
 
-// AvoidWindows lets the tasks of a run go to a worker with Windows only if no other worker matches. They wait for a busy one,
-// and they return to one on which they have failed.
+// AvoidWindows makes g's tasks use a Windows worker only if no other worker matches. They would
+// rather wait for a busy Unix worker, or return to one on which they have failed.
 func (s *Scheduler) AvoidWindows(g *Group) { s.unixRuns[g] = true }
 
 func (w *Worker) hasWindows() bool {
@@ -9,12 +9,14 @@ func (w *Worker) hasWindows() bool {
 	return facts["os"] == "windows"
 }
 
-// mayAvoidWindows is false in a pool without Windows, where the mark costs nothing.
+// mayAvoidWindows reports whether AvoidWindows applies to t. It is always false in a pool without
+// Windows workers, so that the feature costs nothing there.
 func (s *Scheduler) mayAvoidWindows(t *Task) bool {
 	return s.hasSeenWindows && t.Bound == nil && s.unixRuns[t.Group]
 }
 
-// leavesToUnix reports whether w would misread the line of t, and another worker can run it.
+// leavesToUnix reports whether t should avoid w because w runs Windows and would misread t's
+// command, and another worker can run it.
 func (s *Scheduler) leavesToUnix(t *Task, w *Worker) bool {
 	if !s.mayAvoidWindows(t) || !w.hasWindows() {
 		return false

@@ -23,52 +23,53 @@ type Worker struct {
 	Listed   bool          // a member of the pool; false once it left or failed
 	Draining bool          // it accepts no new tasks
 	Linked   bool          // there is a connection
-	RTT      time.Duration // of the connection
+	RTT      time.Duration // the connection's round-trip time
 
 	Unavailable bool // it has reported on its link that it accepts only forced tasks
 
-	// TokenOnly says that its last link has proved only a worker token. LinkBoot is the start of its agent that the link led to.
+	// TokenOnly is true if the worker authenticated its last link with only a worker token.
+	// LinkBoot is the boot id of the agent at the other end of that link.
 	TokenOnly bool
 	LinkBoot  string
 
-	Holders []Holder // the owners of the tasks of all masters, as it last reported them; nil: it has not
+	Holders []Holder // the owners of its tasks from all masters; nil until it has reported them
 
-	PausedUntil time.Time // it gets no new tasks before; the caller calls Wake then
+	PausedUntil time.Time // it gets no new tasks before this time, at which the caller must call Wake
 
-	index        int             // in Scheduler.workers; -1 after Remove
-	node         query.Node      // Info for queries
+	index        int             // its index in Scheduler.workers; -1 after Remove
+	node         query.Node      // Info in the form that queries use
 	tasks        list            // assigned or sent, and not ended, in the order of their assignment
-	queue        queue           // of tasks that only this worker may run
-	slots, whole int             // how many slots its tasks take, and how many of them take all
-	nested       map[int]taken   // the same for the calls of functions, by their depth
-	resources    tasks.Resources // that its tasks take
+	queue        queue           // the queued tasks that only this worker may run
+	slots, whole int             // the slots that its tasks use, and the number of tasks that take all slots
+	nested       map[int]taken   // the slots used by nested function calls, by depth
+	resources    tasks.Resources // the resources that its tasks use
 	others       int             // slots that tasks of other masters use or wait for, as of its last report
 	due          bool            // in Scheduler.dueWorkers
 	crowded      bool            // in Scheduler.crowded
 	ready        bool            // in Class.ready of each class that it matches
-	roomByOwner  bool            // only during Scheduler.fill; see needsRoomByOwner
-	savesFor     *Task           // see savedFor
-	floor        float64         // see seat.used
-	claimant     *Task           // see Task.claims
+	roomByOwner  bool            // the result of needsRoomByOwner; set only during Scheduler.fill
+	savesFor     *Task           // the task for which it is reserving slots; read it with savedFor
+	floor        float64         // the lower bound for seat.used
+	claimant     *Task           // the task that won its turn here and is waiting for slots
 
 	ending   int                // how many of its tasks are at the step Ending
-	backlogs map[*Class]backlog // see Returning
+	backlogs map[*Class]backlog // its unsent result files, by class
 
 	announced      int   // queued tasks that are announced to it
 	lastWithInputs *Task // the last task with inputs that was announced or assigned to it, until it leaves
-	overtaken      bool  // an announced task has waited too long for it; it gets no announcements until its next task
+	overtaken      bool  // an announced task waited too long for it, so it gets no announcements until its next task
 
-	environments recentIDs // that it has prepared
-	processes    recentIDs // in which its calls have succeeded
+	environments recentIDs // the setups and images that it has prepared
+	processes    recentIDs // the interpreter processes in which its calls have succeeded
 
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
 
-	recalledFor  []*Worker // workers with room, for which it was asked to return tasks
-	awaitsRecall bool      // it is in such a list
+	recalledFor  []*Worker // the free workers on whose behalf it was asked to return tasks
+	awaitsRecall bool      // it is in another worker's recalledFor
 }
 
-// Add adds w, of which only ID and Owner are known.
+// Add registers w with the scheduler. Only its ID and Owner need to be set.
 func (s *Scheduler) Add(w *Worker) {
 	w.index = slices.Index(s.workers, nil)
 	if w.index < 0 {
@@ -94,7 +95,8 @@ func (s *Scheduler) Remove(w *Worker) {
 	w.index = -1
 }
 
-// Update replaces what is known of w, which is a member of the pool. It reports whether other tasks may match now.
+// Update stores new information about w, and marks it as a member of the pool. It reports whether
+// the change may affect which tasks w matches.
 func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
 	old := w.Info
 	if w.Listed && old.Boot != info.Boot {
@@ -129,7 +131,8 @@ func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
 	return true
 }
 
-// Changed is called after a change of w.
+// Changed re-evaluates which classes w matches, and wakes it. Call it after changing one of w's
+// exported fields.
 func (s *Scheduler) Changed(w *Worker) {
 	w.node = query.Node{
 		Name:  w.Info.Name,
@@ -148,7 +151,7 @@ func (s *Scheduler) Changed(w *Worker) {
 // Tasks ranges over the tasks that w has, in the order of their assignment. The loop may take the current one away.
 func (w *Worker) Tasks() iter.Seq[*Task] { return w.tasks.each() }
 
-// Running yields those of its tasks that have started, with their slots.
+// Running yields w's tasks that have started, each with the number of slots that it uses.
 func (w *Worker) Running() iter.Seq2[*Task, int] {
 	return func(yield func(*Task, int) bool) {
 		for t := range w.Tasks() {
@@ -162,10 +165,11 @@ func (w *Worker) Running() iter.Seq2[*Task, int] {
 // Queue ranges over the queued tasks that only w may run. The loop may remove the current one.
 func (w *Worker) Queue() iter.Seq[*Task] { return w.queue.each() }
 
-// Len returns how many tasks w has, and how many of those that only w may run are queued.
+// Len returns the number of tasks assigned to w, and the number of queued tasks that only w may
+// run.
 func (w *Worker) Len() (assigned, queued int) { return w.tasks.n, w.queue.n }
 
-// Named reports whether a list has the name or id of w, or a pattern for its name.
+// Named reports whether list contains w's name or id, or a pattern that matches its name.
 func (w *Worker) Named(list []string) bool {
 	return slices.ContainsFunc(list, func(name string) bool {
 		return name == w.Info.ID || tasks.NameMatches(name, w.Info.Name)
@@ -179,8 +183,8 @@ func (w *Worker) Excluded(except []string) bool {
 	})
 }
 
-// isUntrusted reports whether w is known to have only a worker token. After a restart it may have the whole secret, which
-// the next link shows.
+// isUntrusted reports whether w is known to have only a worker token. After a restart it may have
+// the full secret, which is unknown until its next link.
 func (w *Worker) isUntrusted() bool { return w.TokenOnly && (w.Linked || w.LinkBoot == w.Info.Boot) }
 
 // SortWorkers sorts workers by name.

@@ -2,14 +2,17 @@ package wire
 
 import "github.com/scagent/scagent/tasks"
 
-// AnnouncementHandler is implemented by a FromMaster that fetches inputs ahead. For others, the link skips these frames.
+// AnnouncementHandler is implemented by a FromMaster that prefetches inputs. If it isn't
+// implemented, the link skips announce frames.
 type AnnouncementHandler interface {
-	// Announce names a task that the master will probably offer soon. An empty spec withdraws the announcement.
-	// Announcements end with their link. The id of a run withdraws what Terms.Batch has announced.
+	// Announce reports a task that the master will probably offer soon. An empty spec withdraws the
+	// announcement, and all announcements end when the link closes. If id is a run's id, it
+	// withdraws Terms.Batch for that run.
 	Announce(l *Link, id tasks.ID, spec []byte)
 }
 
-// SendAnnounce announces a task, or with an empty spec withdraws that. Older nodes ignore it.
+// SendAnnounce tells the worker that it will probably be offered a task. An empty spec withdraws
+// the announcement. Older nodes ignore it.
 func (l *Link) SendAnnounce(id tasks.ID, spec []byte) error {
 	return l.send(func(b []byte) []byte { return appendAnnounce(b, id, spec) })
 }

@@ -5,13 +5,14 @@ import "github.com/scagent/scagent/tasks"
 // MaxBurst is the most frames in a Burst. It bounds how long a handler holds its lock.
 const MaxBurst = 128
 
-// Burst is a series of offers, or of results, that one read has returned. Its handler acquires its lock and wakes other
-// goroutines once for all of them. The handler must read the burst to its end.
+// Burst is a series of consecutive offers, or consecutive results, that were received in one read.
+// It lets the handler take its lock and wake other goroutines once for all of them. The handler
+// must read the burst to its end.
 type Burst struct {
 	link      *Link
-	rest      []byte // the received bytes behind the frames that were read
-	frames    int    // that were read
-	malformed bool   // the last of them
+	rest      []byte // the received bytes that haven't been read yet
+	frames    int    // the number of frames read
+	malformed bool   // the last frame read was malformed
 }
 
 // OffersHandler is a FromMaster that accepts offers in bursts. Single offers still go to Offer.
@@ -24,8 +25,9 @@ type ResultsHandler interface {
 	Results(*Link, *Burst)
 }
 
-// handleBurst handles the frames of type t at the beginning of rest, if their handler accepts bursts. The frame before them
-// must have had the same type, so that handle has checked the rights of the other node.
+// handleBurst handles the frames of type t at the start of rest, if their handler accepts bursts.
+// The preceding frame must have had the same type, so that handle has already checked the other
+// node's rights.
 func (l *Link) handleBurst(t frameType, rest []byte) Burst {
 	if _, found := bodyOf(t, rest); !found {
 		return Burst{rest: rest}
@@ -74,7 +76,7 @@ func (b *Burst) next(t frameType) (body []byte, found bool) {
 	return body, found
 }
 
-// Offers yields the offers. Each is valid until the next.
+// Offers yields the offers in the burst. Each is valid only until the next iteration.
 func (b *Burst) Offers(yield func(*Offer) bool) {
 	for {
 		body, found := b.next(typeOffer)
@@ -89,7 +91,7 @@ func (b *Burst) Offers(yield func(*Offer) bool) {
 	}
 }
 
-// Results yields the results. Each outcome is valid until the next.
+// Results yields the results in the burst. Each outcome is valid only until the next iteration.
 func (b *Burst) Results(yield func(Key, *tasks.Outcome) bool) {
 	for {
 		body, found := b.next(typeResult)

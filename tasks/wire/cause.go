@@ -2,13 +2,15 @@ package wire
 
 import "github.com/scagent/scagent/tasks"
 
-// keyedCause has the facts behind the text of an outcome. It arrives in a frame before the result.
+// keyedCause holds the structured cause of an attempt's outcome. The cause is sent in its own
+// frame, just before the result.
 type keyedCause struct {
 	key   Key
 	facts *tasks.Cause
 }
 
-// namesBlob reports whether the frame of a cause has the field Blob. That is empty after a restart of the worker.
+// namesBlob reports whether the frame for c includes the field Blob. The field may be empty if the
+// worker has restarted.
 func namesBlob(c *tasks.Cause) bool {
 	return c.Is(tasks.CauseTempLost) || c.Is(tasks.CauseTempUnreachable)
 }

@@ -19,7 +19,8 @@ const (
 	CheckpointFailed   CheckpointAnswer = 3 // the worker may report it again later
 )
 
-// CheckpointHandler is implemented by a FromWorker that keeps checkpoints. For others, the link skips these frames.
+// CheckpointHandler is implemented by a FromWorker that stores checkpoints. If it isn't
+// implemented, the link skips these frames.
 type CheckpointHandler interface {
 	// Checkpoint reports a copy that the worker has.
 	Checkpoint(l *Link, k Key, c tasks.CheckpointCopy)
@@ -27,7 +28,8 @@ type CheckpointHandler interface {
 	CheckpointProblem(l *Link, k Key, text string)
 }
 
-// CheckpointAnswerHandler is implemented by a FromMaster that saves checkpoints. For others, the link skips these frames.
+// CheckpointAnswerHandler is implemented by a FromMaster that saves checkpoints. If it isn't
+// implemented, the link skips the answer frames.
 type CheckpointAnswerHandler interface {
 	CheckpointAnswered(l *Link, k Key, hash string, answer CheckpointAnswer)
 }
@@ -78,7 +80,8 @@ func (l *Link) handleCheckpoint(b []byte, to FromWorker) bool {
 	return true
 }
 
-// handleCheckpointProblem is handleCheckpoint for the frame with a problem.
+// handleCheckpointProblem decodes a frame that says why no checkpoint was saved, and calls its
+// handler. It returns false if the body is malformed.
 func (l *Link) handleCheckpointProblem(b []byte, to FromWorker) bool {
 	d := decoder{b: b}
 	k := d.key()
@@ -92,7 +95,8 @@ func (l *Link) handleCheckpointProblem(b []byte, to FromWorker) bool {
 	return true
 }
 
-// handleCheckpointAnswer is handleCheckpoint for the frame with an answer.
+// handleCheckpointAnswer decodes the master's answer to a checkpoint, and calls its handler. It
+// returns false if the body is malformed.
 func (l *Link) handleCheckpointAnswer(b []byte, to FromMaster) bool {
 	d := decoder{b: b}
 	k := d.key()

@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The names of the files in tasks.CheckpointResults travel behind its other fields, where release 6 ignores them.
+// The file names in tasks.CheckpointResults are encoded after its other fields, so that release 6
+// ignores them.
 
 func hasResultNames(c tasks.CheckpointCopy) bool {
 	r := c.Results
@@ -16,7 +17,7 @@ func hasResultNames(c tasks.CheckpointCopy) bool {
 	return len(r.LayerFiles) > 0 || !r.Lost.IsEmpty() || !r.Outdated.IsEmpty()
 }
 
-// appendResultNames appends nothing for nil.
+// appendResultNames appends the lists of file names in r. It appends nothing if r is nil.
 func appendResultNames(b []byte, r *tasks.CheckpointResults) []byte {
 	if r == nil {
 		return b
@@ -27,7 +28,7 @@ func appendResultNames(b []byte, r *tasks.CheckpointResults) []byte {
 	return appendFileNames(b, r.Outdated)
 }
 
-// resultNames reads nothing for nil.
+// resultNames reads the lists of file names into r. It reads nothing if r is nil.
 func (d *decoder) resultNames(r *tasks.CheckpointResults) {
 	const minListBytes = 2
 	if r == nil {
@@ -53,7 +54,8 @@ func (d *decoder) fileNames() (f tasks.FileNames) {
 	return f
 }
 
-// savedNamesField appends the field of a spec with the names for savedResultsField, if there are any.
+// savedNamesField appends the spec field with the file names of each checkpoint copy's results, if
+// there are any names.
 func savedNamesField(b []byte, c *tasks.Checkpoint) []byte {
 	if c == nil || c.Work == "" || !slices.ContainsFunc(c.From, hasResultNames) {
 		return b

@@ -11,7 +11,7 @@ const (
 	resultsLackFiles
 )
 
-// appendCheckpointResults accepts nil.
+// appendCheckpointResults appends the encoding of r, which may be nil.
 func appendCheckpointResults(b []byte, r *tasks.CheckpointResults) []byte {
 	if r == nil {
 		return append(b, 0)
@@ -78,7 +78,8 @@ func (d *decoder) savedPart() (c tasks.Content) {
 	return c
 }
 
-// handleCheckpointResults keeps results for the next copy, and reports whether b is valid. Later versions may append fields.
+// handleCheckpointResults decodes saved results and keeps them for the checkpoint frame that
+// follows. It reports whether b is valid. Later versions may append fields.
 func (l *Link) handleCheckpointResults(b []byte) bool {
 	d := decoder{b: b}
 	d.key()
@@ -89,7 +90,8 @@ func (l *Link) handleCheckpointResults(b []byte) bool {
 	return !d.bad
 }
 
-// savedResultsField appends the field of a spec with the results of each copy, if the master keeps them.
+// savedResultsField appends the spec field with the saved results of each checkpoint copy, if the
+// master keeps such results.
 func savedResultsField(b []byte, c *tasks.Checkpoint) []byte {
 	if c == nil || c.Work == "" {
 		return b

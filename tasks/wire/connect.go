@@ -168,7 +168,7 @@ func (h *Hub) open(ctx context.Context, d *dialing) (*Link, error) {
 	}
 
 	h.mu.Lock()
-	if ctx.Err() != nil { // also after addLocked has accepted a link of the node
+	if ctx.Err() != nil { // ctx is also cancelled if addLocked has accepted a link from that node
 		h.mu.Unlock()
 		conn.Close()
 		return nil, cause(ctx, ErrCollision)
@@ -312,11 +312,12 @@ func (h *Hub) nextHello() *hello {
 	}
 }
 
-// addLocked creates the link to the peer, which replaces an older link. It returns ErrCollision if both
-// nodes have dialled at once, and another connection wins:
-//   - This node has sent its hello too, and has the smaller id. The other node then accepts it. A dial
-//     that has not sent its hello yet may never reach the other node, so addLocked ends it.
-//   - The peer sent this hello before that of the older link, which stays.
+// addLocked creates the link to peer, replacing any older link. It returns ErrCollision if both
+// nodes dialled at once and the other connection wins. That happens in two cases:
+//   - This node has also sent its hello, and has the smaller id, so the other node will accept this
+//     node's connection. A dial that hasn't sent its hello yet may never reach the other node, so
+//     addLocked cancels that dial instead.
+//   - The peer sent this hello before the hello of the existing link, which is kept.
 func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) {
 	old := h.links[peer.Node]
 	d := h.dials[peer.Node]
@@ -355,7 +356,8 @@ func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) 
 // Connect returns and Events reports. The worker uses the far end, for which only Events.Down is
 // called.
 
-// openSelf creates both ends. It runs the far one, and returns the near one.
+// openSelf creates both ends of this node's link to itself. It starts the worker's (far) end, and
+// returns the master's (near) end.
 func (h *Hub) openSelf() (*Link, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

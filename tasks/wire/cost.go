@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// keyedCost arrives in a frame before its result.
+// keyedCost holds an attempt's cost, which is sent in its own frame just before the result.
 type keyedCost struct {
 	key     Key
 	figures *tasks.Cost

@@ -8,11 +8,12 @@ import (
 // droppedBytes is the length of the body of a dropped frame.
 const droppedBytes = keyBytes + 1 + 8
 
-// DroppedHandler is implemented by a FromWorker that counts the output which workers have dropped. For others, the link
-// skips these frames.
+// DroppedHandler is implemented by a FromWorker that tracks the output that workers have dropped.
+// If it isn't implemented, the link skips these frames.
 type DroppedHandler interface {
-	// Dropped reports a gap at this place of a stream. total is the sum of all gaps in the stream so far, so a repeated
-	// report changes nothing. Dropped bytes count neither in the offsets of Held nor against the window.
+	// Dropped reports a gap at the current position of stream s. total is the sum of all gaps in
+	// the stream so far, so a repeated report changes nothing. Dropped bytes count neither towards
+	// the offsets in Held nor against the window.
 	Dropped(l *Link, k Key, s Stream, total int64)
 }
 

@@ -80,7 +80,8 @@ func setupOptionFields(b []byte, s *tasks.Setup) []byte {
 	return flagField(b, fieldSetupCopy, s.Copy)
 }
 
-// setupOption reads one of these fields into the setup of an earlier field.
+// setupOption decodes fieldSetupCopy or fieldSetupTimeout into s, the setup that an earlier field
+// provided.
 func (d *decoder) setupOption(s *tasks.Setup, field byte) {
 	switch {
 	case s == nil:
@@ -145,7 +146,7 @@ func hasConfig(v tasks.ImageVariant) bool {
 	return hasCommand || v.WorkDir != "" || v.User != ""
 }
 
-// imageConfig reads the configurations into the image of an earlier field.
+// imageConfig decodes each variant's configuration into image, which an earlier field provided.
 func (d *decoder) imageConfig(image *tasks.Image) {
 	if image == nil {
 		d.fail()

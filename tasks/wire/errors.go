@@ -15,7 +15,8 @@ var (
 	ErrClosed = errors.New("link closed")
 	// ErrPeerClosed: the other node closed the link with a close frame.
 	ErrPeerClosed = errors.New("connection closed by the other host")
-	// ErrSilent: nothing was received for Config.Lease, or ten times as long from a host that answers.
+	// ErrSilent: nothing was received for Config.Lease, or for ten times as long if the other
+	// host's kernel still answers.
 	ErrSilent = errors.New("nothing heard from the other host")
 	// ErrSlowPeer: the other node does not read, or reads too slowly.
 	ErrSlowPeer = errors.New("the other host has stopped reading")
@@ -46,7 +47,7 @@ var (
 	ErrSelf = errors.New("the other host has the same ID as this one")
 )
 
-// closeCodes has the errors by their numbers in a close frame. New errors get new numbers.
+// closeCodes maps the code in a close frame to its error. New errors get new numbers.
 var closeCodes = [256]error{
 	1:  ErrPeerClosed,
 	2:  ErrCollision,
@@ -68,7 +69,7 @@ func codeOf(err error) byte {
 
 // PeerError is the reason that the other node gave when it rejected or closed the link.
 type PeerError struct {
-	Code uint8  // see closeCodes
+	Code uint8  // an index into closeCodes
 	Text string // one line without control characters
 }
 

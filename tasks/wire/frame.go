@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// How a connection starts, and the bounds on what it carries.
+// These constants define how a connection starts, and limit the size of what it carries.
 const (
 	// Preamble is what a dialer sends before its hello. Its first byte tells agent/port that the connection is a link.
 	Preamble = "\x5cSCL"
@@ -17,7 +17,7 @@ const (
 	MaxFrameBytes = 1 << 20
 	// MaxHelloBytes is the longest body of a frame of the handshake.
 	MaxHelloBytes = 4 << 10
-	// MaxListKeys is the highest number of elements of a list.
+	// MaxListKeys is the most attempts that one list, such as a recall, may contain.
 	MaxListKeys = 1 << 20
 	// MaxTextBytes is the longest text of a reject or a close. The sender cuts off the rest.
 	MaxTextBytes = 2 << 10
@@ -28,10 +28,10 @@ const (
 	keyBytes    = 20
 	stateBytes  = keyBytes + 1 + 8
 	heldBytes   = keyBytes + 16
-	offerBytes  = 55 // before the spec
+	offerBytes  = 55 // the size of an offer without its spec
 	pingBytes   = 37
 	callBytes   = 16
-	resultBytes = 64       // at most, without text, value and files
+	resultBytes = 64       // the maximum size of a result without its text, value and files
 	listItems   = 16 << 10 // most elements of a list in one frame
 	outputBytes = 32 << 10 // most output in one frame
 )
@@ -50,10 +50,165 @@ const (
 	flagUnavailable = 1 << 2
 )
 
-// frameType is the fifth byte of a frame. New types get new numbers; a number never changes its
-// meaning.
+// frameType is the fifth byte of a frame, and says how to decode its body. New types get new
+// numbers, and a number never changes its meaning.
+//
+// In the layouts below, integers are big-endian, and uvarint and varint are as in encoding/binary.
+// Bytes and text consist of a uvarint length and the contents. A key is the task's id (16 bytes)
+// and the attempt's number (u32).
+//
+//	offset  size  field
+//	0       4     n, length of the body in bytes, at most 1 MiB
+//	4       1     type
+//	5       n     body
+//
+//	type  name        from    body
+//	1     hello       both    min, max u8 (versions; now 2), serial u64, cluster, node, boot,
+//	                          name text; what follows is ignored
+//	2     close       both    code u8, text (the rest): rejects or ends the link
+//	3     ping        both    stamp, echo, hold u64 (ns), slots, busy, queued u32, flags u8
+//	                          (1: send a ping at once, 2: draining, 4: set unavailable)
+//	4     call        both    token, 16 bytes: open a connection that begins with it
+//	16    offer       master  key, run id, index, slots u32, priority i16, flags u8 (1:
+//	                          at most once, 2: durable), timeout u64 (ns), spec (the rest)
+//	17    grant       master  key
+//	18    window      master  key, n u32: n more bytes of output may be sent
+//	61    widen       master  key, size u32: the window of the attempt on this link
+//	19    ack         master  more u8, keys
+//	20    recall      master  more u8, keys
+//	21    cancel      master  key, reason u8
+//	22    reattach    master  more u8, for each attempt: key, received, taken u64 (bytes of output)
+//	26    terms       master  flags u8 (1: forced, 2: detached, 4: batch, 8: lease, 16: may decline),
+//	                          give-up u64 (ns; 0: the default), with flag 8: lease u64 (ns);
+//	                          what follows is ignored: applies to all later offers on the link
+//	28    detach      master  key, lease u64 (ns): the attempt is detached from now on
+//	32    accept      worker  key, queued u8
+//	33    reject      worker  key, code u8, text (the rest)
+//	34    started     worker  key
+//	35    output      worker  key, stream u8 (1 stdout, 2 stderr), bytes (the rest)
+//	36    result      worker  key, code, encoding u8, started, finished i64 (Unix ns, 0: never),
+//	                          exit varint, user, system (ns), max RSS, stdout, stderr (bytes)
+//	                          uvarint, signal, text, value, count uvarint, files,
+//	                          count uvarint, steps; only if files stay on the worker:
+//	                          count uvarint, these files
+//	37    given back  worker  more u8, keys
+//	38    state       worker  more u8, for each attempt: key, phase u8, offset of output u64
+//	40    fault       worker  key, fault u8: what caused the failure in the next result: 1 the
+//	                          task, 2 the worker, 3 the worker could not start the task, 4 the
+//	                          worker was stopped, 5 the task, which is not to be retried,
+//	                          6 no failure: the task stopped its worker's agent, and is
+//	                          done when that agent is back
+//	50    cause       worker  key, code, program, image, warning text; for temp_lost and
+//	                          temp_unreachable a hash text; optionally u8, 1: the program
+//	                          ran without its image's ENTRYPOINT; then optionally the seconds
+//	                          for which its directory is kept (uvarint), and why it is not
+//	                          (text); then optionally an omission, a discarded file, a
+//	                          missing directory, and reasons against reuse, the path of a
+//	                          project and a limit of memory, a stray file, a missing program
+//	                          of a shell line, the builds of programs, a construct of bash,
+//	                          programs that were not found, an unfinished file, missed paths, a
+//	                          program in the home directory and a doubtful input (up to 15 texts);
+//	                          what follows is ignored: the facts behind the text of the next result
+//	55    temp        worker  key, a list with the time of each temporary file of the next result, and
+//	                          one of directories: name, mode, time; what follows is ignored
+//	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
+//	                          before its program starts; empty: the preparation has ended
+//	60    cost        worker  key, ns of fetching and of the setup, bytes of memory, u8 (1: the run time
+//	                          that follows counts), ns of running: of the next result
+//	53    setup log   worker  key, id of the setup u32, state u8 (0 running, 1 done, 2 failed,
+//	                          3 stopped), offset u64, at most 64 KiB of output (the rest)
+//	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase text,
+//	                          optionally u8 (1: it waits for disk space without its slots);
+//	                          what follows is ignored: the facts behind the next step
+//	57    move        master  key: give the attempt up, unless its program has started
+//	59    speed       worker  bytes per second u64 of its downloads for this master
+//	46    dropped     worker  key, stream u8, total u64: a gap in the output, and the bytes of all
+//	                          gaps in this stream so far; they count in no offset
+//	48    holders     worker  count (at most 32), then for each an owner text and its slots uvarint
+//	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
+//	                          worker may fetch its inputs; an empty spec withdraws that
+//	51    ask cache   master  most u32: asks for an inventory
+//	52    inventory   worker  the first 16 bytes of the hash of each cached content, at most 4096
+//	58    hashed      master  name text, hash text: the worker may cache this output file
+//	47    checkpoint  worker  key, hash text, size, running time (ns) uvarint: the worker has this
+//	                          copy of the attempt's checkpoint
+//	54    results     worker  key, saved results, optional saved names: those of the next checkpoint
+//	27    saved       master  key, answer u8 (1 kept, 2 unwanted, 3 failed), hash (the rest)
+//	49    not saved   worker  key, text (the rest): why the checkpoint was not copied
+//
+// The table uses these compound values:
+//   - A file is name text, mode uvarint (as io/fs.FileMode) and a content. A content is inline
+//     bytes, blob text and size uvarint.
+//   - A step is a command of a git task: stage and command text, exit varint and signal text.
+//   - Saved results are flags u8 (1: the rest follows, 2: with output, 4: it has a gap, 8: it may
+//     repeat, 16: files are missing), work text, a list of layers, lists of unfinished and of
+//     remade names, and the output. A layer or an output is hash text and size uvarint.
+//   - Saved names are a list with the file names of each layer, then the lost and the outdated file
+//     names. File names are a list of texts, and u8 (1: there are more).
+//
+// If "more" is 1, the list continues in the next frame, which has the same type. The handler
+// receives the whole list. Frames of unknown types are skipped. A body that doesn't match its type
+// closes the link.
 type frameType uint8
 
+// These are the frame types. The following rules say when each is sent.
+//
+// Each side sends a "ping" when the link comes up, and then every Config.KeepAlive. A ping echoes
+// the other side's last stamp, along with how long ago that stamp was received. Both sides measure
+// the round trip from this.
+//
+// Offers and their terms:
+//   - A master sends "terms" before the first offer on a link, and then before each offer whose
+//     terms differ. If it gets no terms, a worker treats no attempt as detached, and treats each
+//     attempt with spec field 71 as forced.
+//   - With the lease flag, a worker of release 6 keeps an at-most-once attempt running for that
+//     long without a link. If the attempt isn't detached, this applies only while the stream of its
+//     keys is open or, if there is no such stream, only if the link ended because of silence.
+//   - With the batch flag, a worker keeps what the run's tasks share. That ends with the link, or
+//     with an "announce" that has the run's id and no spec.
+//   - A worker that was set unavailable, or is pausing as a guest, sets flag 4 in its pings. It
+//     rejects offers that aren't forced, with the code for draining.
+//
+// Waiting and preparation:
+//   - A worker sends "holders" to masters whose attempts are waiting in its queue, whenever the
+//     owners of its running tasks change, but at most once a second. The master only displays it.
+//   - For a task with a setup or an image, a worker sends "preparing" at each step, and again on
+//     each new link. The age is the time since the preparation began or, if the step is empty,
+//     since it ended. The offer's timeout starts when the preparation ends. On a new link, every
+//     other running attempt reports its age in this frame, with an empty step. Waiting for inputs
+//     is also a step, which is reported after 250 ms and then once a second.
+//   - A worker sends "setup log" once for all attempts of a run that are waiting for a setup. It
+//     sends at most 8 KiB twice a second, and the rest when an attempt stops waiting. It starts
+//     over on each new link. These frames don't count against the window.
+//   - A worker answers "move" with a result that has the code busy and the cause "moved", or
+//     doesn't answer at all. It sends "speed" before the result of a task with inputs, if it has
+//     downloaded any since its last report.
+//
+// Checkpoints:
+//   - A worker reports one "checkpoint" of an attempt at a time, and repeats it on each new link.
+//     The master fetches the blob, which is a tree, by requesting the chunks that its earlier
+//     copies lack. It answers once the copy is in its journal. The attempt's result waits for the
+//     last answer.
+//   - An attempt that "reattach" omits is stopped, but still reports its copies. It then ends with
+//     the state unknown.
+//
+// Flow control and spools:
+//   - An attempt's window is 256 KiB on each new link. When the master's readers have consumed a
+//     whole window within two round trips, it sends "widen" with twice the size. It repeats the
+//     last size after "reattach". A window is at most 4 MiB, and all windows of a master or of a
+//     worker grow by at most 32 MiB in total. A worker may use less than the full size, and
+//     releases up to 7 skip the frame, so a master sends "window" at the latest when it has
+//     consumed 192 KiB.
+//   - For a durable attempt without a terminal, a worker keeps all output in a spool until the
+//     "ack". It resumes at the offset that "reattach" gives, even if that is 0, and within the
+//     window. The result follows the last byte, unless "cancel" kills the attempt or declares it
+//     superfluous. A detached attempt keeps running in the meantime. An attempt that "reattach"
+//     omits sends nothing from its spool.
+//   - Once a spool has stopped growing, the worker keeps only the output that the master hasn't
+//     credited, and "state" may give a later offset. After a period without a link, a detached
+//     attempt's output may then exceed the window, and may have gaps, which "dropped" reports.
+//   - A worker that can't read a spool closes the link. Its next "state" gives the offset just past
+//     the spool.
 const (
 	typeHello frameType = 1
 	typeClose frameType = 2
@@ -109,7 +264,7 @@ const (
 	typeTempDetails frameType = 55
 )
 
-// Key names an attempt: the task, and the number of the attempt from 1.
+// Key identifies an attempt by its task and its number, which counts from 1.
 type Key struct {
 	Task tasks.ID
 	N    uint32
@@ -119,21 +274,21 @@ type Key struct {
 type Offer struct {
 	Key
 	Run        tasks.ID
-	Index      uint32        // place in the run, from 0
+	Index      uint32        // the task's index in its run, from 0
 	Slots      uint32        // slots that the task takes; as an int32, it may be tasks.NoSlot or AllSlots
 	Priority   int16         // the highest runs first
-	Timeout    time.Duration // longest run time of the attempt; 0: unlimited
+	Timeout    time.Duration // the attempt's maximum run time; 0 means no limit
 	AtMostOnce bool          // the worker waits for a grant before it starts the attempt
 	Durable    bool          // the task is in the master's journal, so the worker stores the outcome on disk
-	Spec       []byte        // see AppendTask; the same bytes in all offers of a run
-	Terms      Terms         // they travel in a frame of their own
+	Spec       []byte        // the task as encoded by AppendTask; the same bytes in all offers of a run
+	Terms      Terms         // sent in a separate frame
 }
 
 // Load is how busy a node is, as a worker.
 type Load struct {
 	Slots, Busy, Queued uint32
 	Draining            bool
-	Unavailable         bool // it accepts only forced tasks, see Terms
+	Unavailable         bool // it accepts only tasks with Terms.Forced
 }
 
 // AttemptPhase is the progress of an attempt at its worker.
@@ -148,8 +303,8 @@ const (
 	Finished      AttemptPhase = 4 // the result follows, or waits for an ack
 )
 
-// Held is an attempt that a master expects at the worker, and how much of its output has
-// arrived. Both counts are bytes of both streams together.
+// Held describes an attempt that a master believes is on the worker, and how much of its output the
+// master has received. Both counts are bytes of both streams together.
 type Held struct {
 	Key
 	Received uint64
@@ -193,13 +348,14 @@ type FromMaster interface {
 	Cancel(l *Link, k Key, r tasks.StopReason)
 	// Reattach lists all attempts that the master expects at this worker.
 	Reattach(l *Link, hs []Held)
-	// LinkDown follows the last frame of a link. It returns the number of attempts that had that link.
+	// LinkDown is called after the last frame of a link. It returns the number of attempts that
+	// were using that link.
 	LinkDown(l *Link) int
 }
 
-// FromWorker handles the frames that workers send to a master. The rules of FromMaster apply. Of an
-// outcome, the Value and the inline Outputs are valid only during the call. The handler may keep its
-// strings.
+// FromWorker handles the frames that workers send to a master. As with FromMaster, its methods are
+// called in order and must not block. An outcome's Value and inline Outputs are valid only during
+// the call, but the handler may keep its strings.
 type FromWorker interface {
 	// Accept says that an at-most-once attempt has slots (queued is false) and needs a grant.
 	// It also answers a Reattach, and the offer of an attempt that the worker already has.
@@ -310,11 +466,12 @@ func appendHeld(b []byte, h Held) []byte {
 	return binary.BigEndian.AppendUint64(b, h.Taken)
 }
 
-// ping is the keep-alive that both nodes send. It returns the last stamp of the receiver, and how
-// long the sender has held it. The rest of the time since the stamp is the round trip.
+// ping is the keep-alive message that both nodes send. It echoes the receiver's last stamp, and
+// says how long the sender held that stamp. The receiver subtracts this from the elapsed time to
+// get the round trip.
 type ping struct {
 	stamp     uint64 // nanoseconds on the sender's clock, not 0
-	echo      uint64 // the last stamp of the receiver; 0: none has arrived since the last ping
+	echo      uint64 // the receiver's last stamp; 0 if none was received since the last ping
 	echoAge   uint64 // nanoseconds from the arrival of that stamp to this ping
 	answerNow bool   // the sender does not know the round-trip time yet: send the next ping at once
 	load      Load

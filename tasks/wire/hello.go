@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The versions of the protocol that this node speaks. Nodes with version 1 have a gossip that forms no pool with this one.
+// These are the protocol versions that this node speaks. Nodes with version 1 use an incompatible
+// gossip protocol, so they never share a pool with this one.
 const (
 	minVersion = 2
 	maxVersion = 2
@@ -76,7 +77,8 @@ func appendHello(b []byte, h *hello) []byte {
 	return end(b, at)
 }
 
-// decodeHello ignores data after the name, which later versions may add.
+// decodeHello decodes and validates the body of a hello frame. It ignores any data after the name,
+// which later versions may add.
 func decodeHello(b []byte) (*hello, error) {
 	d := decoder{b: b}
 	h := &hello{min: d.u8(), max: d.u8(), serial: d.u64()}
@@ -129,8 +131,8 @@ func readPreamble(r io.Reader) error {
 	return nil
 }
 
-// checkCompatible returns an error if the sender of h and this node, which sends self, cannot have a
-// link.
+// checkCompatible returns an error if this node can't have a link with the sender of h. self is
+// this node's own hello.
 func (h *hello) checkCompatible(self *hello) error {
 	switch {
 	case h.max < self.min || h.min > self.max:

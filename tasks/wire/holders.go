@@ -16,9 +16,11 @@ type Holder struct {
 	Slots int
 }
 
-// HoldersHandler is implemented by a FromWorker that explains why tasks wait. For others, the link skips these frames.
+// HoldersHandler is implemented by a FromWorker that explains why tasks are waiting. If it isn't
+// implemented, the link skips holders frames.
 type HoldersHandler interface {
-	// Holders reports whose tasks take the slots of a worker at which attempts of this master wait.
+	// Holders reports whose tasks occupy the slots of a worker at which this master's attempts are
+	// waiting.
 	Holders(l *Link, holders []Holder)
 }
 

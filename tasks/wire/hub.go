@@ -39,18 +39,19 @@ func (noEvents) Load(*Link, Load)  {}
 type Config struct {
 	Self Hello // required
 
-	// Listener accepts connections of other nodes, with their first byte unread. It fails only when it is
-	// closed, which the hub does. nil: other nodes cannot dial this one.
+	// Listener accepts connections from other nodes, and must deliver them with their first byte
+	// unread. It should fail only once the hub has closed it. If it is nil, other nodes can't dial
+	// this one.
 	Listener net.Listener
-	// Dial opens a connection to a node. nil: this node cannot dial.
+	// Dial opens a connection to a node. If it is nil, this node can't dial.
 	Dial func(ctx context.Context, node string) (net.Conn, error)
-	// Check returns what a node may send, for example by the certificate of the connection. An
-	// error forbids the link. nil: every node may send everything. Several goroutines may call
-	// it at once.
+	// Check returns the rights of a connecting node, for example based on the connection's
+	// certificate. Returning an error rejects the link. If Check is nil, every node may send
+	// everything. It may be called concurrently.
 	Check func(conn net.Conn, peer Hello) (Rights, error)
 
-	// Called handles the request of another node for a connection, see Link.SendCall. It must
-	// not block. nil: such requests are ignored.
+	// Called handles another node's request, made with Link.SendCall, to open a connection to it.
+	// It must not block. If it is nil, these requests are ignored.
 	Called func(node string, token [16]byte)
 
 	// Opened is called for each new link, before Events.Up, also on a node without Events. It must
@@ -60,22 +61,25 @@ type Config struct {
 	Master FromWorker // nil: frames from workers are ignored
 	Worker FromMaster // nil: frames from masters are ignored
 	Events Events     // may be nil
-	// Load returns the load of this node. The writers of links call it at any time; it must not
-	// block. nil: the load is always zero.
+	// Load returns this node's load. The links' writers may call it at any time, and it must not
+	// block. If it is nil, the load is always zero.
 	Load func() Load
-	// Needed reports whether the link to a node must stay although no task has begun or ended on it for two minutes.
-	// Otherwise a hub with more than 16 links closes it. nil: all links stay.
+	// Needed reports whether the link to a node must stay open even though no task has begun or
+	// ended on it for two minutes. If not, a hub with more than 16 links closes it. If Needed is
+	// nil, all links stay open.
 	Needed func(node string) bool
 
 	// KeepAlive is the time between two pings on a link. Default: 1s.
 	KeepAlive time.Duration
-	// UntilBeat returns the time, at most d, until other periodic work wakes this process. The first 16 links send
-	// their pings then. nil: each link has its own times.
+	// UntilBeat returns the time until other periodic work wakes this process, at most d. The first
+	// 16 links send their pings at that time. If it is nil, each link keeps its own schedule.
 	UntilBeat func(d time.Duration) time.Duration
-	// Lease is the time without any received data after which a link counts as broken, at least twice
-	// KeepAlive. The break is noticed up to a quarter of KeepAlive later. Time in which this process
-	// was suspended does not count. A node whose host still answers is slow, not gone: it has ten times
-	// the Lease. Default: 3s.
+	// Lease is how long a link may receive nothing before it counts as broken. It must be at least
+	// twice KeepAlive. The default is 3s, or three times KeepAlive if that is longer.
+	//
+	// The break is noticed up to a quarter of KeepAlive later, and time during which this process
+	// was suspended doesn't count. If the other host's kernel still answers, the node is considered
+	// slow rather than gone, and gets ten times the Lease.
 	Lease time.Duration
 	// MaxLinks is the highest number of links; the hub refuses more. Default: 4096.
 	MaxLinks int
@@ -84,8 +88,9 @@ type Config struct {
 
 func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
-// slowLeases is for how many leases a link stays up while only the other host's kernel answers. On a
-// full host an agent may get no processor time for many seconds, while its tasks run.
+// slowLeases is how many leases a link stays up for while only the other host's kernel answers. On
+// an overloaded host, the agent may get no processor time for many seconds while its tasks keep
+// running.
 const slowLeases = 10
 
 // maxHandshakes is the highest number of accepted connections whose hello has not arrived yet. The
@@ -100,10 +105,10 @@ type Hub struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // every goroutine of the hub and its links
 
-	serial atomic.Uint64 // of the last hello
+	serial atomic.Uint64 // the serial number of the last hello
 
 	accepted, dialed, refused, malformed, forbidden atomic.Uint64
-	traffic                                         counters // of all links to other nodes
+	traffic                                         counters // totals for all links to other nodes
 
 	// mu guards the fields below. It is never held over I/O or a callback.
 	// Lock order: Hub.mu, then Link.mu.
@@ -117,7 +122,7 @@ type Hub struct {
 
 // HubStats has the counters of a hub.
 type HubStats struct {
-	Links     int    // now
+	Links     int    // links that are up now
 	Accepted  uint64 // links that other nodes opened
 	Dialed    uint64 // links that this node opened
 	Refused   uint64 // connections that did not become links
@@ -129,7 +134,7 @@ type HubStats struct {
 // Traffic counts frames and bytes.
 type Traffic struct{ FramesIn, BytesIn, FramesOut, BytesOut uint64 }
 
-// counters count a Traffic.
+// counters accumulates the numbers in a Traffic atomically.
 type counters struct{ framesIn, bytesIn, framesOut, bytesOut atomic.Uint64 }
 
 // NewHub checks cfg and returns a hub, which does nothing before Start.
@@ -175,8 +180,8 @@ func (h *Hub) Start() {
 	}
 }
 
-// Get returns the link to the node, or nil. A link exists from the return of Events.Up until it
-// is down.
+// Get returns the link to the node, or nil if there is none. A link is available from the time that
+// Events.Up returns until it goes down.
 func (h *Hub) Get(node string) *Link {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -8,20 +8,22 @@ import (
 	"github.com/scagent/scagent/tasks/store/hints"
 )
 
-// MaxInventory bounds the contents in an inventory.
+// MaxInventory is the most entries in an inventory, which is a worker's list of its cached
+// contents.
 const MaxInventory = 4096
 
-// CacheHandler is implemented by a FromMaster that caches contents. For others, the link skips these frames.
+// CacheHandler is implemented by a FromMaster that caches contents. If it isn't implemented, the
+// link skips these frames.
 type CacheHandler interface {
-	// AskInventory asks for up to most of the cached contents.
+	// AskInventory requests a list of the worker's cached contents, with no more than most entries.
 	AskInventory(l *Link, most int)
-	// Hashed names the hash of an output file that the master has fetched.
+	// Hashed tells the worker the hash of an output file that the master has fetched.
 	Hashed(l *Link, name, hash string)
 }
 
 // InventoryHandler is implemented by a FromWorker that asks for inventories.
 type InventoryHandler interface {
-	// Inventory has the contents that the worker has used last.
+	// Inventory lists the cached contents that the worker used most recently.
 	Inventory(l *Link, keys []hints.Key)
 }
 

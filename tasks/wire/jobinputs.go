@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// jobInputsForSetupField appends the field that marks the job inputs of the setup, if there are any.
+// jobInputsForSetupField appends the field that says which job inputs are meant for the setup, if
+// any are.
 func jobInputsForSetupField(b []byte, inputs []tasks.JobInput) []byte {
 	if !slices.ContainsFunc(inputs, func(in tasks.JobInput) bool { return in.ForSetup }) {
 		return b
@@ -21,7 +22,7 @@ func jobInputsForSetupField(b []byte, inputs []tasks.JobInput) []byte {
 	return appendBytes(append(b, fieldJobInputsForSetup), marks)
 }
 
-// jobInputsForSetup marks the inputs, which an earlier field has listed.
+// jobInputsForSetup decodes the ForSetup flag of each of inputs, which an earlier field provided.
 func (d *decoder) jobInputsForSetup(inputs []tasks.JobInput) {
 	for i := range inputs {
 		inputs[i].ForSetup = d.u8() == 1

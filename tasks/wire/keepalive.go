@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxLinksOnBeat is how many links send their pings together, see Config.UntilBeat. The pings of a thousand links
-// would be a burst that delays tasks.
+// maxLinksOnBeat is the most links that send their pings at the same moment, as set by
+// Config.UntilBeat. A thousand simultaneous pings would delay tasks.
 const maxLinksOnBeat = 16
 
 // startTicks sets the time of the first tick.

@@ -24,11 +24,11 @@ import (
 type Link struct {
 	hub       *Hub
 	conn      net.Conn
-	raw       syscall.RawConn // of conn, nil if it is no socket
+	raw       syscall.RawConn // conn's socket; nil if conn isn't a plain TCP connection
 	peer      hello
 	dialed    bool          // this node opened the connection
-	workerEnd bool          // it is the end of a link of this node to itself that the worker uses, see openSelf
-	far       *Link         // the worker's end, if this is the other end of such a link
+	workerEnd bool          // this is the worker's end of the node's link to itself; see openSelf
+	far       *Link         // on the master's end of the node's link to itself, the worker's end
 	prev      *Link         // the link that this one replaces; nil once its Events.Down was called
 	ready     chan struct{} // closed after Events.Up
 	written   chan struct{} // closed when nothing more is written
@@ -36,16 +36,16 @@ type Link struct {
 
 	traffic *counters    // Hub.traffic, unless the link is to this node itself
 	heard   atomic.Int64 // hub clock of the last read
-	rtt     atomic.Int64 // nanoseconds, smoothed; 0: none yet
-	minRTT  atomic.Int64 // nanoseconds; 0: none yet
-	used    atomic.Bool  // since the last tick, see noteUse
+	rtt     atomic.Int64 // smoothed, in nanoseconds; 0 until measured
+	minRTT  atomic.Int64 // in nanoseconds; 0 until measured
+	used    atomic.Bool  // set by noteUse if the link was used since the last tick
 	ticker  *time.Timer  // calls tick
 	onBeat  bool         // its pings follow Config.UntilBeat; constant
 
 	// Only tick uses these.
 	ticked   time.Duration // hub clock of the last tick
-	pause    time.Duration // from that tick until the next one is due
-	silent   time.Duration // how long heard has not changed
+	pause    time.Duration // the time from the last tick until the next is due
+	silent   time.Duration // how long nothing has been received
 	nextPing time.Duration // hub clock when the next regular ping is due
 	lastUse  time.Duration // hub clock when the link was last used, or checked for that
 
@@ -55,14 +55,14 @@ type Link struct {
 	burst    Burst
 	fault    fault                    // for the next result
 	cause    keyedCause               // for the next result
-	cost     keyedCost                // likewise
+	cost     keyedCost                // for the next result
 	temp     keyedDetails             // for the next result
 	saved    *tasks.CheckpointResults // for the next copy of a checkpoint
 	prospect keyedProspect            // for the next step of a preparation
-	listType frameType                // type of a list of which frames are missing; 0: there is none
-	keys     []Key                    // the elements of this list so far, if they are keys
-	states   []AttemptState           // likewise
-	held     []Held                   // likewise
+	listType frameType                // the type of a partly received list; 0 if there is none
+	keys     []Key                    // the elements received so far, for a list of keys
+	states   []AttemptState           // the same for a state list
+	held     []Held                   // the same for a reattach list
 
 	// mu guards the fields below. It is held while a frame is copied, but never during I/O or a
 	// callback. work wakes the writer, and room wakes the callers of SendOutput.
@@ -84,7 +84,7 @@ type Link struct {
 	withOutput  map[Key]struct{} // attempts that may have output in bulk
 	spare       []byte           // the writer's other buffer, while it is not writing
 	writing     int              // length of the batch that is being written
-	sentTerms   Terms            // of the last offer
+	sentTerms   Terms            // the terms of the last offer sent
 	pingDue     bool
 	echo        uint64        // stamp to return in the next ping; 0: none
 	echoAt      time.Duration // hub clock when the stamp arrived
@@ -170,10 +170,12 @@ func (l *Link) Close(err error) {
 	l.room.Broadcast()
 }
 
-// Written is closed when the link has ended, and its last frames were written or dropped.
+// Written returns a channel that is closed once the link has ended and its last frames have been
+// written or dropped.
 func (l *Link) Written() <-chan struct{} { return l.written }
 
-// fail ends the link and drops all pending frames. The first error stays.
+// fail ends the link and drops all pending frames. If the link already has an error, that error is
+// kept.
 func (l *Link) fail(err error) {
 	l.mu.Lock()
 	l.err = cmp.Or(l.err, err)
@@ -210,7 +212,7 @@ func innermost(conn net.Conn) net.Conn {
 func (l *Link) run() {
 	l.mu.Lock()
 	if l.err == nil {
-		l.conn.SetDeadline(time.Time{}) // that of the handshake is over
+		l.conn.SetDeadline(time.Time{}) // clear the handshake's deadline
 	}
 	l.mu.Unlock()
 	tune(l.conn)

@@ -11,12 +11,14 @@ import (
 const (
 	// maxInputListBytes bounds the inputs of a task after their decompression.
 	maxInputListBytes = 8 << 20
-	// minListedBytes is the shortest encoding of an input there: a file, a time and a holder.
+	// minListedBytes is the shortest encoding of an input in a compressed list: a file, a time and
+	// a holder.
 	minListedBytes = minFileBytes + 8 + 1
 )
 
-// AppendOffered is AppendTask for a task to which the master has added the files of earlier jobs. It compresses the lists
-// of inputs if the spec would be too long. Workers up to release 5 refuse such a spec.
+// AppendOffered appends the spec of a task to which the master has added the files of earlier jobs.
+// Unlike AppendTask, it compresses the lists of inputs if the spec would otherwise be too long.
+// Workers up to release 5 refuse a spec with compressed inputs.
 func AppendOffered(b []byte, t *tasks.Task) []byte {
 	plain := AppendTask(b, t)
 	if len(plain)-len(b) <= tasks.MaxSpecBytes {

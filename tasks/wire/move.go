@@ -7,15 +7,17 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxPhaseBytes bounds the word of a phase.
+// maxPhaseBytes is the maximum length of a phase's name.
 const maxPhaseBytes = 32
 
-// Prospect has the facts behind the step of a Preparation, from which a master decides whether the task moves.
+// Prospect gives the details of a Preparation's current step. The master uses them to decide
+// whether to move the task to another worker.
 type Prospect struct {
-	Phase   tasks.Phase // empty: the worker is older
-	Movable bool        // the worker would give the attempt up, see MoveHandler
+	Phase   tasks.Phase // empty if the worker is too old to send it
+	Movable bool        // the worker would give up the attempt if asked with SendMove
 
-	// These describe the inputs that the worker lacked. They are 0 in other steps.
+	// These fields describe the download of the inputs that the worker lacked. They are 0 during
+	// other steps.
 	ArrivedBytes, TotalBytes int64
 	Left                     time.Duration // the estimated time for the rest
 
@@ -23,19 +25,22 @@ type Prospect struct {
 	AwaitsSpace bool
 }
 
-// keyedProspect arrives in a frame before the step.
+// keyedProspect holds a Prospect, which is sent in its own frame just before the step that it
+// describes.
 type keyedProspect struct {
 	key Key
 	Prospect
 }
 
-// MoveHandler is implemented by a FromMaster that reports movable preparations.
+// MoveHandler is implemented by a FromMaster that can give up an attempt that it is still
+// preparing.
 type MoveHandler interface {
 	// Move ends an attempt with tasks.CauseMoved if its program has not started. Otherwise it does nothing.
 	Move(l *Link, k Key)
 }
 
-// SpeedHandler is implemented by a FromWorker that moves tasks. For others, the link skips these frames.
+// SpeedHandler is implemented by a FromWorker that moves tasks between workers. If it isn't
+// implemented, the link skips speed frames.
 type SpeedHandler interface {
 	// Speed reports how fast the worker has received its recent inputs.
 	Speed(l *Link, bytesPerSecond int64)
@@ -80,7 +85,8 @@ func appendPhase(b []byte, k Key, p Prospect) []byte {
 	return end(b, at)
 }
 
-// handlePhase keeps a prospect for the next step, and reports whether b is valid. Later versions may append fields.
+// handlePhase decodes a Prospect and keeps it for the preparing frame that follows. It reports
+// whether b is valid. Later versions may append fields.
 func (l *Link) handlePhase(b []byte) bool {
 	d := decoder{b: b}
 	p := &l.prospect

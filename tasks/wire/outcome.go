@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// VacatedText is the text of an outcome with tasks.FaultStopped whose worker keeps running, but was taken out of use.
+// VacatedText is the text of a tasks.FaultStopped outcome when the worker was taken out of use but
+// its agent keeps running.
 const VacatedText = "its worker was taken out of use"
 
 // appendResult appends the frame of a result. The fault and the cause are not part of it: NewResult puts them into
@@ -20,8 +21,23 @@ func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	return end(b, at)
 }
 
-// AppendOutcome appends the encoding of o for links and journals, without its fault and its cause. Times
-// are Unix nanoseconds, 0 for the zero time.
+// AppendOutcome appends the encoding of o for links and journals, without its fault and its cause.
+// Times are Unix nanoseconds, or 0 for the zero time.
+//
+// # Values of functions
+//
+// The result of a function that failed may have a value in JSON, in which each field is optional:
+//
+//	{"code":"…","details":…,"retry_after_seconds":60}
+//
+// The packed arguments and results of functions, and the data of events from Go programs, are
+// msgpack with these extensions:
+//
+//	type  contents
+//	-1    a time, as msgpack defines it
+//	1     the result of MarshalText
+//	2     the result of MarshalJSON
+//	3     a protobuf message
 func AppendOutcome(b []byte, o *tasks.Outcome) []byte {
 	b = append(b, byte(o.Code), byte(o.Encoding))
 	b = appendTime(b, o.Started)
@@ -55,9 +71,11 @@ func decodeResult(b []byte, k *Key, o *tasks.Outcome) bool {
 	return DecodeOutcome(d.b, o)
 }
 
-// DecodeOutcome decodes what AppendOutcome has encoded, and reports whether b is valid. The
-// byte slices of o then alias b. It does not change the fault. The cause is that of an older version, which has
-// only the text; the caller replaces it with one that was sent or stored.
+// DecodeOutcome decodes the output of AppendOutcome into o, and reports whether b is valid. The
+// byte slices of o then alias b.
+//
+// It leaves o.Fault unchanged. It derives o.Cause from the text, which is all that older versions
+// provide. If a cause was sent or stored separately, the caller should overwrite o.Cause with it.
 func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	d := &decoder{b: b}
 	o.Code = tasks.Code(d.u8())

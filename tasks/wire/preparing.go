@@ -9,12 +9,13 @@ import (
 
 // Preparation is the progress of an attempt before its program starts.
 type Preparation struct {
-	Step string        // such as "sets up"; empty: the preparation has ended
+	Step string        // such as "sets up"; empty once the preparation has ended
 	Age  time.Duration // since the preparation began or, without a step, since it ended
 	Prospect
 }
 
-// PreparationHandler is implemented by a FromWorker that handles preparations. For others, the link skips these frames.
+// PreparationHandler is implemented by a FromWorker that tracks how attempts are being prepared. If
+// it isn't implemented, the link skips these frames.
 type PreparationHandler interface {
 	// Preparing reports a new step of an attempt. The worker repeats the last one on each new link.
 	Preparing(l *Link, k Key, p Preparation)

@@ -223,7 +223,8 @@ func (l *Link) readResult(b []byte) (k Key, ok bool) {
 	return k, DecodeTempDetails(temp.details, &l.outcome)
 }
 
-// handleFromWorker is handleFromMaster for the frames of a worker.
+// handleFromWorker decodes a frame from a worker and calls its handler. It returns false if the
+// body is malformed.
 func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 	d := decoder{b: b}
 	switch t {

@@ -24,9 +24,9 @@ const (
 	AllRights = Member | Submit | Work
 )
 
-// frameTypes has the right that each type of frame requires: Submit for those of masters, Work for those
-// of workers. Types without an entry are unknown and therefore skipped. bytes is the length of the body,
-// unless that varies.
+// frameTypes gives, for each frame type, the right that the sender needs: Submit for a master's
+// frames, and Work for a worker's. Types without an entry are unknown, and are skipped. bytes is
+// the length of the body, or 0 if it varies.
 var frameTypes = [256]struct {
 	right Rights
 	bytes int

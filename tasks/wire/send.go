@@ -77,7 +77,8 @@ func (l *Link) SendCall(token [16]byte) error {
 // SendGrant allows an at-most-once attempt to start.
 func (l *Link) SendGrant(k Key) error { return l.sendKeyed(typeGrant, k) }
 
-// Acks wait for another frame with which they can travel. From these limits on they do not wait.
+// Acks are normally held until they can be written together with another frame. They are sent at
+// once when either of these limits is reached.
 const (
 	maxAcks      = 256
 	maxAckWeight = 64 << 10
@@ -172,9 +173,11 @@ func (l *Link) SendReject(k Key, c tasks.Code, text string) error {
 	return l.sendKeyed(typeReject, k, value...)
 }
 
-// SendRecall asks for attempts that have not started. The handler of the other node receives the
-// whole list at once, even if it takes several frames. SendRecall returns ErrFrameTooLarge for more
-// than MaxListKeys attempts. Both also hold for the other lists.
+// SendRecall asks the worker to give back attempts that haven't started.
+//
+// Like the other methods that send a list, it returns ErrFrameTooLarge for more than MaxListKeys
+// attempts. The other node's handler receives the whole list at once, even if it takes several
+// frames.
 func (l *Link) SendRecall(ks []Key) error { return sendList(l, typeRecall, ks, appendKey) }
 
 // SendGivenBack lists the recalled attempts that will not start.
@@ -188,7 +191,8 @@ func (l *Link) SendReattach(hs []Held) error { return sendList(l, typeReattach, 
 func (l *Link) SendState(ss []AttemptState) error { return sendList(l, typeState, ss, appendState) }
 
 // SendLoad sends this node's load in a ping at once, without waiting for the next regular one.
-// Several calls before the ping is written cause only one ping, whose load Config.Load returns then.
+// Several calls before the ping is written result in only one ping. The load is read from
+// Config.Load at the time of writing.
 func (l *Link) SendLoad() {
 	l.mu.Lock()
 	l.pingDue = true
@@ -199,7 +203,7 @@ func (l *Link) SendLoad() {
 // Result is the encoded outcome of an attempt.
 type Result struct {
 	key   Key
-	frame []byte // the frame of the result, behind those of its fault and its cause if it has them
+	frame []byte // the result frame, preceded by any frames with its fault and its cause
 }
 
 // NewResult encodes an outcome. It returns ErrFrameTooLarge for one that does not fit into a

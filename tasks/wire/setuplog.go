@@ -8,12 +8,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// setupStates has the states of a setup by their numbers in a frame.
+// setupStates maps the state number in a setup log frame to its tasks.SetupState.
 var setupStates = []tasks.SetupState{tasks.SetupStateRunning, tasks.SetupStateDone, tasks.SetupStateFailed, tasks.SetupStateStopped}
 
-// SetupLogHandler is implemented by a FromWorker that keeps the output of setups. For others, the link skips these frames.
+// SetupLogHandler is implemented by a FromWorker that stores the output of setups. If it isn't
+// implemented, the link skips these frames.
 type SetupLogHandler interface {
-	// SetupLog brings a part of the output of a setup for which an attempt has waited. Its Worker is empty.
+	// SetupLog delivers part of the output of a setup that the attempt k waited for. part.Worker
+	// isn't set.
 	SetupLog(l *Link, k Key, part tasks.SetupLog)
 }
 
@@ -37,7 +39,7 @@ func (l *Link) handleSetupLog(b []byte, to FromWorker) bool {
 	d := decoder{b: b}
 	k := d.key()
 	id := d.u32()
-	state := min(int(d.u8()), len(setupStates)-1) // that of a later version counts as stopped
+	state := min(int(d.u8()), len(setupStates)-1) // treat an unknown state from a later version as stopped
 	offset := d.u64()
 	if d.bad || offset > math.MaxInt64-tasks.MaxSetupLogBytes || len(d.b) > tasks.MaxSetupLogBytes {
 		return false

@@ -2,8 +2,8 @@ package wire
 
 import "github.com/scagent/scagent/tasks"
 
-// Shape is the spec of a task without Task.Packed. Most calls of a function have the same shape, so masters and
-// workers check only the first of them.
+// Shape is a task's spec with the arguments in Task.Packed left out. Most calls of a function have
+// the same shape, so masters and workers only need to validate the first of them.
 type Shape struct {
 	before, after string // the parts of the spec around fieldPacked
 }

@@ -40,8 +40,8 @@ func (d *decoder) inputHolders(t *tasks.Task) {
 	}
 }
 
-// appendTemp appends the last part of an outcome, if there are files. Older masters would reject that part, but they
-// send no task that has such files.
+// appendTemp appends an outcome's temporary files, which form its last part, if there are any.
+// Older masters would reject this part, but they never send tasks that produce temporary files.
 func appendTemp(b []byte, files []tasks.OutputFile) []byte {
 	if len(files) == 0 {
 		return b
@@ -85,7 +85,8 @@ func appendTempFrame(b []byte, k Key, o *tasks.Outcome) ([]byte, error) {
 	return appendKeyed(b, typeTempDetails, k, details...), nil
 }
 
-// AppendTempDetails appends what AppendOutcome omits of temporary files: their times, and their directories.
+// AppendTempDetails appends the details of o's temporary files that AppendOutcome omits: their
+// modification times, and their directories.
 func AppendTempDetails(b []byte, o *tasks.Outcome) []byte {
 	if len(o.Temp)+len(o.TempDirs) == 0 {
 		return b

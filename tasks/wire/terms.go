@@ -8,14 +8,14 @@ import (
 // Terms say how a worker treats an attempt. They follow from the options of the job, and are not part of the stored task.
 // A link sends them before an offer, unless they equal those of the previous offer.
 type Terms struct {
-	Stated   bool          // false: the master is older, and sends no terms
+	Stated   bool          // false if the master is too old to send terms
 	Forced   bool          // the attempt may start on a worker that was set unavailable
 	Detached bool          // the attempt runs to its end without the master
-	Batch    bool          // further tasks of the run may follow, until the master withdraws the id of the run
-	GiveUp   time.Duration // how long the master waits for a silent worker; 0: the default
-	Lease    time.Duration // how long an at-most-once attempt runs without a link; 0: the lease of the worker
+	Batch    bool          // more tasks of the run may follow, until the master withdraws the run's id
+	GiveUp   time.Duration // how long the master waits for a silent worker; 0 means the default
+	Lease    time.Duration // how long an at-most-once attempt runs without a link; 0 means the worker's own lease
 
-	MayDecline bool // see tasks.Attempt
+	MayDecline bool // the worker may return the command unstarted if a program is missing
 }
 
 // The flags of terms. A receiver ignores others.
@@ -27,7 +27,8 @@ const (
 	flagDecline  = 1 << 4
 )
 
-// appendChangedTermsLocked appends a terms frame if the other node has other terms. The caller holds mu.
+// appendChangedTermsLocked appends a terms frame if t differs from the terms last sent. The caller
+// holds mu.
 func (l *Link) appendChangedTermsLocked(b []byte, t Terms) []byte {
 	if t == l.sentTerms {
 		return b
@@ -50,7 +51,8 @@ func appendTerms(b []byte, t Terms) []byte {
 	return end(b, at)
 }
 
-// decodeTerms ignores data after the known fields, which later versions may add.
+// decodeTerms decodes the body of a terms frame, and reports whether it is valid. It ignores any
+// data after the known fields, which later versions may add.
 func decodeTerms(b []byte, t *Terms) bool {
 	d := decoder{b: b}
 	flags := d.u8()
@@ -69,7 +71,8 @@ func decodeTerms(b []byte, t *Terms) bool {
 	return !d.bad && t.GiveUp >= 0 && t.Lease >= 0
 }
 
-// DetachHandler is implemented by a FromMaster whose attempts can become detached. For others, the link skips these frames.
+// DetachHandler is implemented by a FromMaster whose attempts can become detached. If it isn't
+// implemented, the link skips detach frames.
 type DetachHandler interface {
 	// Detach sets Terms.Detached and Terms.Lease of an attempt.
 	Detach(l *Link, k Key, lease time.Duration)

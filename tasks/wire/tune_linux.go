@@ -17,8 +17,9 @@ func tune(conn net.Conn) {
 	control(conn, func(fd int) { unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes) })
 }
 
-// hostAnswers reports whether the kernel of the other host has acknowledged all that was sent, or
-// anything within the given time. So the host is reachable, and the other process exists.
+// hostAnswers reports whether the other host's kernel has acknowledged everything that was sent, or
+// has acknowledged anything within the given time. If so, the host is reachable and the other
+// process still exists.
 func hostAnswers(conn net.Conn, within time.Duration) (answers bool) {
 	control(conn, func(fd int) {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)

@@ -10,5 +10,5 @@ import (
 // tune does nothing: the limit of tune_linux.go exists only on Linux.
 func tune(net.Conn) {}
 
-// hostAnswers reports false: only Linux tells.
+// hostAnswers always returns false, because the check is implemented only for Linux.
 func hostAnswers(net.Conn, time.Duration) bool { return false }

@@ -16,8 +16,9 @@ const (
 	keptLinks = 16
 )
 
-// errUnused has the code of ErrTooManyLinks. All versions treat that as a break, not as a stopped agent. So an offer
-// that crosses the close continues on the next link.
+// errUnused is the reason for closing an unused link. It uses the code of ErrTooManyLinks, which
+// all versions treat as a broken link rather than a stopped agent. An offer that is in flight
+// during the close therefore continues on the next link.
 var errUnused = fmt.Errorf("unused for %v, and %w", unusedAfter, ErrTooManyLinks)
 
 // noteUse records a received frame, if it shows that the link is in use.

@@ -9,10 +9,12 @@ const Window = 256 << 10
 // MaxWindow is the largest window of an attempt.
 const MaxWindow = 4 << 20
 
-// MaxWindowGrowth bounds the bytes by which all windows of a master, or all those of a worker, exceed Window.
+// MaxWindowGrowth limits the total number of bytes by which all of one master's windows, or all of
+// one worker's, may exceed Window.
 const MaxWindowGrowth = 32 << 20
 
-// WidenHandler is implemented by a FromMaster whose windows can grow. For others, the link skips these frames.
+// WidenHandler is implemented by a FromMaster whose output windows can grow. If it isn't
+// implemented, the link skips widen frames.
 type WidenHandler interface {
 	// Widen allows a window of size bytes until the next Reattach. The worker may use a smaller one.
 	Widen(l *Link, k Key, size uint32)

@@ -11,15 +11,16 @@ import (
 
 const (
 	writeTimeout   = 10 * time.Second // time limit of one call of Write
-	writeBytes     = 64 << 10         // most bytes in one call of Write: a socket needs 6.4 KB/s
-	writeBytesTLS  = 16 << 10         // the same with TLS, which writes no longer records, also over slow networks
+	writeBytes     = 64 << 10         // most bytes in one call of Write, so a socket must manage 6.4 KB/s
+	writeBytesTLS  = 16 << 10         // the same for TLS, whose records are no longer than this; suits slow networks too
 	bulkBatch      = 64 << 10         // most output in one batch, which delays control frames
 	goodbyeTimeout = time.Second      // time limit for the last batch after Close
 	keepBytes      = 64 << 10         // larger buffers are released with each ping
 	maxKeepBytes   = 1 << 20          // larger buffers are released at once
 )
 
-// The writer yields once before a batch of less than smallBatch bytes, if manyAcks are pending.
+// If at least manyAcks acks are pending, the writer yields once before writing a batch of less than
+// smallBatch bytes, so that more frames can join it.
 const (
 	manyAcks   = 16
 	smallBatch = 16 << 10
@@ -68,7 +69,8 @@ func (l *Link) next() (batch []byte, p *ping, ok bool) {
 	}
 	l.waiting = false
 
-	// Many results have just woken their callers, whose next offers can share this write.
+	// Many results have just woken their callers, so yield to let their next offers share this
+	// write.
 	if len(l.acks) >= manyAcks && len(l.control) < smallBatch {
 		l.mu.Unlock()
 		runtime.Gosched()
@@ -138,8 +140,8 @@ func (l *Link) takeBulkLocked(batch []byte) []byte {
 	return batch
 }
 
-// nextPingLocked returns the ping that is due. It also releases large buffers, which a busy link soon has
-// again. The caller holds mu.
+// nextPingLocked returns the ping that is due. It also releases large buffers, which a busy link
+// will soon allocate again. The caller holds mu.
 func (l *Link) nextPingLocked() *ping {
 	l.pingDue = false
 

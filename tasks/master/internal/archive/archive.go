@@ -1,7 +1,8 @@
-// Package archive reads the tasks and runs of a master from its journal, and lists them together with those in memory.
+// Package archive reads a master's tasks and runs from its journal, and lists them together with
+// the tasks that are in memory.
 //
-// It changes nothing. Any goroutine may call its methods. Those that ask Memory, which are Task and List, must be called
-// without the master's lock.
+// The package only reads, and its methods are safe for concurrent use. Task and List call Memory,
+// which takes the master's lock, so the caller must not hold that lock.
 package archive
 
 import (
@@ -14,35 +15,39 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Memory has what the journal does not say. Its methods take the master's lock.
+// Memory gives an Archive the state that exists only in the master's memory. Its methods take the
+// master's lock.
 type Memory interface {
-	// Unended returns the state of a task that has no end in the journal, and is not in memory.
+	// Unended returns the state of a task that has no result in the journal and isn't loaded into
+	// memory.
 	Unended(tasks.ID) (*tasks.Result, error)
 
-	// Pager returns a function for the pages of one list. That returns the tasks in memory which a query selects.
+	// Pager returns a function to call for each page of one listing. That function returns the
+	// in-memory tasks that match a query.
 	Pager() func(Query) []*tasks.Result
 
-	// Unloaded returns the blocks whose tasks wait in the journal.
+	// Unloaded returns the id ranges of the blocks whose tasks are still waiting in the journal and
+	// haven't been loaded into memory.
 	Unloaded(OwnerFilter) []record.Span
 
-	// SetLoader sets r.Load if the value of a function is in a file.
+	// SetLoader sets r.Load if the function's return value is stored in a file.
 	SetLoader(r *tasks.Result)
 }
 
-// Archive reads one journal.
+// Archive reads tasks and runs from one master's journal.
 type Archive struct {
 	journal journal.Reader
 	memory  Memory
 	last    atomic.Pointer[cachedBlock]
 }
 
-// New returns the Archive of a master.
+// New returns an Archive that reads from j and asks m for anything that isn't stored there.
 func New(j journal.Reader, m Memory) *Archive { return &Archive{journal: j, memory: m} }
 
-// ErrNoSubmission is the error for a run that the journal lacks.
+// ErrNoSubmission is returned when the journal has no record of a run.
 var ErrNoSubmission = errors.New("its submission is not in the journal")
 
-// Unknown maps a missing record to ErrUnknown.
+// Unknown converts journal.ErrNone to tasks.ErrUnknown. It returns other errors unchanged.
 func Unknown(err error) error {
 	if errors.Is(err, journal.ErrNone) {
 		return tasks.ErrUnknown
@@ -50,7 +55,8 @@ func Unknown(err error) error {
 	return err
 }
 
-// Task reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
+// Task reads a task's state or result from the journal. If the task belongs to a block of a stored
+// batch and has ended, number is how many tasks of its run ended before it.
 func (ar *Archive) Task(id tasks.ID) (r *tasks.Result, number uint32, err error) {
 	b, err := ar.journal.Get(record.KindEnd, id)
 	switch {
@@ -83,7 +89,8 @@ func (ar *Archive) Submission(id tasks.ID) (*record.Run, error) {
 	return rec, nil
 }
 
-// Change returns the sum of the changes of a durable run, also of one that has ended.
+// Change returns the combined changes that were made to a durable run after its submission. It also
+// works after the run has ended.
 func (ar *Archive) Change(run tasks.ID) (record.Change, error) {
 	c, err := record.Read[record.Change](ar.journal, record.KindChange, run)
 	if errors.Is(err, journal.ErrNone) {
@@ -95,7 +102,8 @@ func (ar *Archive) Change(run tasks.ID) (record.Change, error) {
 	return *c, nil
 }
 
-// SetupLogs reads the output of the setups of a run.
+// SetupLogs reads the output of a run's setup commands. A setup that was stored as running is
+// reported as stopped.
 func (ar *Archive) SetupLogs(run tasks.ID) ([]tasks.SetupLog, error) {
 	stored, err := record.Read[[]tasks.SetupLog](ar.journal, record.KindSetupLogs, run)
 	switch {
@@ -113,7 +121,8 @@ func (ar *Archive) SetupLogs(run tasks.ID) ([]tasks.SetupLog, error) {
 	return *stored, nil
 }
 
-// PastOutput reads the worker and the output of an attempt that did not count. It returns nil if the journal lacks them.
+// PastOutput reads the worker and the output of attempt n, an earlier attempt that didn't produce
+// the task's result. It returns nil if they aren't in the journal.
 func (ar *Archive) PastOutput(id tasks.ID, n uint32) (*tasks.Result, error) {
 	kept, err := record.Read[[]record.PastOutput](ar.journal, record.KindPastOutputs, id)
 	switch {

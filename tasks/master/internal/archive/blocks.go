@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// cachedBlock is the block that was read last. Lists read several of its tasks in a row.
+// cachedBlock is the most recently read block. It is cached because a listing usually reads several
+// of its tasks in a row.
 type cachedBlock struct {
 	record.Span
 	rec *record.Block
@@ -23,7 +24,7 @@ func (ar *Archive) Block(first tasks.ID) (rec *record.Block, ended map[tasks.ID]
 	return rec, ended, err
 }
 
-// find returns the block that has a task, and the position of the task in it.
+// find returns the block that contains a task, and the task's position in that block.
 func (ar *Archive) find(id tasks.ID) (rec *record.Block, position int, err error) {
 	if last := ar.last.Load(); last != nil {
 		if n, ok := last.Position(id); ok {
@@ -31,7 +32,7 @@ func (ar *Archive) find(id tasks.ID) (rec *record.Block, position int, err error
 		}
 	}
 
-	// Only the last block that begins at or before id can have the task.
+	// Only the last block that begins at or before id can contain the task.
 	s := record.Scanner{Reader: ar.journal}
 	for first := range s.IDsDownFrom(record.KindBlock, id.Plus(1)) {
 		if rec, err = record.Read[record.Block](s.Reader, record.KindBlock, first); err != nil {
@@ -49,7 +50,8 @@ func (ar *Archive) find(id tasks.ID) (rec *record.Block, position int, err error
 	return nil, 0, cmp.Or(s.Err, tasks.ErrUnknown)
 }
 
-// BlockTask is find with the decoded task.
+// BlockTask returns the decoded task with the given id, the block that contains it, and its
+// position in that block.
 func (ar *Archive) BlockTask(id tasks.ID) (t tasks.Task, rec *record.Block, position int, err error) {
 	if rec, position, err = ar.find(id); err == nil {
 		t, err = wire.DecodeTask(rec.Specs[position])
@@ -57,7 +59,8 @@ func (ar *Archive) BlockTask(id tasks.ID) (t tasks.Task, rec *record.Block, posi
 	return t, rec, position, err
 }
 
-// Complete adds to a result what only the block of the task says.
+// Complete fills in the fields of r that are stored in the task's block rather than in its result
+// record.
 func (ar *Archive) Complete(r *tasks.Result) error {
 	what, rec, n, err := ar.BlockTask(r.ID)
 	if err != nil {
@@ -77,7 +80,8 @@ func (ar *Archive) Complete(r *tasks.Result) error {
 	return nil
 }
 
-// cachedSpan returns the block that was read last if it has a task, and otherwise a span of that task alone.
+// cachedSpan returns the id range of the cached block if it contains id. Otherwise it returns a
+// range that contains only id.
 func (ar *Archive) cachedSpan(id tasks.ID) record.Span {
 	if last := ar.last.Load(); last != nil && last.Compare(id) == 0 {
 		return last.Span
@@ -106,5 +110,5 @@ func OriginOf(spec []byte, o *tasks.Outcome) *tasks.Origin {
 	return origin
 }
 
-// ForgetBlock is called after a block was replaced in the journal.
+// ForgetBlock clears the cached block. Call it after replacing a block in the journal.
 func (ar *Archive) ForgetBlock() { ar.last.Store(nil) }

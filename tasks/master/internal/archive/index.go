@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// idsOf returns the next n ids of a kind after the id from, in the order of the listing.
+// idsOf returns the ids of up to n records of kind k that follow from, in the listing's order.
 func (l *listing) idsOf(s *record.Scanner, k journal.Kind, from tasks.ID, n int) (ids []tasks.ID) {
 	walk := s.AllIDs
 	if l.Newest {
@@ -34,7 +34,9 @@ func endedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 	return SortAndLimit(&l.Query, ids, func(id tasks.ID) tasks.ID { return id })
 }
 
-// indexed returns the next n ids after from in the index of each state that l wants or, with wanted unset, does not want.
+// indexed reads up to n ids after from out of each of the journal's per-state indexes. If wanted is
+// true, it reads the indexes of the states that l selects. Otherwise it reads the remaining
+// indexes.
 func (l *listing) indexed(s *record.Scanner, wanted bool, from tasks.ID, n int) (ids []tasks.ID) {
 	for state, k := range record.StateKinds {
 		if l.Wants(state) == wanted {
@@ -44,11 +46,13 @@ func (l *listing) indexed(s *record.Scanner, wanted bool, from tasks.ID, n int) 
 	return ids
 }
 
-// unmarkedIDs returns the ids of ended tasks, except those in the index of a state that l does not want.
+// unmarkedIDs returns the ids of ended tasks for a listing that includes successful tasks. Those
+// have no index, so it scans all results and drops the tasks that are indexed under an unwanted
+// state.
 func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 	for from := l.From(); len(ids) < l.Limit; {
 		ended := l.idsOf(s, record.KindEnd, from, PageTasks)
-		unwanted := l.indexed(s, false, from, PageTasks) // these cover all of ended, because the index has no other tasks in its range
+		unwanted := l.indexed(s, false, from, PageTasks) // one page of each index covers all of ended, because only ended tasks are indexed
 		if s.Err != nil || len(ended) == 0 {
 			break
 		}
@@ -59,15 +63,16 @@ func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 	return ids
 }
 
-// endedIDsOfOwner is endedIDs without the tasks of other owners. The journal has no index of owners, so it reads one
-// task of each block, and all tasks outside blocks.
+// endedIDsOfOwner returns the ids of the ended tasks that belong to the listing's owner. The
+// journal has no index of owners, so this reads one task from each block, and every task that isn't
+// in a block.
 func (l *listing) endedIDsOfOwner(s *record.Scanner) (ids []tasks.ID) {
 	if l.Owner == AnyOwner {
 		return endedIDs(s, l)
 	}
 
-	var block record.Span // of the task that was read last
-	selected := false     // that task has the owner
+	var block record.Span // the block of the last task read
+	selected := false     // whether that task belongs to the owner
 
 	page := *l
 	page.Limit = PageTasks

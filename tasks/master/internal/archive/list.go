@@ -8,23 +8,26 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// PageTasks is how many tasks a list reads before it releases the lock for a moment.
+// PageTasks is how many tasks a listing reads at a time. The master's lock is released between
+// pages.
 const PageTasks = 256
 
-// listing is a Query while it is answered.
+// listing is a Query that is being answered, with the Archive that it reads from.
 type listing struct {
 	Query
 	ar *Archive
 }
 
-// List returns the tasks that a query selects, in order of submission. After an error it returns those that it could read.
+// List returns the tasks that q selects, in order of submission. If there is an error, it still
+// returns the tasks that it could read.
 func (ar *Archive) List(q Query) ([]tasks.Result, error) {
 	if q.Limit <= 0 {
 		return nil, nil
 	}
 	l := &listing{Query: q, ar: ar}
 
-	// This order misses no task: one that ends after the first list was made is in the second.
+	// Reading in this order misses no task: a task that moves on after one list was made appears in
+	// a later one.
 	waiting := l.waiting()
 	open := l.inMemory()
 	ended, err := l.ended()
@@ -41,7 +44,8 @@ func (ar *Archive) List(q Query) ([]tasks.Result, error) {
 	return list, err
 }
 
-// inMemory lists tasks that have not ended, and others that are not in the journal.
+// inMemory lists the tasks that are in the master's memory: those that haven't ended, and those
+// that aren't stored in the journal.
 func (l *listing) inMemory() (rs []*tasks.Result) {
 	page := l.Query
 	for next := l.ar.memory.Pager(); len(rs) < l.Limit; {
@@ -64,7 +68,7 @@ func (l *listing) ended() (rs []*tasks.Result, _ error) {
 		r, _, err := l.ar.Task(id)
 		if err == nil {
 			rs = append(rs, Trim(r))
-		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, record.ErrFormat) { // otherwise removed meanwhile, or from another version
+		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, record.ErrFormat) { // skip tasks that were just removed or that another version wrote
 			s.Note(err)
 		}
 	}
@@ -72,7 +76,7 @@ func (l *listing) ended() (rs []*tasks.Result, _ error) {
 	return rs, s.Err
 }
 
-// waiting lists waiting tasks.
+// waiting lists the queued tasks of the blocks that haven't been loaded into memory.
 func (l *listing) waiting() (rs []*tasks.Result) {
 	if !l.Wants(tasks.StateQueued) {
 		return nil

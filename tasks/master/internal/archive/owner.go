@@ -6,19 +6,19 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// OwnerFilter is the user whose jobs a list has.
+// OwnerFilter restricts a listing to the jobs of one user.
 type OwnerFilter struct{ *ownership.Identity }
 
 // AnyOwner selects all jobs, also those without an owner.
 var AnyOwner OwnerFilter
 
-// Selects reports whether the list has the job with these options.
+// Selects reports whether a job with the options o passes the filter.
 func (f OwnerFilter) Selects(o *tasks.Options) bool {
 	return f == AnyOwner || f.Owns(o.Owner, o.From)
 }
 
-// Selects is OwnerFilter.Selects for a run in the journal. Results and totals lack the submitting node, so it may have to
-// read the submission.
+// Selects reports whether a run in the journal passes the filter f. Results and totals don't record
+// the submitting node, so it may have to read the run's submission.
 func (ar *Archive) Selects(f OwnerFilter, run tasks.ID, owner string) bool {
 	switch {
 	case f == AnyOwner:

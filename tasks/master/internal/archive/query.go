@@ -6,18 +6,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Query selects the tasks of a list. Its cost depends on what it returns, not on how many tasks are in other states.
+// Query selects the tasks to list. The cost of a query depends on the number of tasks that it
+// returns, not on the number of tasks in other states.
 type Query struct {
 	Owner  OwnerFilter
-	States []tasks.State // empty: all
+	States []tasks.State // empty selects all states
 	Limit  int
 
 	After  tasks.ID
 	Newest bool     // start with the last task
-	Before tasks.ID // with Newest, only tasks before this one; zero: all
+	Before tasks.ID // with Newest, select only earlier tasks; zero means no bound
 }
 
-// skipTo lets the query start after an id.
+// skipTo advances the query so that its next page starts after id.
 func (q *Query) skipTo(id tasks.ID) {
 	if q.Newest {
 		q.Before = id

@@ -1,12 +1,12 @@
-// Package idset has sets of the ids of tasks and runs.
+// Package idset provides sets of task and run ids.
 package idset
 
 import "github.com/scagent/scagent/tasks"
 
-// Set is a list of ids, for lookups in constant time.
+// Set is a set of ids with constant-time lookup.
 type Set map[tasks.ID]bool
 
-// Of returns the set of some ids.
+// Of returns a Set that contains ids.
 func Of(ids []tasks.ID) Set {
 	set := make(Set, len(ids))
 	for _, id := range ids {

@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// HaveDoubt reports whether any file of the jobs is doubtful. It reads the files of each job only once.
+// HaveDoubt reports whether any file of the jobs has its Doubt field set. The answer is cached in
+// each Set, so a job's files are scanned only once.
 func HaveDoubt(jobs []Set) bool {
 	for i := range jobs {
 		j := &jobs[i]
@@ -21,7 +22,8 @@ func HaveDoubt(jobs []Set) bool {
 	return false
 }
 
-// DoubtOf returns the first File.Doubt among the files that inputs select, or "".
+// DoubtOf returns the first non-empty File.Doubt among the files that inputs select, or "" if there
+// is none.
 func DoubtOf(inputs []tasks.JobInput, jobs []Set) string {
 	for _, in := range inputs {
 		i := slices.IndexFunc(jobs, func(j Set) bool { return j.Job == in.Job })

@@ -1,6 +1,7 @@
 // Package jobfiles selects the files of earlier jobs that a task gets as inputs.
 //
-// The journal stores the exported fields of File and Set by their names, see package record.
+// The journal stores the exported fields of File and Set by name, so they must not be renamed.
+// Package record describes the format.
 package jobfiles
 
 import (
@@ -19,31 +20,35 @@ import (
 // File is a file of an earlier job. Its Name is its path in the work directory of a later task.
 type File struct {
 	tasks.Input
-	// Given is the path that its task gave it. It is empty if that equals Name. They differ for a file in the directory of
-	// its task, and for a file of a failed task.
+	// Given is the path under which the producing task wrote the file, or empty if that equals
+	// Name. The two differ if the file was placed in a per-task directory, or comes from a failed
+	// task.
 	Given string `codec:",omitempty"`
-	// Version is nil unless its task has left temporary files.
+	// Version identifies the temporary files of the producing task. It is nil if that task left
+	// none.
 	Version *Version `codec:",omitempty"`
 
-	// Basis has the encoded versions that its task has used.
+	// Basis lists the versions of the temporary files that the producing task used, in the format
+	// of EncodeVersions.
 	Basis string `codec:",omitempty"`
-	// Doubt is the id of a task whose success is doubtful, if the file comes from it, directly or through other jobs.
+	// Doubt is set if the file comes from a task whose success is doubtful, either directly or
+	// through other jobs. It is the id of that task.
 	Doubt string `codec:",omitempty"`
 }
 
 func (f *File) givenName() string { return cmp.Or(f.Given, f.Name) }
 
-// Set has the files of an earlier job, in the order of their names. It is not safe for concurrent use.
+// Set contains the files of an earlier job, sorted by name. It is not safe for concurrent use.
 type Set struct {
 	Job   tasks.ID
 	Files []File
 
-	byGiven  []*File           // Files in the order of their given names; nil until a task needs it
-	hasDoubt *bool             // nil until HaveDoubt needs it
-	digests  map[uint64]uint64 // by Version.Maker; nil until it is needed
+	byGiven  []*File           // Files sorted by given name; built on first use
+	hasDoubt *bool             // cached by HaveDoubt
+	digests  map[uint64]uint64 // Version.Digest by Version.Maker; built on first use
 }
 
-// EachContent calls do with each content that the files of jobs name by hash.
+// EachContent calls do with the content of each of the jobs' files that is stored as a blob.
 func EachContent(jobs []Set, do func(*tasks.Content)) {
 	for _, j := range jobs {
 		for _, c := range j.Contents() {
@@ -52,7 +57,7 @@ func EachContent(jobs []Set, do func(*tasks.Content)) {
 	}
 }
 
-// Contents returns the contents that the files name by hash.
+// Contents returns the contents of the files that are stored as blobs rather than inline.
 func (j *Set) Contents() (all []*tasks.Content) {
 	for i := range j.Files {
 		if j.Files[i].Blob != "" {
@@ -62,8 +67,10 @@ func (j *Set) Contents() (all []*tasks.Content) {
 	return all
 }
 
-// AddTo replaces the JobInputs of a task by the files that they select. It returns an error if a pattern selects
-// none, or if different files would get the same name. The worker rejects a name that the Tree of the task has too.
+// AddTo resolves t.JobInputs: it adds the files that their patterns select to the task's inputs,
+// and clears t.JobInputs. It returns an error if a pattern selects no file, or if different files
+// would get the same name. A conflict with a name in the task's Tree is left for the worker to
+// reject.
 func AddTo(t *tasks.Task, jobs []Set) error {
 	own := t.JobInputs
 	t.JobInputs = nil
@@ -114,8 +121,10 @@ func addFiles(t *tasks.Task, inputs []tasks.JobInput, jobs []Set) error {
 
 // matching returns the files that match a pattern, or are below a directory that does.
 //
-// A pattern is meant for the names that the tasks gave. It also selects files by their names in the work directory, such
-// as n1/report or a.txt.failed, if it has a slash or selects nothing else. So n* does not select all files of the worker n1.
+// The pattern is normally matched against the names that the producing tasks gave their files. If
+// it contains a slash or matches none of those, it is also matched against the names in the work
+// directory, such as n1/report or a.txt.failed. This keeps n* from selecting every file from the
+// worker n1.
 func (j *Set) matching(pattern string) []*File {
 	files := j.withGivenName(pattern)
 	if len(files) > 0 && !strings.Contains(path.Clean(pattern), "/") {
@@ -153,8 +162,9 @@ func (j *Set) withName(pattern string) (files []*File) {
 	return files
 }
 
-// matchSorted returns the positions of the elements whose names match a pattern. The list is sorted by these names, so
-// that each task of a large map reads only the names that begin like its pattern.
+// matchSorted returns the positions of the elements whose names match a pattern. The list must be
+// sorted by name. Only the names that start with the pattern's literal prefix are examined, which
+// matters when each task of a large map has its own pattern.
 func matchSorted[E any](list []E, name func(E) string, pattern string) (positions []int) {
 	prefix := path.Clean(pattern)
 	prefix = prefix[:strings.IndexAny(prefix+"*", `*?[\`)]
@@ -191,10 +201,11 @@ func (j *Set) noMatch(pattern string) error {
 type inputNames struct {
 	owners  map[string]nameOwner
 	clashes tree.NameList
-	between string // the owners of the first of the clashes
+	between string // describes the two files of the first clash
 }
 
-// nameOwner is a file of a job. The zero nameOwner stands for a file that was sent with the task.
+// nameOwner identifies the file that has taken a name, and the job that it comes from. The zero
+// value stands for a file that was uploaded with the task.
 type nameOwner struct {
 	job  tasks.ID
 	file *File
@@ -207,7 +218,7 @@ func (o nameOwner) String() string {
 	return fmt.Sprintf("%.200q of %s", o.file.givenName(), o.job.Short())
 }
 
-// newInputNames returns the names of the files that were sent with a task.
+// newInputNames returns an inputNames in which the names of t's uploaded files are already taken.
 func newInputNames(t *tasks.Task) *inputNames {
 	n := &inputNames{owners: map[string]nameOwner{}}
 	for i := range t.Inputs {
@@ -219,14 +230,15 @@ func newInputNames(t *tasks.Task) *inputNames {
 	return n
 }
 
-// claim gives a file of a job its name, and reports whether the name was free. A second file with the same content is no clash.
+// claim reserves f's name and reports whether the name was free. If a file with different contents
+// has already taken it, claim records a clash.
 func (n *inputNames) claim(job tasks.ID, f *File) bool {
 	first, taken := n.owners[f.Name]
 	if !taken {
 		n.owners[f.Name] = nameOwner{job, f}
 		return true
 	}
-	if fs.FileMode(f.Mode).IsDir() { // it is empty, so nothing is lost
+	if fs.FileMode(f.Mode).IsDir() { // the directory is empty, so skipping it loses nothing
 		return false
 	}
 	if first.file != nil && first.file.Blob == f.Blob && bytes.Equal(first.file.Inline, f.Inline) {

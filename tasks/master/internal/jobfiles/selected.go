@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Selected yields the files that inputs select, each with its job. Several inputs may select one file.
+// Selected yields each file that inputs select, with the id of its job. A file that several inputs
+// select is yielded several times.
 func Selected(inputs []tasks.JobInput, jobs []Set) iter.Seq2[tasks.ID, *File] {
 	return func(yield func(tasks.ID, *File) bool) {
 		patterns := map[tasks.ID][]string{}

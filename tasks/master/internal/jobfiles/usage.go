@@ -6,27 +6,31 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Usage is what a run knows of the versions that its job has used.
+// Usage records which versions of temporary input files a job has used, so that conflicting
+// versions can be detected.
 type Usage struct {
-	Used    map[uint64]uint64 `codec:",omitempty"` // the Digest by the Maker
+	Used    map[uint64]uint64 `codec:",omitempty"` // maps Version.Maker to Version.Digest
 	Earlier []Offer           `codec:",omitempty"` // the oldest first
 }
 
-// Offer has the versions that the attempts of a task got before the run took other files.
+// Offer records the versions that a task's attempts were sent before the run switched to other
+// input files.
 type Offer struct {
 	Task     tasks.ID
 	Attempt  uint32 // the last of these attempts
 	Versions []Version
 }
 
-// Excludes reports whether the job has used another version of the same files.
+// Excludes reports whether v conflicts with the job's usage, because the job has used a different
+// version of the same files.
 func (u *Usage) Excludes(v Version) bool {
 	digest, isUsed := u.Used[v.Maker]
 	return isUsed && digest != v.Digest
 }
 
-// Add notes that the job has used versions. The first of each maker stays. Add reports whether that may exclude
-// files of jobs, or of an earlier offer, that were allowed before.
+// Add records that the job has used versions. Only the first version from each maker is kept. Add
+// reports whether a newly recorded version conflicts with the files in jobs or with an earlier
+// offer.
 func (u *Usage) Add(versions []Version, jobs []Set) (excludes bool) {
 	if u.Used == nil {
 		u.Used = map[uint64]uint64{}
@@ -41,7 +45,8 @@ func (u *Usage) Add(versions []Version, jobs []Set) (excludes bool) {
 	return excludes
 }
 
-// hasRival reports whether an attempt may get or have another version than v.
+// hasRival reports whether a different version from v's maker appears in jobs or in an earlier
+// offer, so that an attempt could use it.
 func (u *Usage) hasRival(v Version, jobs []Set) bool {
 	for i := range jobs {
 		if digest, found := jobs[i].digestsByMaker()[v.Maker]; found && digest != v.Digest {
@@ -53,7 +58,8 @@ func (u *Usage) hasRival(v Version, jobs []Set) bool {
 	return slices.ContainsFunc(u.Earlier, func(o Offer) bool { return slices.ContainsFunc(o.Versions, isRival) })
 }
 
-// Offered returns the versions of an attempt, if the run has taken other files since its offer.
+// Offered returns the versions that an attempt was sent. found is true only if the run has switched
+// to other files since then.
 func (u *Usage) Offered(task tasks.ID, attempt uint32) (_ []Version, found bool) {
 	for _, o := range u.Earlier {
 		if o.Task == task && attempt <= o.Attempt {
@@ -63,7 +69,8 @@ func (u *Usage) Offered(task tasks.ID, attempt uint32) (_ []Version, found bool)
 	return nil, false
 }
 
-// InPlaceOf returns the used version of each maker of versions, which were added.
+// InPlaceOf returns, for each element of versions, the version from the same maker that the job has
+// used. The versions must have been passed to Add.
 func (u *Usage) InPlaceOf(versions []Version) (used []Version) {
 	for _, v := range versions {
 		used = append(used, Version{Maker: v.Maker, Digest: u.Used[v.Maker]})

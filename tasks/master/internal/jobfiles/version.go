@@ -10,10 +10,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Version identifies the temporary files that one run of a task has made.
+// Version identifies the temporary files that one execution of a task produced. Repeating the task
+// may produce a different version.
 type Version struct {
-	Maker  uint64 // stands for the task, in all rounds of its job
-	Digest uint64 // of the names and contents
+	Maker  uint64 // identifies the task; the same in all retry rounds of its job
+	Digest uint64 // hash of the files' names and contents
 }
 
 // versionBytes is the length of an encoded Version.
@@ -35,7 +36,7 @@ func VersionOf(task tasks.ID, temp []tasks.Input) *Version {
 	return &Version{Maker: binary.BigEndian.Uint64(maker[:]), Digest: binary.BigEndian.Uint64(digest.Sum(nil))}
 }
 
-// EncodeVersions returns the value of tasks.Outcome.TempUsed.
+// EncodeVersions encodes versions in the format of tasks.Outcome.TempUsed.
 func EncodeVersions(versions []Version) string {
 	var b []byte
 	for _, v := range versions {
@@ -53,13 +54,15 @@ func DecodeVersions(encoded string) (versions []Version) {
 	return versions
 }
 
-// maxBasis bounds the versions that a file passes on, because the record of a run has them for each file.
+// maxBasis is the most versions that File.Basis lists. The limit is needed because a run's record
+// stores a Basis for every file.
 const maxBasis = 16
 
-// BasisOf returns the Basis for the files of a result.
+// BasisOf returns the File.Basis for a result's files: the first maxBasis of the encoded versions
+// in used.
 func BasisOf(used []byte) string { return string(used[:min(len(used), maxBasis*versionBytes)]) }
 
-// Versions returns the version of f, and those on which it rests.
+// Versions returns f's own version, if it has one, followed by the versions that it was made from.
 func (f *File) Versions() (versions []Version) {
 	if f.Version != nil {
 		versions = append(versions, *f.Version)
@@ -67,7 +70,8 @@ func (f *File) Versions() (versions []Version) {
 	return append(versions, DecodeVersions(f.Basis)...)
 }
 
-// IndexOfConflict returns the first version that u or an earlier one excludes, or -1.
+// IndexOfConflict returns the index of the first version that conflicts with u or with an earlier
+// element of versions. It returns -1 if there is no conflict.
 func (u *Usage) IndexOfConflict(versions []Version) int {
 	earlier := Usage{Used: map[uint64]uint64{}}
 	for i, v := range versions {
@@ -93,7 +97,7 @@ func SelectedVersions(inputs []tasks.JobInput, jobs []Set) (versions []Version) 
 	return versions
 }
 
-// HaveVersions reports whether one of the jobs has left temporary files.
+// HaveVersions reports whether any file of the jobs has a Version or was made from versioned files.
 func HaveVersions(jobs []Set) bool {
 	for i := range jobs {
 		if len(jobs[i].digestsByMaker()) > 0 {

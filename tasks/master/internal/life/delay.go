@@ -7,17 +7,19 @@ import (
 )
 
 const (
-	// MaxBackoff bounds Backoff.
+	// MaxBackoff is the longest delay that Backoff returns.
 	MaxBackoff = 30 * time.Second
-	// maxRetryBackoff bounds the delays that begin with Options.RetryWait, unless this is longer.
+	// maxRetryBackoff caps the growing delay between retries. If Options.RetryWait is longer, that
+	// is the cap instead.
 	maxRetryBackoff = 5 * time.Minute
 )
 
-// Delay is a fixed time, plus a random one below Jitter. The zero Delay means at once.
+// Delay is a wait of Fixed plus a random duration below Jitter. The zero Delay means no wait.
 type Delay struct{ Fixed, Jitter time.Duration }
 
-// Backoff returns the delay of a task that has had n such setbacks before: none at first, then up to 100 ms, 200 ms, and so
-// on ("full jitter": M. Brooker, "Exponential Backoff and Jitter", 2015).
+// Backoff returns the delay for a task that has already had n setbacks of the same kind. There is
+// no delay at first, then a random one of up to 100 ms, 200 ms, and so on ("full jitter": M.
+// Brooker, "Exponential Backoff and Jitter", 2015).
 func Backoff(n int) Delay {
 	if n == 0 {
 		return Delay{}
@@ -27,7 +29,8 @@ func Backoff(n int) Delay {
 	return Delay{Jitter: pauses.Nth(n)}
 }
 
-// RetryDelay returns the delay before retry n, from 1. first is Options.RetryWait.
+// RetryDelay returns the delay before retry number n, counting from 1. first is the initial delay,
+// Options.RetryWait.
 func RetryDelay(first time.Duration, n int) Delay {
 	pauses := backoff.Pauses{First: first, Max: max(first, maxRetryBackoff)}
 	rest := pauses.Nth(n)

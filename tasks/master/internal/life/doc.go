@@ -1,13 +1,15 @@
-// Package life has the phases of tasks and runs with their transitions, and decides what follows the end of an attempt.
-// It has no I/O, clock, lock or random numbers.
+// Package life defines the phases of tasks and runs and the transitions between them, and decides
+// what happens when an attempt ends. It uses no I/O, clock, lock or random numbers.
 //
-// A function for each event takes the Facts of the attempt, and returns a Verdict, which the master carries out:
+// There is one function for each way in which an attempt can end. It takes the Facts about the
+// attempt and returns a Verdict, which the master carries out:
 //
-//	AfterOutcome    the worker has sent a result
-//	AfterRejection  the worker has rejected the offer
-//	AfterReturn     the worker has given the attempt back, or has never received it
-//	AfterStop       the worker's agent has stopped in an orderly way
+//	AfterOutcome    the worker sent a result
+//	AfterRejection  the worker rejected the offer
+//	AfterReturn     the worker gave the attempt back, or never received it
+//	AfterStop       the worker's agent shut down cleanly
 //	AfterLoss       the worker is lost, or no longer has the attempt
 //
-// The first success ends a task. A failure ends or retries it only when no other attempt is open.
+// A task can have several open attempts, which are called rivals. The first success ends the task.
+// A failure ends or retries the task only when no other attempt is open.
 package life

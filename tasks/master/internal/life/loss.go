@@ -9,7 +9,8 @@ import (
 
 const agentStoppedText = "its worker's agent was stopped"
 
-// AfterStop decides about an attempt that may run again, and whose worker's agent has stopped without a result.
+// AfterStop returns the verdict for an attempt whose worker's agent shut down without sending a
+// result. It is only for tasks that may run again.
 func AfterStop(f Facts) Verdict {
 	return interruption(&tasks.Outcome{Code: tasks.Lost, Text: agentStoppedText}, f)
 }
@@ -22,7 +23,8 @@ func interruption(o *tasks.Outcome, f Facts) Verdict {
 	return v
 }
 
-// AfterLoss decides about an attempt that may have started, and will have no result.
+// AfterLoss returns the verdict for an attempt that may have started but will never report a
+// result.
 func AfterLoss(cause error, f Facts) Verdict {
 	if o := finalLoss(f); o != nil {
 		return Verdict{Reason: Lost, Outcome: o, Next: End}
@@ -36,7 +38,8 @@ func AfterLoss(cause error, f Facts) Verdict {
 	}
 }
 
-// finalLoss returns the result of a task that ends with the loss, or nil.
+// finalLoss returns the task's final outcome if losing this attempt ends the task. It returns nil
+// if the task goes on.
 func finalLoss(f Facts) *tasks.Outcome {
 	switch {
 	case f.HasRivals:
@@ -61,7 +64,8 @@ func finalLoss(f Facts) *tasks.Outcome {
 	return &tasks.Outcome{Code: tasks.Lost, Text: text}
 }
 
-// Abandon ends the task with an outcome that the master has made. If other attempts are open, only this one ends.
+// Abandon returns a verdict that ends the task with o, an outcome that the master produced itself.
+// If other attempts are open, only this attempt ends.
 func Abandon(o *tasks.Outcome, f Facts) Verdict {
 	if f.HasRivals {
 		return Verdict{Reason: Abandoned, Outcome: o}

@@ -6,16 +6,19 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// NeverStarted is the outcome of tasks that were cancelled before they started. It is constant.
+// NeverStarted is the outcome of a task that was cancelled before it started. It must not be
+// modified.
 var NeverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}
 
-// IsSuccess reports whether an outcome ends its task as done, whatever the facts.
+// IsSuccess reports whether o is a success, which ends its task as done regardless of the Facts.
 func IsSuccess(o *tasks.Outcome) bool { return o.Code == tasks.OK && o.Fault == 0 }
 
-// IsDeclined reports whether a worker has returned a shell line because it lacks a program, see tasks.Attempt.MayDecline.
+// IsDeclined reports whether the worker returned a shell command without starting it, because a
+// program that it needs is missing. tasks.Attempt.MayDecline allows this.
 func IsDeclined(o *tasks.Outcome) bool { return !hasRun(o) && o.Cause.OrZero().MissingProgram != "" }
 
-// AfterOutcome decides about a result whose files have arrived. The first rule that applies counts.
+// AfterOutcome returns the verdict for an attempt whose result and files have been received. The
+// first case that matches decides.
 func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	switch {
 	case IsSuccess(o):
@@ -45,7 +48,7 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	case o.Code == tasks.Busy && f.Rejects < MaxRejects:
 		return Verdict{Reason: Exhausted, Uncounted: true, Delay: Backoff(f.Rejects)}
 
-	case IsDeclined(o): // even without another worker, because the line then runs without its program
+	case IsDeclined(o): // even if no other worker exists, because the command then runs without the program
 		return Verdict{Reason: Unable, Outcome: o, Uncounted: true, Avoid: schedule.Unable}
 
 	case !hasRun(o):
@@ -54,7 +57,8 @@ func AfterOutcome(o *tasks.Outcome, f Facts) Verdict {
 	return failure(o, f)
 }
 
-// afterUnreadFile repeats an attempt that has lacked a file of its snapshot. Its worker may be the cause, as with a full disk.
+// afterUnreadFile repeats an attempt that couldn't read a file of its snapshot. The worker may be
+// at fault, for example if its disk is full, so the task avoids it if there is another.
 func afterUnreadFile(o *tasks.Outcome, f Facts) Verdict {
 	v := Verdict{Reason: Lost, Outcome: o, Uncounted: f.SavedCheckpoint, Delay: Backoff(f.Losses)}
 	if f.HasOtherWorker {
@@ -63,7 +67,8 @@ func afterUnreadFile(o *tasks.Outcome, f Facts) Verdict {
 	return v
 }
 
-// elsewhere moves the task to another worker at once, which is no retry. Without such a worker the failure counts.
+// elsewhere moves the task to another worker at once, without using up a retry. If the task can't
+// move, o is treated as an ordinary failure.
 func elsewhere(r Reason, o *tasks.Outcome, f Facts) Verdict {
 	if f.Bound {
 		return failure(o, f)
@@ -77,7 +82,8 @@ func elsewhere(r Reason, o *tasks.Outcome, f Facts) Verdict {
 	return v
 }
 
-// failure decides about an outcome that nothing excuses.
+// failure returns the verdict for an outcome that counts as the task's own failure, taking its
+// other attempts into account.
 func failure(o *tasks.Outcome, f Facts) Verdict {
 	switch {
 	case o.Code == tasks.OK, !f.HasRivals && !f.Overtaken:
@@ -86,11 +92,13 @@ func failure(o *tasks.Outcome, f Facts) Verdict {
 		return Verdict{Reason: Rivalled, Outcome: o, Next: AwaitRivals}
 	}
 
-	// An attempt that cannot start stays counted, which bounds how often that happens.
+	// An attempt that couldn't start still counts against Options.Attempts, which limits how often
+	// that can happen.
 	return Verdict{Reason: Rivalled, Outcome: o, Uncounted: hasRun(o)}
 }
 
-// Conclude retries the task after an outcome, or else ends it.
+// Conclude returns a verdict that retries the task if Options.Retry allows it, and otherwise ends
+// the task with o.
 func Conclude(o *tasks.Outcome, f Facts) Verdict {
 	if !f.MayRetry(o) {
 		return Verdict{Reason: Concluded, Outcome: o, Next: End}
@@ -115,14 +123,16 @@ func delayOfRetry(o *tasks.Outcome, f Facts) Delay {
 
 func hasRun(o *tasks.Outcome) bool { return o.Fault != tasks.FaultStart }
 
-// couldNotStart reports whether the worker has failed before the program by itself, and returns no files.
+// couldNotStart reports whether the attempt failed before its program started, for a reason other
+// than cancellation, and returned no files.
 func couldNotStart(o *tasks.Outcome, f Facts) bool {
 	return !hasRun(o) && o.Code != tasks.Cancelled && !f.HasFiles
 }
 
 func roomWasMade(o *tasks.Outcome) bool { return o.Cause.Is(tasks.CauseRoomMade) && o.Code != tasks.OK }
 
-// ranOutOfSpace reports whether a program has run, and its worker had no room for its files or its result.
+// ranOutOfSpace reports whether the program ran, but its worker had no disk space for its files or
+// its result.
 func ranOutOfSpace(o *tasks.Outcome) bool {
 	mayRepeat := hasRun(o) && o.Fault != tasks.FaultFinal
 	return mayRepeat && o.Code != tasks.OK && o.Cause.Is(tasks.CauseDiskFull)
@@ -133,7 +143,8 @@ func mayRepeatWithRoom(o *tasks.Outcome, f Facts) bool {
 	return mayRun && f.RoomRepeats < MaxRoomRepeats
 }
 
-// stoppedOutcome returns the entry in the past attempts for one that its worker has stopped.
+// stoppedOutcome returns the outcome to list among the task's past attempts when the worker itself
+// stopped the attempt.
 func stoppedOutcome(o *tasks.Outcome) *tasks.Outcome {
 	why := agentStoppedText
 	if o.Cause.Is(tasks.CauseVacated) {

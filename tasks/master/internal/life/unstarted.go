@@ -7,12 +7,14 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// AfterReturn decides about an attempt that has not started, and that its worker does not have.
+// AfterReturn returns the verdict for an attempt that never started, because its worker gave it
+// back or never received it.
 func AfterReturn(f Facts) Verdict {
 	return Verdict{Reason: Returned, Uncounted: !f.Options.AtMostOnce()}
 }
 
-// AfterRejection decides about an offer that its worker has rejected with a code and a text.
+// AfterRejection returns the verdict for an offer that the worker rejected with the code c and the
+// given text.
 func AfterRejection(c tasks.Code, text string, f Facts) Verdict {
 	v := AfterReturn(f)
 	isLastChance := f.Rejects+1 >= MaxRejects

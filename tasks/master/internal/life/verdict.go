@@ -9,13 +9,14 @@ import (
 type Verdict struct {
 	Reason Reason
 
-	// Outcome is the result of a task that ends. Otherwise it is the entry in the past attempts, or nil for none.
+	// Outcome is the task's result if the task ends. Otherwise it is added to the task's past
+	// attempts, unless it is nil.
 	Outcome *tasks.Outcome
 
-	Uncounted bool              // the attempt was counted against Options.Attempts, and that is undone
-	Avoid     schedule.Aversion // why the task avoids the worker from now on; 0: it does not
+	Uncounted bool              // stop counting this attempt against Options.Attempts
+	Avoid     schedule.Aversion // why the task avoids this worker from now on; 0 if it doesn't
 	Next      Next
-	Delay     Delay // before Queue
+	Delay     Delay // the wait before the task is queued again
 }
 
 // Reason says why an attempt ends.
@@ -26,9 +27,9 @@ const (
 	Returned Reason = iota + 1 // its worker does not have it
 	Declined                   // its worker is too busy for the offer
 	Draining                   // its worker accepts no new tasks
-	Refused                    // its worker never accepts this task
+	Refused                    // its worker will never accept this task
 
-	// Its worker has begun, but the program has not run.
+	// The worker began the attempt, but the program hasn't run.
 	Exhausted   // the worker lacks file descriptors or processes
 	Unable      // the worker could not start the program
 	Unprepared  // the worker could not get the setup, the image or the repository
@@ -41,19 +42,20 @@ const (
 	Rivalled    // it has failed, and another attempt may succeed
 	Replaced    // the outcome of another attempt is the result
 	RoomMade    // the disk was full, and the worker has emptied its caches
-	DiskFull    // the worker had no room for the files or the result
+	DiskFull    // the worker had no disk space for the files or the result
 	Interrupted // its worker's agent was stopped
 	Lost        // it will have no result
 	Abandoned   // the master no longer waits for it
 )
 
-// IsUnstarted reports whether the attempt has at most waited at its worker.
+// IsUnstarted reports whether the attempt ended before its worker began any work on it.
 func (r Reason) IsUnstarted() bool { return r <= Refused }
 
 // MayHaveRun reports whether the program of the attempt may have started.
 func (r Reason) MayHaveRun() bool { return r >= Concluded }
 
-// TellsOfWorker reports whether the outcome shows how well its worker runs the program.
+// TellsOfWorker reports whether an attempt that ended for this reason is evidence of how well its
+// worker runs the program.
 func (r Reason) TellsOfWorker() bool {
 	switch r {
 	case Interrupted, RoomMade, DiskFull, Unprepared:
@@ -70,8 +72,8 @@ const (
 	End                     // it ends with the outcome, as the result of this attempt
 	Fail                    // it ends with the outcome, which is not the result of any attempt
 	AwaitRivals             // the attempt stays open with its failure until the others have ended
-	BarWorker               // the whole run avoids the worker; a further verdict depends on the workers that are left
-	Stay                    // the caller has a place for it
+	BarWorker               // the whole run avoids the worker; a second verdict follows, based on the remaining workers
+	Stay                    // only the attempt ends, and the caller handles the task itself
 )
 
 // StateOf returns the state of a task that ends with an outcome.

@@ -8,27 +8,28 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Start is one start of an attempt under one name.
+// Start records that an attempt started, for the rate limits with one name.
 type Start struct {
-	// Rate has the name. Its numbers say how many starts of that name are worth remembering, and for how long.
+	// Rate gives the limit's name. Its N and Per say how many starts to remember under that name,
+	// and for how long.
 	Rate tasks.Limit
 	At   time.Time
 }
 
-// counter has the state of one name.
+// counter tracks the running tasks and the recent starts under one limit name.
 type counter struct {
 	name  string
 	gates []*gate
 
 	holds    int
-	running  int // holds that count against limits without a duration
-	starting int // holds whose start has no time yet
+	running  int // holds that count against concurrency limits
+	starting int // holds whose attempts may be about to start
 
 	starts []storedStart // the oldest first
 	most   int           // the largest N of the rates with this name
 	window time.Duration // the longest duration of these rates
 
-	alarm     time.Time // of the next review; zero: none is set
+	alarm     time.Time // the time of the next review; zero if none is scheduled
 	isChanged bool      // it is in Table.changed
 	isReady   bool      // it is in Table.ready, at readyRank
 	readyRank Rank
@@ -41,7 +42,7 @@ type storedStart struct {
 
 func (c *counter) isUnused() bool { return len(c.gates)+c.holds+len(c.starts) == 0 }
 
-// remember makes c keep the starts that a limit needs.
+// remember extends c's history of starts so that it is long enough for limit.
 func (c *counter) remember(limit tasks.Limit) {
 	if limit.Per > 0 {
 		c.most = max(c.most, limit.N)
@@ -49,7 +50,8 @@ func (c *counter) remember(limit tasks.Limit) {
 	}
 }
 
-// used returns the number that is compared with the N of a limit.
+// used returns how much of limit is in use, to be compared with limit.N. This is the number of
+// running tasks or, for a rate, of recent and imminent starts.
 func (c *counter) used(limit tasks.Limit, now time.Time) int {
 	if limit.Per == 0 {
 		return c.running
@@ -89,7 +91,8 @@ func (c *counter) expire(now time.Time, host Host) {
 	}
 }
 
-// nextExpiry returns when the next start leaves the window of c or of a waiting task. It is zero if c has no starts.
+// nextExpiry returns the next time at which a start drops out of c's window, or out of the window
+// of a waiting task's rate. It returns the zero time if c has no starts.
 func (c *counter) nextExpiry(now time.Time) (next time.Time) {
 	if len(c.starts) == 0 {
 		return next
@@ -106,7 +109,8 @@ func (c *counter) nextExpiry(now time.Time) (next time.Time) {
 	return next
 }
 
-// firstOpen returns the gate of c that has room for the first task, or nil.
+// firstOpen returns the gate of c with the highest-ranked waiting task that it can admit, or nil if
+// no gate can admit its first task.
 func (c *counter) firstOpen(now time.Time) (first *gate) {
 	for _, g := range c.gates {
 		if len(g.parked) == 0 {
@@ -122,27 +126,29 @@ func (c *counter) firstOpen(now time.Time) (first *gate) {
 	return first
 }
 
-// gate is one limit, for the tasks with one placement.
+// gate is where the tasks with one placement wait for one limit.
 type gate struct {
 	counter   *counter
 	limit     tasks.Limit
 	placement any
 
-	lines      int           // that have this limit
-	parked     sorted[*line] // by the ranks of their first tasks
+	lines      int           // the number of lines that use this gate
+	parked     sorted[*line] // the lines waiting here, ordered by the rank of their first task
 	candidates sorted[*Ticket]
 }
 
 // room returns how many more tasks the limit lets start now. It may be negative.
 func (g *gate) room(now time.Time) int { return g.limit.N - g.counter.used(g.limit, now) }
 
-// admits reports whether there is room for a task after the candidates that come before it.
+// admits reports whether the limit still has capacity for a task of rank r after the candidates
+// that are ahead of it.
 func (g *gate) admits(r Rank, now time.Time) bool {
 	ahead, _ := g.candidates.search(r)
 	return ahead < g.room(now)
 }
 
-// join returns the gate of c for a line, and creates it if necessary.
+// join registers a line with c's gate for the given limit and placement, and returns that gate. It
+// creates the gate if necessary.
 func (c *counter) join(limit tasks.Limit, placement any) *gate {
 	i := slices.IndexFunc(c.gates, func(g *gate) bool { return g.limit == limit && g.placement == placement })
 	if i < 0 {
@@ -155,7 +161,7 @@ func (c *counter) join(limit tasks.Limit, placement any) *gate {
 	return c.gates[i]
 }
 
-// leave is the reverse of counter.join.
+// leave unregisters a line from g, and removes g from its counter when no line uses it.
 func (g *gate) leave() {
 	g.lines--
 	if c := g.counter; g.lines == 0 {

@@ -7,17 +7,18 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Hold is one attempt, as it counts under all names of its job.
+// Hold represents one attempt's use of all the limits of its job, from Table.Take until Release.
 type Hold struct {
 	table    *Table
 	counters []*counter
 
 	isRunning  bool
 	isStarting bool
-	starts     []tasks.ID // by counter, after Started; zero for a name without a rate
+	starts     []tasks.ID // set by Started, one per counter; zero for a name without a rate
 }
 
-// Take counts an attempt as running and as about to start, whether or not there is room.
+// Take returns a Hold that counts an attempt as running and as about to start. It doesn't check
+// whether the limits have capacity.
 func (tb *Table) Take(limits []tasks.Limit) *Hold {
 	h := &Hold{table: tb}
 	for _, limit := range limits {
@@ -35,7 +36,8 @@ func (tb *Table) Take(limits []tasks.Limit) *Hold {
 	return h
 }
 
-// SetRunning says whether h counts against limits without a duration.
+// SetRunning sets whether h counts against concurrency limits, which are the limits without a
+// duration.
 func (h *Hold) SetRunning(is bool) {
 	change := toggle(&h.isRunning, is)
 	for _, c := range h.counters {
@@ -44,7 +46,8 @@ func (h *Hold) SetRunning(is bool) {
 	}
 }
 
-// SetStarting says whether the attempt may still start. It removes a start that Started has recorded too early.
+// SetStarting sets whether the attempt counts against rate limits as about to start. It also
+// removes any start that Started recorded prematurely.
 func (h *Hold) SetStarting(is bool) {
 	for i, id := range h.starts {
 		if !id.IsZero() {
@@ -60,7 +63,8 @@ func (h *Hold) SetStarting(is bool) {
 	}
 }
 
-// toggle sets a flag, and returns the change in the number of flags that are set.
+// toggle sets *flag to the given value. It returns 1 if that turned the flag on, -1 if it turned it
+// off, and 0 if nothing changed.
 func toggle(flag *bool, to bool) int {
 	was := *flag
 	*flag = to
@@ -77,7 +81,8 @@ func toggle(flag *bool, to bool) int {
 // IsStarting reports whether the attempt counts as about to start.
 func (h *Hold) IsStarting() bool { return h.isStarting }
 
-// Window returns the longest duration of the rates under the names of h, or 0 if they have none.
+// Window returns the longest period among the rate limits that h counts against, or 0 if there are
+// none.
 func (h *Hold) Window() (longest time.Duration) {
 	for _, c := range h.counters {
 		longest = max(longest, c.window)
@@ -102,7 +107,8 @@ func (h *Hold) Started() {
 	}
 }
 
-// Release ends h. A start that it has recorded stays until it expires. It must be called once.
+// Release stops counting h against its limits. A start that it recorded still counts until it
+// expires. Release must be called exactly once.
 func (h *Hold) Release() {
 	h.starts = nil
 	h.SetRunning(false)

@@ -19,8 +19,8 @@ func (r Rank) compare(o Rank) int {
 
 func (r Rank) isBefore(o Rank) bool { return r.compare(o) < 0 }
 
-// sorted is a list of values with distinct ranks, in their order. Most values enter at the end and leave at the front,
-// which takes constant time.
+// sorted is a list of values ordered by their ranks, which must be distinct. Most values are added
+// at the end and removed from the front, which takes constant time.
 type sorted[T any] []ranked[T]
 
 type ranked[T any] struct {

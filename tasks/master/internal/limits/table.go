@@ -11,19 +11,19 @@ type Host interface {
 	// After calls f after a delay, and then calls Admit until that returns nil.
 	After(d time.Duration, f func())
 
-	// Store saves a start, and returns the id for Forget.
+	// Store saves a start, and returns the id to pass to Forget.
 	Store(Start) tasks.ID
 	Forget(tasks.ID)
 }
 
-// Table has the counters of all names that are in use.
+// Table tracks the usage of all named limits, and the tasks that are waiting for them.
 type Table struct {
 	host     Host
 	counters map[string]*counter
 	lines    map[lineKey]*line
 
-	changed []*counter       // since the last Admit
-	ready   sorted[*counter] // those that would admit a task, by the rank of that task
+	changed []*counter       // the counters that changed since the last Admit
+	ready   sorted[*counter] // the counters that would admit a task, ordered by that task's rank
 }
 
 // New returns an empty table.
@@ -34,10 +34,11 @@ func New(host Host) *Table {
 // Len returns how many names are in use.
 func (tb *Table) Len() int { return len(tb.counters) }
 
-// Due reports whether Admit may have a task.
+// Due reports whether it is worth calling Admit, because a task may have become admissible.
 func (tb *Table) Due() bool { return len(tb.changed)+len(tb.ready) > 0 }
 
-// Admit returns the first waiting task whose limits all have room, or nil. The task is a candidate from then on.
+// Admit returns the first waiting task whose limits all have capacity, or nil if there is none. The
+// task becomes a candidate, which the caller should queue for a worker.
 func (tb *Table) Admit() *Ticket {
 	now := time.Now()
 	for {
@@ -71,7 +72,8 @@ func (tb *Table) touch(c *counter) {
 
 // review brings the list of ready counters up to date, sets alarms, and removes the counters that nothing uses.
 func (tb *Table) review(now time.Time) {
-	// All old ranks go first, because a line may have moved from one of these counters to another.
+	// Remove all the old ranks first, because a line may have moved from one of these counters to
+	// another.
 	for _, c := range tb.changed {
 		if c.isReady {
 			tb.ready.remove(c.readyRank)

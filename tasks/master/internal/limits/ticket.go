@@ -8,12 +8,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// line has the tasks with equal limits and an equal placement.
+// line is a queue of the tasks that have the same limits and the same placement.
 type line struct {
 	table   *Table
 	key     lineKey
 	gates   []*gate // one for each limit
-	tickets int     // of waiting tasks and candidates
+	tickets int     // the number of waiting tasks and candidates
 	waiting sorted[*Ticket]
 
 	parkedAt   *gate // nil if no task waits
@@ -25,7 +25,7 @@ type lineKey struct {
 	placement any
 }
 
-// closedGate returns a gate of l that does not admit a task, or nil.
+// closedGate returns a gate of l that doesn't admit a task of rank r, or nil if all of them do.
 func (l *line) closedGate(r Rank, now time.Time) *gate {
 	for _, g := range l.gates {
 		if !g.admits(r, now) {
@@ -35,7 +35,8 @@ func (l *line) closedGate(r Rank, now time.Time) *gate {
 	return nil
 }
 
-// park moves l to a gate, at the rank of its first task. A line without waiting tasks leaves its gate.
+// park makes l wait at a gate, ordered by the rank of its first task. If l has no waiting tasks,
+// park only removes it from its current gate.
 func (tb *Table) park(l *line, at *gate) {
 	if old := l.parkedAt; old != nil {
 		old.parked.remove(l.parkedRank)
@@ -60,7 +61,8 @@ func (l *line) repark() {
 	}
 }
 
-// Ticket is the place of a task that waits in its line, or is a candidate.
+// Ticket represents a task in a Table. The task is either waiting in its line or, once Admit has
+// returned it, a candidate for a worker.
 type Ticket struct {
 	Owner any // the caller's task
 
@@ -69,7 +71,9 @@ type Ticket struct {
 	isCandidate bool
 }
 
-// Enter adds a task to its line. limits is a valid tasks.Options.Limits that is not empty, and placement must be comparable.
+// Enter adds a waiting task to the table and returns its ticket. limits must be a valid, non-empty
+// tasks.Options.Limits. placement must be comparable, and equal for tasks that compete for the same
+// workers.
 func (tb *Table) Enter(owner any, limits string, placement any, r Rank) *Ticket {
 	key := lineKey{limits, placement}
 	l := tb.lines[key]
@@ -99,7 +103,7 @@ func (t *Ticket) becomeCandidate() {
 	t.isCandidate = true
 	for _, g := range t.line.gates {
 		g.candidates.insert(t.rank, t)
-		t.line.table.touch(g.counter) // it may have had room only for this task
+		t.line.table.touch(g.counter) // this task may have taken the last of its capacity
 	}
 }
 
@@ -148,7 +152,8 @@ func (t *Ticket) Obstacle() *tasks.LimitUse {
 	return nil
 }
 
-// Awaited returns the limit for which a task in a line waits. If none is full, earlier tasks are about to fill it.
+// Awaited returns the limit that a waiting task is blocked on. If none of its limits is full, it
+// returns the one that earlier tasks are about to fill.
 func (t *Ticket) Awaited() *tasks.LimitUse {
 	return cmp.Or(t.Obstacle(), t.line.parkedAt.use(time.Now()))
 }
@@ -156,7 +161,7 @@ func (t *Ticket) Awaited() *tasks.LimitUse {
 func (g *gate) use(now time.Time) *tasks.LimitUse {
 	use := &tasks.LimitUse{Limit: g.limit, Used: g.counter.used(g.limit, now)}
 
-	// The rate has room once one more than the surplus has expired.
+	// The rate allows another start once surplus+1 of the recent starts have expired.
 	recent := g.counter.startsWithin(g.limit.Per, now)
 	if surplus := use.Used - g.limit.N; surplus >= 0 && surplus < len(recent) {
 		use.FreeAt = recent[surplus].at.Add(g.limit.Per).Round(0).UTC()
@@ -164,7 +169,8 @@ func (g *gate) use(now time.Time) *tasks.LimitUse {
 	return use
 }
 
-// Rivals returns the earlier candidates that would lose their last room if t started now, in their order.
+// Rivals returns the candidates ahead of t that would be blocked if t started now, because t would
+// take the last place under a shared limit. They are sorted by rank.
 func (t *Ticket) Rivals() (rivals []*Ticket) {
 	now := time.Now()
 	for _, own := range t.line.gates {

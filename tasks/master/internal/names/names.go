@@ -1,7 +1,8 @@
-// Package names is the index of a master's jobs by their names. It has no lock and no I/O.
+// Package names indexes a master's jobs by name. It does no locking and no I/O.
 //
-// It has all jobs with a name, and the newest job of each owner. When the newest one of a name or an owner is removed, a trace of
-// it stays. So no word comes to mean an older job, here or at another master.
+// The index contains every named job, and the newest job of each owner. When the newest job of a
+// name or of an owner is removed, the index keeps a trace of it. This prevents a name from silently
+// resolving to an older job, on this master or on another.
 package names
 
 import (
@@ -16,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// These limits apply to the traces that hide no job of this master.
+// These limits on age and number apply only to traces that don't hide an older job on this master.
 const (
 	traceAge  = 90 * 24 * time.Hour
 	maxTraces = 10_000
@@ -24,17 +25,17 @@ const (
 
 const treeDegree = 32
 
-// Job is a job, by its first run.
+// Job is an entry in the index. A job is identified by the id of its first run.
 type Job struct {
 	Run  tasks.ID
 	Name string
 	Submitter
-	Dir string // on the submitting host; may be empty
+	Dir string // the directory on the submitting host; may be empty
 
-	Trace *record.Trace // nil: the job is not removed
+	Trace *record.Trace // nil unless the job was removed
 }
 
-// Submitter has these fields of tasks.Options.
+// Submitter identifies who submitted a job. Its fields are copied from tasks.Options.
 type Submitter struct{ Owner, From string }
 
 func (j *Job) sharesName(other *Job) bool {
@@ -45,7 +46,7 @@ func less(a, b *Job) bool {
 	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Owner, b.Owner), strings.Compare(a.From, b.From), a.Run.Compare(b.Run)) < 0
 }
 
-// Index has the jobs of one master.
+// Index finds one master's jobs by name and submitter.
 type Index struct {
 	byRun  map[tasks.ID]*Job
 	byName *btree.BTreeG[*Job]
@@ -58,7 +59,7 @@ func New() *Index {
 	return &Index{byRun: map[tasks.ID]*Job{}, byName: btree.NewG(treeDegree, less), newest: map[Submitter]*Job{}}
 }
 
-// Add adds a job or a trace, in place of one with the same run.
+// Add adds a job or a trace to the index, replacing any entry for the same run.
 func (x *Index) Add(job Job) {
 	j := x.byRun[job.Run]
 	if j == nil {
@@ -89,7 +90,7 @@ func (x *Index) delete(j *Job) {
 	x.byName.Delete(j)
 }
 
-// AddTrace is Add for a removed job.
+// AddTrace adds the trace of a removed job to the index.
 func (x *Index) AddTrace(run tasks.ID, t *record.Trace) {
 	x.Add(Job{Run: run, Name: t.Name, Submitter: Submitter{t.Owner, t.From}, Trace: t})
 }
@@ -102,7 +103,8 @@ func (x *Index) Trace(run tasks.ID) *record.Trace {
 	return nil
 }
 
-// Remove removes a job at a time of the master's clock. It returns its new trace, or nil if it needs none.
+// Remove removes a job from the index. If it was the newest job of its name or submitter, Remove
+// leaves a trace and returns it. Otherwise it returns nil. now is the time on the master's clock.
 func (x *Index) Remove(run tasks.ID, removal tasks.Removal, now time.Duration) *record.Trace {
 	j := x.byRun[run]
 	if j == nil || j.Trace != nil {
@@ -161,7 +163,8 @@ func (x *Index) needsTrace(j *Job, now time.Duration, areTooMany bool) bool {
 	return hasNeighbour(j, x.byName.DescendLessOrEqual)
 }
 
-// Find returns the jobs of some submitters with a name, the newest first. For the empty name it returns the newest job of each.
+// Find returns the jobs with the given name whose submitters are accepted by selects, newest first.
+// If name is empty, it returns the newest job of each accepted submitter.
 func (x *Index) Find(name string, selects func(Submitter) bool) (found []*Job) {
 	if name == "" {
 		found = slices.Collect(maps.Values(x.newest))

@@ -1,10 +1,11 @@
 // Package output stores what an attempt writes to standard output and standard error.
 //
-// An Attempt keeps the first and the last part of each stream for the result (headtail.go), and the order in which the
-// streams were written (order.go). For followers it also keeps every byte until all of them have read it.
-// A Transcript has all bytes, for readers that come late or must not delay the attempt.
+// An Attempt keeps the first and the last part of each stream for the result (headtail.go), and the
+// order in which the streams were written (order.go). For followers, which are clients that read
+// the output live, it also keeps every byte until all of them have read it. A Transcript contains
+// the complete output, for readers that come late or must not delay the attempt.
 //
-// The package does no I/O and has no locks. The caller serializes all calls.
+// The package does no I/O and has no locks. The caller must serialize all calls.
 package output
 
 import (
@@ -12,9 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Attempt is the output of one attempt: head and tail of each stream for the result,
-// and every byte that a follower has not read yet. Offsets count the bytes of both streams
-// together, in the order of their arrival.
+// Attempt stores the output of one attempt: the head and tail of each stream for the result, and
+// every byte that a follower hasn't read yet. Offsets count the bytes of both streams together, in
+// the order in which they were received.
 type Attempt struct {
 	N          uint32
 	Transcript *Transcript // may be nil
@@ -22,16 +23,16 @@ type Attempt struct {
 
 	streams  [3]headTail // by wire.Stream
 	order    order
-	result   *tasks.Result // instead of streams and order, once the task has ended
-	Received uint64        // bytes that arrived
-	Read     uint64        // how many of them all followers have read
-	Credited uint64        // how many of them no longer count against the worker's window
-	chunks   []Chunk       // the bytes from the offset read on
-	unstored uint64        // the end of the last bytes that are in no chunk
-	gaps     [3]int64      // by wire.Stream: the bytes that the worker has dropped since the last ones that arrived
+	result   *tasks.Result // replaces streams and order once the task has ended
+	Received uint64        // bytes received from the worker
+	Read     uint64        // bytes that all followers have read
+	Credited uint64        // bytes that no longer count against the worker's window
+	chunks   []Chunk       // the output from offset Read onwards
+	unstored uint64        // the offset just after the last bytes that weren't stored in chunks
+	gaps     [3]int64      // by wire.Stream: bytes that the worker dropped after the last ones received
 
-	bookmark    []Chunk // the backlog at the call of Bookmark
-	bookmarkEnd uint64  // the offset at that call
+	bookmark    []Chunk // the backlog when Bookmark was called
+	bookmarkEnd uint64  // the offset when Bookmark was called
 }
 
 // Chunk is a part of a stream.
@@ -39,10 +40,11 @@ type Chunk struct {
 	Offset uint64
 	Stream wire.Stream
 	Data   []byte
-	Cut    int64 // missing bytes, which precede Data, or lie between the head and the tail of a stream
+	Cut    int64 // bytes missing before Data, or between the head and the tail of a stream
 }
 
-// Of returns the output in the result of an ended task, or nil if there is none.
+// Of returns an Attempt with the output stored in an ended task's result, or nil if the result has
+// no output.
 func Of(r *tasks.Result) *Attempt {
 	n := uint64(len(r.Stdout) + len(r.Stderr))
 	if n == 0 {
@@ -53,7 +55,7 @@ func Of(r *tasks.Result) *Attempt {
 
 // Store copies the stored output to a result.
 func (o *Attempt) Store(r *tasks.Result) {
-	if done := o.result; done != nil { // see Finish
+	if done := o.result; done != nil { // Finish has already moved the output there
 		r.Order = done.Order
 		r.Stdout, r.StdoutCut = done.Stdout, done.StdoutCut
 		r.Stderr, r.StderrCut = done.Stderr, done.StderrCut
@@ -65,7 +67,8 @@ func (o *Attempt) Store(r *tasks.Result) {
 	r.Stderr, r.StderrCut = o.streams[wire.Stderr].bytes()
 }
 
-// IsAbridged reports whether head and tail lack bytes. It is called before Finish.
+// IsAbridged reports whether any output is missing between the head and the tail of a stream. It
+// must be called before Finish.
 func (o *Attempt) IsAbridged() bool { return o.streams[wire.Stdout].cut+o.streams[wire.Stderr].cut > 0 }
 
 // Backlog returns the stored output in the order in which it was written.
@@ -75,7 +78,8 @@ func (o *Attempt) Backlog() []Chunk {
 	return BacklogOf(&r)
 }
 
-// Add appends bytes that arrived. They are also stored as a chunk if followed is set.
+// Add appends bytes received from the worker to stream s. If followed is true, they are also kept
+// as a chunk for the followers to read.
 func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 	if s != wire.Stdout && s != wire.Stderr {
 		return
@@ -96,21 +100,24 @@ func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 	}
 }
 
-// Bookmark is called when followers leave o for the output of another attempt, and may return.
+// Bookmark saves the current backlog and offset for Rewind. Call it when followers switch to
+// another attempt's output and may come back.
 func (o *Attempt) Bookmark() {
 	o.bookmark = o.Backlog()
 	o.bookmarkEnd = o.Received
 }
 
-// MarkShown says that the present followers have got the bytes so far in another way. Rewind leaves them out.
+// MarkShown records that the current followers have already received the output so far in some
+// other way, so that Rewind omits it.
 func (o *Attempt) MarkShown() {
 	o.bookmark = nil
 	o.bookmarkEnd = o.Received
 }
 
-// Rewind returns the output for a follower that begins to read o: a backlog, and the offset from which After has the
-// rest. If the follower has read o before, the backlog only lacks bytes that it has had. loaded is the result of the
-// task if its output is on disk, and otherwise nil.
+// Rewind returns what a follower needs to start reading o: a backlog of earlier output, and the
+// offset to pass to After for the rest. If the follower has read o before, the backlog omits only
+// bytes that it has already seen. If the task's output is on disk, pass its result as loaded.
+// Otherwise pass nil.
 func (o *Attempt) Rewind(loaded *tasks.Result) (backlog []Chunk, offset uint64) {
 	switch {
 	case max(o.Read, o.unstored) <= o.bookmarkEnd:
@@ -121,8 +128,8 @@ func (o *Attempt) Rewind(loaded *tasks.Result) (backlog []Chunk, offset uint64) 
 	return o.Backlog(), o.Received
 }
 
-// SkipTo is called after a restart of this node, which has lost the output before offset. The lost
-// bytes count as cut from standard output, because their stream is unknown.
+// SkipTo advances to offset after a restart of this node has lost the earlier output. The lost
+// bytes are counted as cut from standard output, because their stream is unknown.
 func (o *Attempt) SkipTo(offset uint64) {
 	if offset <= o.Received {
 		return
@@ -136,8 +143,8 @@ func (o *Attempt) SkipTo(offset uint64) {
 	o.Credited = offset
 }
 
-// After returns the chunk with the byte at an offset, without the bytes before it. The data of the
-// chunk is nil if there is no such byte.
+// After returns the chunk that contains the byte at offset, trimmed to start at that byte. If there
+// is no such chunk, the returned Data is nil.
 func (o *Attempt) After(offset uint64) Chunk {
 	for _, c := range o.chunks {
 		if offset < c.End() {
@@ -152,7 +159,7 @@ func (o *Attempt) After(offset uint64) Chunk {
 	return Chunk{}
 }
 
-// MarkRead drops the chunks before an offset, which all followers have read.
+// MarkRead records that all followers have read up to offset, and drops the chunks before it.
 func (o *Attempt) MarkRead(offset uint64) {
 	o.Read = max(o.Read, offset)
 
@@ -175,5 +182,5 @@ func (o *Attempt) Finish(r *tasks.Result) {
 // Unload drops the reference to the result, whose output is now only on disk.
 func (o *Attempt) Unload() { o.result = nil }
 
-// End returns the offset behind the last byte of the chunk.
+// End returns the offset just after the chunk's last byte.
 func (c Chunk) End() uint64 { return c.Offset + uint64(len(c.Data)) }

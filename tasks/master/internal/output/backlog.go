@@ -11,7 +11,7 @@ type storedStream struct {
 	b      []byte
 	head   uint64 // length of the part of b before the gap
 	gap    uint64 // bytes of the gap that are still to come
-	cut    int64  // size of the gap, until a chunk has it
+	cut    int64  // size of the gap; reset once a chunk has reported it
 }
 
 // BacklogOf returns the output in a result, in the order in which it was written.
@@ -38,7 +38,7 @@ func BacklogOf(r *tasks.Result) (cs []Chunk) {
 	return cs
 }
 
-// take returns what is stored of the next n bytes.
+// take advances by n bytes of the original stream, and returns those of them that were stored.
 func (s *storedStream) take(n uint64) Chunk {
 	// The n bytes come from the head, then from the gap, and then from the tail.
 	size := min(n, s.head)

@@ -2,7 +2,8 @@ package output
 
 import "github.com/scagent/scagent/tasks/wire"
 
-// Drop counts a gap at the end of a stream as cut, and returns its size. total is the sum of all gaps in that stream, see
+// Drop records that the worker has dropped output at the end of stream s, and returns the size of
+// the new gap. total is the sum of all gaps in that stream so far, as passed to
 // wire.DroppedHandler.
 func (o *Attempt) Drop(s wire.Stream, total int64) (gap int64) {
 	stream := &o.streams[s]

@@ -1,6 +1,6 @@
 package output
 
-// The result of a task has the first and the last bytes of each stream.
+// A task's result keeps this many of the first and the last bytes of each stream.
 const (
 	MaxHeadBytes = 64 << 10
 	MaxTailBytes = 960 << 10
@@ -9,7 +9,7 @@ const (
 // headTail holds the first and the last bytes of one stream.
 type headTail struct {
 	head       []byte
-	tail       []byte // a ring once it has MaxTailBytes
+	tail       []byte // a ring buffer once it reaches MaxTailBytes
 	oldest     int    // index of the ring's oldest byte
 	cut        int64  // bytes dropped between head and tail
 	dropped    int64  // the part of cut that the worker has dropped
@@ -31,7 +31,7 @@ func (s *headTail) add(b []byte) {
 		b = b[n:]
 	}
 
-	// Only the last bytes of a large write can stay.
+	// Only the end of a large write fits into the tail.
 	if n := len(b) - MaxTailBytes; n > 0 {
 		s.cut += int64(n)
 		b = b[n:]

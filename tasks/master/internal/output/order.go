@@ -8,15 +8,16 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// order is the order in which a task wrote to its two streams. A line that arrives in several
-// parts counts as written when it began, so that no other stream interrupts it.
+// order records how a task's writes to its two streams were interleaved. A line that is received in
+// several parts is treated as written when it began, so that the other stream never interrupts it.
 type order struct {
 	past []byte  // encoded turns
 	last [2]turn // the two newest turns, which can still grow
-	open [2]bool // the last line of a stream has not ended
+	open [2]bool // whether each stream's last line is unfinished
 }
 
-// turn is a number of bytes of standard output, and then of standard error.
+// turn is one step of the interleaving: a count of bytes written to standard output, followed by a
+// count of bytes written to standard error.
 type turn [2]uint64
 
 // Indexes of a turn and of order.open.
@@ -31,7 +32,8 @@ const (
 	newer = 1
 )
 
-// maxOrderBytes bounds order.past. If there are more turns, those in the middle become one.
+// maxOrderBytes limits the size of order.past. Beyond it, the turns in the middle are merged into
+// one.
 const maxOrderBytes = 128 << 10
 
 // add appends output.
@@ -55,7 +57,8 @@ func (o *order) add(s wire.Stream, b []byte) {
 	o.open[i] = len(b) > 0 && b[len(b)-1] != '\n' && b[len(b)-1] != '\r'
 }
 
-// changesStream reports whether the last bytes belong to the other stream than the one with index i.
+// changesStream reports whether writing to the stream with index i is a switch, because the most
+// recent bytes went to the other stream.
 func (o *order) changesStream(i wire.Stream) bool {
 	now := o.last[newer]
 	if i == stdout {
@@ -64,7 +67,8 @@ func (o *order) changesStream(i wire.Stream) bool {
 	return now[stderr] == 0 && now[stdout] > 0
 }
 
-// continueLine adds the rest of an open line to the turn in which that line began, and returns the bytes behind it.
+// continueLine adds the rest of an unfinished line to the turn in which that line began, and
+// returns the remaining bytes of b.
 func (o *order) continueLine(i wire.Stream, b []byte) []byte {
 	n := len(b)
 	if end := bytes.IndexAny(b, "\r\n"); end >= 0 {
@@ -106,8 +110,8 @@ func (o *order) shorten() {
 	o.past = append(middle.encode(o.past[:first:first]), r...)
 }
 
-// encode returns the order for tasks.Result, with the lengths of the first parts of both streams. It returns
-// nil if all of standard output was written before standard error.
+// encode returns the value for tasks.Result.Order: the lengths of both streams' heads, followed by
+// the turns. It returns nil if all of standard output was written before standard error.
 func (o *order) encode(streams *[3]headTail) []byte {
 	if o.last[older] == (turn{}) {
 		return nil
@@ -122,8 +126,8 @@ func (o *order) encode(streams *[3]headTail) []byte {
 // orderReader reads encoded turns.
 type orderReader []byte
 
-// turn returns the next turn. Behind the last one, and after an error, all of the remaining output is in
-// one turn.
+// turn returns the next turn. At the end, or after a decoding error, it returns a turn that covers
+// all remaining output.
 func (r *orderReader) turn() (t turn) {
 	for i := range t {
 		v, n := binary.Uvarint(*r)

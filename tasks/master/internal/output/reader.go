@@ -9,22 +9,28 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// maxJoinedBytes is the size up to which frames of one stream make one chunk.
+// maxJoinedBytes limits the size of a chunk that is made by joining consecutive frames of one
+// stream.
 const maxJoinedBytes = 64 << 10
 
-// Reader is a position in the output of an attempt. The attempt keeps nothing for it. The zero value is the beginning.
+// Reader is a read position in an attempt's transcript. Unlike a follower, it doesn't make the
+// attempt retain any output. The zero value is at the beginning.
 type Reader struct {
 	segment int
-	offset  int      // in that segment
-	streams [3]int64 // by wire.Stream: the bytes so far, with the missing ones
-	had     [3]int64 // likewise: the bytes that the caller has from elsewhere
+	offset  int      // within the segment
+	streams [3]int64 // by wire.Stream: bytes read so far, including missing ones
+	had     [3]int64 // by wire.Stream: bytes that the caller got from elsewhere
 }
 
-// Had notes a chunk that the caller has got without r. r leaves it out.
+// Had records that the caller got c from elsewhere, so that r skips those bytes.
 func (r *Reader) Had(c Chunk) { r.had[c.Stream] += c.Cut + int64(len(c.Data)) }
 
-// Next returns the next chunks of t, or else the stored segment that has them, for ReadSegment. It returns neither at the
-// end of t. ok is false if t, which may be nil, lacks the next segment; CatchUp then gives what is left.
+// Next returns the next chunks of t if they are in memory. If they are in a stored segment, it
+// returns that segment instead, which the caller loads and passes to ReadSegment. At the end of t
+// it returns neither.
+//
+// ok is false if t is nil or the next segment is missing. CatchUp then returns what is left of the
+// output.
 func (r *Reader) Next(t *Transcript) (chunks []Chunk, stored *tasks.Content, ok bool) {
 	for t != nil {
 		if r.segment < len(t.Stored) {
@@ -73,7 +79,8 @@ func (r *Reader) read(frames []byte) (chunks []Chunk) {
 	return chunks
 }
 
-// nextFrame decodes a frame. A checksum protects stored segments, so it only has to survive wrong ones.
+// nextFrame decodes one frame. Stored segments are protected by a checksum, so it only has to avoid
+// panicking on malformed input.
 func nextFrame(frames *bytes.Buffer) Chunk {
 	stream, _ := frames.ReadByte()
 	cut, _ := binary.ReadUvarint(frames)
@@ -87,8 +94,8 @@ func (c Chunk) canJoin(next Chunk) bool {
 	return c.Stream == next.Stream && next.Cut == 0 && len(c.Data)+len(next.Data) <= maxJoinedBytes
 }
 
-// CatchUp returns the unread part of a backlog, which has the head and the tail of each stream. It moves r to the end of t,
-// which may be nil.
+// CatchUp returns the unread part of backlog, which contains the head and the tail of each stream.
+// It moves r to the end of t, which may be nil.
 func (r *Reader) CatchUp(t *Transcript, backlog []Chunk) (chunks []Chunk) {
 	var ends [3]int64
 	for _, c := range backlog {
@@ -115,7 +122,8 @@ func (r *Reader) CatchUp(t *Transcript, backlog []Chunk) (chunks []Chunk) {
 	return chunks
 }
 
-// lastBytes returns the last n bytes of a chunk of a backlog, missing ones included. The chunk begins at a position of its stream.
+// lastBytes trims a backlog chunk to its last n bytes, counting missing bytes too. begin is the
+// position in its stream at which the chunk starts.
 func (c Chunk) lastBytes(n, begin int64) Chunk {
 	afterGap := int64(len(c.Data))
 	if c.Cut > 0 {

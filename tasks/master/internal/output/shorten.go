@@ -6,8 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Shorten keeps at most the first head and the last tail bytes of each stream in a result. It replaces the slices of r,
-// and does not write to them.
+// Shorten cuts each stream in r down to at most head bytes from its start and tail bytes from its
+// end. It replaces r's slices rather than modifying their contents.
 func Shorten(r *tasks.Result, head, tail int) {
 	turns := orderReader(r.Order)
 	heads := turn{MaxHeadBytes, MaxHeadBytes}
@@ -22,7 +22,8 @@ func Shorten(r *tasks.Result, head, tail int) {
 	}
 }
 
-// shortenStream widens the gap of a stream that has beforeGap bytes before it. It returns the new number of these bytes.
+// shortenStream cuts bytes out of the middle of *b and adds their number to *cut. beforeGap is the
+// number of bytes before the stream's existing gap. It returns the new value of that number.
 func shortenStream(b *[]byte, cut *int64, beforeGap uint64, head, tail int) uint64 {
 	if len(*b) <= head+tail {
 		return beforeGap

@@ -14,30 +14,34 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A transcript is a sequence of frames: a byte for the stream, a uvarint for the missing bytes before the data, a uvarint for
-// its length, and the data. It is cut into segments between frames. A stored segment is compressed with Zstandard,
-// or is quickMark, the CRC-32 of the frames, and a block of S2.
+// A transcript is a sequence of frames. Each frame consists of one byte for the stream, a uvarint
+// with the number of bytes missing before the data, a uvarint with the data's length, and the data.
+//
+// The transcript is split into segments at frame boundaries. A stored segment is either compressed
+// with Zstandard, or consists of quickMark, the CRC-32 of the frames, and an S2 block.
 const (
-	// segmentBytes is the size from which a segment is full.
+	// segmentBytes is the size at which a segment is considered full.
 	segmentBytes = 2 << 20
 
 	// MaxTranscriptBytes is how much output of one attempt is stored.
 	MaxTranscriptBytes = 1 << 30
 
-	// maxUnstored is how many full segments may wait. The window of the worker allows only two.
+	// maxUnstored is how many full segments may be waiting to be stored. The worker's window
+	// normally allows only two.
 	maxUnstored = 4
 )
 
-// Transcript is the whole output of an attempt. Its owner stores the full segments in their order. Once it is cut, it
-// keeps only the stored segments, and the one that grows.
+// Transcript is the complete output of an attempt, split into segments. Its owner stores the full
+// segments in order. After Cut, a transcript keeps only the segments already stored and the one
+// being written.
 type Transcript struct {
 	Stored  []tasks.Content // the first segments
 	IsCut   bool
-	HasGaps bool // some output has never arrived
+	HasGaps bool // some output was never received
 
-	unstored [][]byte // the full segments after these
-	last     []byte   // the segment that grows
-	full     int      // number of segments before that
+	unstored [][]byte // the full segments that follow Stored
+	last     []byte   // the segment being written
+	full     int      // the number of segments before last
 	written  int64    // bytes of output
 }
 
@@ -51,7 +55,7 @@ func StoredTranscript(segments []tasks.Content, isCut, hasGaps bool) *Transcript
 }
 
 func (t *Transcript) add(s wire.Stream, cut int64, b []byte) {
-	if t.last == nil && t.full > 0 { // growing would copy each byte four times
+	if t.last == nil && t.full > 0 { // preallocate, because growing would copy each byte four times
 		t.last = make([]byte, 0, segmentBytes+wire.Window/4)
 	}
 
@@ -67,7 +71,7 @@ func (t *Transcript) add(s wire.Stream, cut int64, b []byte) {
 	}
 }
 
-// EndSegment treats the segment that grows as full.
+// EndSegment closes the segment being written, as if it were full.
 func (t *Transcript) EndSegment() {
 	if len(t.last) == 0 {
 		return
@@ -83,22 +87,22 @@ func (t *Transcript) EndSegment() {
 	}
 }
 
-// Unstored returns the full segments that are still to be stored. They are constant.
+// Unstored returns the full segments that haven't been stored yet. The caller must not modify them.
 func (t *Transcript) Unstored() [][]byte { return t.unstored }
 
-// SetStored replaces the first of Unstored by its blob.
+// SetStored records that the first segment of Unstored has been stored as the blob c.
 func (t *Transcript) SetStored(c tasks.Content) {
 	t.Stored = append(t.Stored, c)
 	t.unstored = slices.Delete(t.unstored, 0, 1)
 }
 
-// Cut gives up the segments that are not stored, and all later ones.
+// Cut discards the segments that haven't been stored, and all later ones.
 func (t *Transcript) Cut() {
 	t.IsCut = true
 	t.unstored = nil
 }
 
-// Clear gives up all segments. The caller removes those that are stored.
+// Clear discards all segments. The caller must remove the stored blobs.
 func (t *Transcript) Clear() {
 	t.Cut()
 	t.EndSegment()
@@ -124,7 +128,7 @@ func (t *Transcript) segment(i int) (frames []byte, found bool) {
 	return nil, false
 }
 
-// An idle agent must not keep the tables of an encoder.
+// encoders is a pool so that an idle agent doesn't keep an encoder's tables in memory.
 var encoders = sync.Pool{New: func() any {
 	e, _ := zstd.NewWriter(nil, // the options are valid
 		zstd.WithEncoderLevel(zstd.SpeedFastest),
@@ -139,7 +143,8 @@ func Compress(frames []byte) []byte {
 	e := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(e)
 
-	// EncodeAll would use a channel, which a pool must not pass between tests in simulated time.
+	// Avoid EncodeAll: it uses a channel, which a pooled encoder must not carry between tests that
+	// run in simulated time.
 	var stored bytes.Buffer
 	e.Reset(&stored)
 	e.Write(frames) // a buffer accepts all writes
@@ -149,7 +154,8 @@ func Compress(frames []byte) []byte {
 
 const quickMark = "S2\x00\x00"
 
-// CompressQuickly is Compress in an eighth of the time, with a larger result. Releases up to 6 cannot read that.
+// CompressQuickly returns a segment in its stored form, like Compress. It takes an eighth of the
+// time, but the result is larger, and releases up to 6 can't read it.
 func CompressQuickly(frames []byte) []byte {
 	const headBytes = len(quickMark) + crc32.Size
 

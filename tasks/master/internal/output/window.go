@@ -6,13 +6,15 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// nearRoundTrip is the round trip below which no window grows. wire.Window carries 2 Gbit/s there.
+// nearRoundTrip is the round-trip time below which a window never grows. At that latency,
+// wire.Window is enough for 2 Gbit/s.
 const nearRoundTrip = time.Millisecond
 
-// Window decides how much output of an attempt may be on its way or unread. Its zero value has the size wire.Window.
+// Window is the flow-control window that limits how much of an attempt's output may be in transit
+// or unread. The zero value has the size wire.Window.
 //
-// It doubles when the readers have taken a whole window within two round trips. So it stays below four times the bytes that
-// the link or the slowest reader takes in a round trip.
+// The window doubles when the readers consume all of it within two round trips. It therefore stays
+// below four times what the connection or the slowest reader handles in one round trip.
 type Window struct {
 	growth uint64 // bytes beyond wire.Window
 
@@ -27,11 +29,12 @@ func (w *Window) Size() uint64 { return wire.Window + w.growth }
 // Growth returns the bytes by which the size exceeds wire.Window.
 func (w *Window) Growth() uint64 { return w.growth }
 
-// IsDue reports whether Adjust must be called for an offset: for the first one, and then after each whole window.
+// IsDue reports whether Adjust should be called, given that the readers have consumed taken bytes.
+// It is true the first time, and then after each full window.
 func (w *Window) IsDue(taken uint64) bool { return w.since.IsZero() || taken >= w.from+w.Size() }
 
-// Adjust records that the readers have taken the output before an offset. It returns the bytes by which the window has
-// grown, at most free.
+// Adjust records that the readers have consumed the output up to the offset taken, and grows the
+// window if they were fast enough. It returns the number of bytes added, which is at most free.
 func (w *Window) Adjust(taken uint64, now time.Time, roundTrip time.Duration, free uint64) (added uint64) {
 	isFast := !w.since.IsZero() && now.Sub(w.since) < 2*roundTrip
 	if isFast && roundTrip >= nearRoundTrip {

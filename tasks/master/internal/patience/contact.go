@@ -2,8 +2,8 @@ package patience
 
 import "time"
 
-// answerTime is how long workers have to answer a master that is connected again. It covers a dial that began
-// before, and the next one.
+// answerTime is how long workers have to answer after the master has reconnected. It is long enough
+// for a dial that was already in progress, and one more.
 const answerTime = 10 * time.Second
 
 // Reach says whether a master reaches other hosts.
@@ -11,16 +11,16 @@ type Reach uint8
 
 const (
 	Connected Reach = iota
-	Unheard         // several workers are silent, and none answers; the cause may be theirs
+	Unheard         // several workers are silent and none answers; the fault may be on their side
 	Offline         // the host has no network
 )
 
 // Contact tracks whether the master is connected. The zero value is connected.
 type Contact struct {
 	reach      Reach
-	doubtSince time.Time // when the master ceased to hear other hosts; zero while it hears one
+	doubtSince time.Time // when the master stopped hearing other hosts; zero while it hears one
 	countsFrom time.Time // earlier silence does not count
-	aloneAt    time.Time // the last observation without a second worker that should answer
+	aloneAt    time.Time // the last time that no second worker was expected to answer
 }
 
 // Observation is what the master knows of its own network.
@@ -54,7 +54,7 @@ func (c *Contact) Observe(o Observation) {
 	switch {
 	case o.Offline:
 		c.reach = Offline
-	case o.Now.Sub(c.doubtSince) >= o.Lease/3: // the master has had time to dial other workers
+	case o.Now.Sub(c.doubtSince) >= o.Lease/3: // wait until the master has had time to dial other workers
 		c.reach = Unheard
 	}
 }
@@ -65,7 +65,8 @@ func (c *Contact) Reach() Reach { return c.reach }
 // InDoubt reports whether the master hears no other host.
 func (c *Contact) InDoubt() bool { return !c.doubtSince.IsZero() }
 
-// Silence returns how much counts of a silence that began at since.
+// Silence returns how long a worker has been silent, given that its silence began at since. Time
+// during which the master itself may have been cut off doesn't count.
 func (c *Contact) Silence(since, now time.Time) time.Duration {
 	if c.InDoubt() {
 		return 0
@@ -76,17 +77,20 @@ func (c *Contact) Silence(since, now time.Time) time.Duration {
 	return max(0, now.Sub(since))
 }
 
-// WitnessedSilence is Silence without the time in which no other worker has answered. A single silent worker counts as
-// absent, although the master may be on another network.
+// WitnessedSilence is like Silence, but counts only the time during which another worker was
+// answering. Silence alone treats a single silent worker as absent, even though the master may be
+// the one that has moved to another network.
 func (c *Contact) WitnessedSilence(since, now time.Time) time.Duration {
 	return min(c.Silence(since, now), now.Sub(c.aloneAt))
 }
 
-// Abandoned reports whether the master has heard no worker for so long that tasks should also run on its own host. It
-// cannot tell its own outage from that of all workers, and must not wait for ever.
+// Abandoned reports whether the master has heard from no worker for so long that tasks should also
+// run on its own host. The master can't tell its own outage from an outage of all workers, and must
+// not wait forever.
 func (c *Contact) Abandoned(now time.Time) bool {
 	return c.reach == Unheard && now.Sub(c.doubtSince) >= MaxWait
 }
 
-// FailedInDoubt reports whether a member that was declared failed at a time may only be out of the master's reach.
+// FailedInDoubt reports whether a member that was declared failed at the given time may still be
+// alive, because the master heard no other host at that time.
 func (c *Contact) FailedInDoubt(at time.Time) bool { return c.InDoubt() && at.After(c.doubtSince) }

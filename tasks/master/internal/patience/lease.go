@@ -3,23 +3,25 @@ package patience
 import "time"
 
 const (
-	// maxLease covers an outage of a minute, and a restart of the master or the time in which the nodes find each other.
+	// maxLease is the longest lease. It covers a one-minute outage, plus the time for the master to
+	// restart or for the nodes to find each other again.
 	maxLease = 2 * time.Minute
-	// noticeTime is how long after the start of a silence a worker may still have its link. Behind a relay that is
-	// ten usual leases.
+	// noticeTime is how long a silent worker may take to notice that its link is gone. Behind a
+	// relay, that takes ten normal leases.
 	noticeTime = 35 * time.Second
 )
 
-// Single is a task that runs at most once. No further attempt can replace the one on a silent worker, so an early
-// loss gains nothing, unless a client waits for the answer.
+// Single describes a task that runs at most once. If its worker goes silent, no other attempt can
+// take over, so giving up early helps only if a client is waiting for the answer.
 type Single struct {
 	Detached bool
 	Terminal bool
-	GiveUp   time.Duration // 0: the user has set no limit
+	GiveUp   time.Duration // the user's limit on silence; 0 if there is none
 	Grace    time.Duration // how long the attempt may take to stop
 }
 
-// LongLease returns how long the worker may run the attempt without a link. 0 means the usual lease.
+// LongLease returns how long the worker may keep running the attempt without a link to the master.
+// It returns 0 if the normal lease applies.
 func (s Single) LongLease() time.Duration {
 	switch {
 	case !s.Detached && !s.Terminal:
@@ -30,5 +32,6 @@ func (s Single) LongLease() time.Duration {
 	return max(0, min(maxLease, s.GiveUp-s.Grace-noticeTime))
 }
 
-// StoppedAfter returns the silence after which the worker has stopped an attempt with the long lease.
+// StoppedAfter returns how long a worker must be silent before it is certain to have stopped an
+// attempt that has the long lease.
 func (s Single) StoppedAfter() time.Duration { return noticeTime + s.LongLease() + s.Grace }

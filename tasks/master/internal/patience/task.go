@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// MaxOpen bounds the open attempts of a task.
+	// MaxOpen is the most attempts that a task may have open at once.
 	MaxOpen = 4
-	// MaxWait is the longest silence before a further attempt starts.
+	// MaxWait is the longest that a worker may be silent before an additional attempt starts.
 	MaxWait = 5 * time.Minute
 	// transferWait is how long a broken transfer of files waits for its sender.
 	transferWait = 30 * time.Second
@@ -20,9 +20,9 @@ type Phase uint8
 const (
 	Sent     Phase = iota // it may have started
 	Running               // its worker has reported the start
-	Fetching              // it has run, and its files travel
+	Fetching              // it has run, and its files are being transferred
 	Stalled               // it has run, and the transfer of its files broke off
-	Failed                // it has run and failed, and the failure waits for the other attempts
+	Failed                // it has failed, and the failure is held until the other attempts end
 )
 
 // Attempt is an open attempt.
@@ -31,15 +31,16 @@ type Attempt struct {
 	Phase  Phase
 	Age    time.Duration // how long it had run when its worker was last heard
 
-	// The other fields are zero unless the worker is silent: it has no link, and a dial has failed.
+	// Silent is true if the worker has no link and a dial has failed. Otherwise all the fields
+	// below are zero.
 	Silent     bool
-	Silence    time.Duration // the part of the silence that counts
-	GivenUp    bool          // the silence has reached the limit of the task's options, or the worker was removed
-	LongLease  bool          // its worker continues it until it is given up, see Single
+	Silence    time.Duration // how long the worker has been silent, as measured by Contact
+	GivenUp    bool          // the silence has reached the task's limit, or the worker was removed
+	LongLease  bool          // its worker keeps running it until it is given up; see Single
 	AgentEnded bool          // the host refuses connections
 	Unheard    bool          // it may have ended during a silence, and its worker would have stored the result
-	Overrun    bool          // its time limit is over, and so is the time for its saved files
-	MaySave    bool          // it was stopped, and the time for its saved files is not over
+	Overrun    bool          // its time limit has passed, and so has the time for sending its saved files
+	MaySave    bool          // it was stopped, and may still send its saved files
 	Restarting bool          // it has stopped its worker's agent, which should come back
 }
 
@@ -47,11 +48,11 @@ type Attempt struct {
 type Task struct {
 	Open []Attempt
 
-	Lease      time.Duration // the shortest silence before a further attempt
-	FixedLease bool          // the silence is Lease, whatever the age of the attempt
+	Lease      time.Duration // the shortest silence before an additional attempt
+	FixedLease bool          // always wait for Lease, regardless of the attempt's age
 
 	Once     bool // it runs at most once
-	Call     bool // its worker stops it when the lease ends
+	Call     bool // it is a call, which its worker stops when the lease ends
 	Stopping bool // it was cancelled
 	Movable  bool // another worker may run it
 }
@@ -95,9 +96,11 @@ func loseIf(lost bool) Verdict {
 	return Keep
 }
 
-// wait returns the silence after which an attempt needs a further one.
-// If result files were in transit, that is at least the attempt's age, up to transferWait. Otherwise it is 0 if the worker's
-// agent has ended; Judge then keeps the old attempt open if its result may be on disk.
+// wait returns how long a's worker must be silent before an additional attempt starts.
+//
+// If result files were in transit, the wait is at least the attempt's age, up to transferWait.
+// Otherwise it is 0 if the worker's agent has ended. In that case, Judge keeps the old attempt open
+// if its result may be on disk.
 func (t *Task) wait(a *Attempt) time.Duration {
 	hasFiles := a.Phase == Fetching || a.Phase == Stalled
 	if a.AgentEnded && !hasFiles {
@@ -114,8 +117,9 @@ func (t *Task) wait(a *Attempt) time.Duration {
 	return wait
 }
 
-// FurtherIn returns how much more silence it takes until t needs a further attempt; 0 means that it needs one now.
-// needed is false while an attempt is on a worker that answers, and if t may not run twice.
+// FurtherIn returns how much longer the workers must stay silent before t needs an additional
+// attempt, or 0 if it needs one immediately. needed is false while any attempt is on a responsive
+// worker, or if t may not start another attempt.
 func (t *Task) FurtherIn() (left time.Duration, needed bool) {
 	if t.Once || t.Stopping || len(t.Open) >= MaxOpen {
 		return 0, false
@@ -135,17 +139,18 @@ func (t *Task) FurtherIn() (left time.Duration, needed bool) {
 	return left, needed
 }
 
-// KeepsFailure reports whether the failure of an attempt is kept until the other attempts have ended. Otherwise it
-// does not count, because a newer attempt may have caused it: tasks use their number as a fencing token.
+// KeepsFailure reports whether the failure of the attempt with this number should be held until the
+// other attempts have ended. If not, the failure is ignored, because a newer attempt may have
+// caused it: tasks use their attempt number as a fencing token.
 func (t *Task) KeepsFailure(number uint32) bool {
-	if t.Stopping { // each attempt fails, and the first has saved its files
+	if t.Stopping { // every attempt will fail, and the first one has saved its files
 		return !slices.ContainsFunc(t.Open, func(a Attempt) bool { return a.Phase == Failed })
 	}
 	return !slices.ContainsFunc(t.Open, func(a Attempt) bool { return a.Number > number && a.Phase != Sent })
 }
 
-// Shown returns the number of the attempt that clients see. It stays the present one, unless another has better
-// prospects. t must have an open attempt.
+// Shown returns the number of the attempt that clients should see. It keeps the current one,
+// present, unless another is more likely to produce the result. t must have an open attempt.
 func (t *Task) Shown(present uint32) uint32 {
 	best := &t.Open[0]
 	for i := range t.Open {

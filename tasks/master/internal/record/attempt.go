@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// Attempt is written before an attempt is sent, and again before its grant is.
+// Attempt is the journal record of a task's newest attempt and the attempts before it. It is
+// written before an attempt is sent, and again before the attempt is granted permission to start.
 type Attempt struct {
 	N       uint32
 	Starts  uint16 // attempts that have started or may have, including this one
@@ -17,26 +18,26 @@ type Attempt struct {
 	Granted bool
 	Over    bool // it failed or was interrupted, and another follows
 	Deaths  uint8
-	Worker  string // id
+	Worker  string // the worker's id
 	Name    string
 	Boot    string
 	Lost    []Lost   // only releases before 5 write it
 	Unable  []string // ids of workers that could not start it
 	Failed  []string // ids of workers on which it failed
 	Past    []Past
-	// Restarting: it stopped its worker's agent.
+	// Restarting is true if the attempt stopped its worker's agent.
 	Restarting bool
 
-	StartCounted bool `codec:",omitempty"` // see Open
+	StartCounted bool `codec:",omitempty"` // as in Open.StartCounted
 
 	Sent  schedule.Stamp `codec:",omitempty"`
 	Older []Open         `codec:",omitempty"` // the other attempts that are open, the newest first
 
-	Delay *Delay `codec:",omitempty"` // before the next attempt
+	Delay *Delay `codec:",omitempty"` // the wait before the next attempt
 
 	// The tasks of a run share the retries of its setup, so a restart uses the highest count in their records.
-	SetupRetries int    `codec:",omitempty"` // that have begun
-	SetupDelay   *Delay `codec:",omitempty"` // before the next one
+	SetupRetries int    `codec:",omitempty"` // the number of retries begun
+	SetupDelay   *Delay `codec:",omitempty"` // the wait before the next setup retry
 }
 
 // Delay is a wait that continues after a restart.
@@ -58,12 +59,12 @@ func (d *Delay) Left(now time.Time) time.Duration {
 type Open struct {
 	N                  uint32
 	Worker, Name, Boot string
-	Sent               schedule.Stamp // 0: unknown
+	Sent               schedule.Stamp // 0 if unknown
 	Restarting         bool
-	StartCounted       bool `codec:",omitempty"` // its start has a LimitStart, which may have expired
+	StartCounted       bool `codec:",omitempty"` // a LimitStart was recorded for it, though that may have expired
 }
 
-// SetNewest notes that the newest attempt is open.
+// SetNewest records o as the newest attempt, and marks it as open.
 func (a *Attempt) SetNewest(o Open) {
 	a.Over = false
 	a.Worker = o.Worker
@@ -90,7 +91,8 @@ type Lost struct {
 	Node string
 }
 
-// Past is a tasks.PastAttempt in memory and on disk.
+// Past is the form in which a tasks.PastAttempt is kept in memory and on disk. Releases up to 6
+// ignore StartFailed, which marks an attempt whose worker couldn't start the task.
 type Past struct {
 	N              uint32
 	Worker, Name   string // id and name
@@ -99,12 +101,12 @@ type Past struct {
 	Exit           int
 	Signal, Text   string
 
-	OutputBytes int64        `codec:",omitempty"` // only in results; before the end, the PastOutput has it
+	OutputBytes int64        `codec:",omitempty"` // set only in results; until the task ends, PastOutput has the size
 	StartFailed bool         `codec:",omitempty"`
 	Cause       *tasks.Cause `codec:",omitempty"`
 }
 
-// PastAttempts returns the past attempts in the form that results have.
+// PastAttempts converts stored past attempts to the form used in results.
 func PastAttempts(records []Past) (past []tasks.PastAttempt) {
 	for _, p := range records {
 		past = append(past, tasks.PastAttempt{

@@ -11,18 +11,19 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Block has consecutive tasks of a run. Their ids follow the id of the record.
+// Block stores consecutive tasks of a batch in one record. Their ids count up from the record's id.
 type Block struct {
 	Run      tasks.ID
-	Name     string // of the run
+	Name     string // the run's name
 	QueuedAt schedule.Stamp
 	Indexes  []uint32
 	Specs    [][]byte
-	Needs    [][]string      // the interpreters for each task; there may be fewer than tasks
-	Inputs   []tasks.Content // contents that the tasks name
+	Needs    [][]string      // the interpreters for each task; may be shorter than Specs
+	Inputs   []tasks.Content // the contents that the tasks refer to
 }
 
-// leastDeflated is the size from which a Block is compressed. Its specs are mostly the same.
+// leastDeflated is the size at which a Block gets compressed. Blocks compress well, because their
+// specs are nearly identical.
 const leastDeflated = 8 << 10
 
 var deflaters = sync.Pool{New: func() any {
@@ -69,7 +70,7 @@ type Span struct {
 	Len   int
 }
 
-// Compare returns -1 if the span is before the task with the id, 0 if it has the task, and 1 if it is behind it.
+// Compare returns -1 if the span lies before id, 0 if it contains id, and 1 if it lies after id.
 func (s Span) Compare(id tasks.ID) int {
 	if id.Compare(s.First.Plus(s.Len)) >= 0 {
 		return -1
@@ -77,7 +78,7 @@ func (s Span) Compare(id tasks.ID) int {
 	return max(0, s.First.Compare(id))
 }
 
-// Position reports whether the span has the task with the id, and at which position.
+// Position returns the index of id within the span. ok is false if the span doesn't contain id.
 func (s Span) Position(id tasks.ID) (position int, ok bool) {
 	if s.Compare(id) != 0 {
 		return 0, false
@@ -85,5 +86,5 @@ func (s Span) Position(id tasks.ID) (position int, ok bool) {
 	return int(binary.BigEndian.Uint64(id[8:]) - binary.BigEndian.Uint64(s.First[8:])), true
 }
 
-// BlockTasks is the most tasks that a block has.
+// BlockTasks is the maximum number of tasks in a block.
 const BlockTasks = 1000

@@ -8,24 +8,27 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Change is the sum of the changes of a run since its submission. The record of the run keeps the submitted options,
-// except that it gets a copy of Limits.
+// Change accumulates the changes that scagent change has made to a run since its submission. The
+// Run record keeps the submitted options. Only Limits is also copied there, because that is where
+// release 10 reads it.
 type Change struct {
 	Held     bool           `codec:",omitempty"`
 	Released schedule.Stamp `codec:",omitempty"` // when the last hold ended
-	Priority *int           `codec:",omitempty"` // nil: as submitted
-	AtOnce   *int           `codec:",omitempty"` // nil: as submitted; 0: no limit
+	Priority *int           `codec:",omitempty"` // nil if unchanged
+	AtOnce   *int           `codec:",omitempty"` // nil if unchanged; 0 means no limit
 	Detached bool           `codec:",omitempty"`
 
 	// Limits replaces Options.Limits unless it is empty. Release 10 ignores this field, and finds
 	// the same text in the record of the run.
 	Limits string `codec:",omitempty"`
 
-	// FromBackup says that the master itself has held the run, because it may have run since a backup.
+	// FromBackup is true if the master put the run on hold itself, because the journal comes from a
+	// backup and the run may have made progress since then.
 	FromBackup bool `codec:",omitempty"`
 }
 
-// With returns the sum of c and a further change at a time. The caller sets Limits, which depends on the run.
+// With returns c updated by next, a change made at the time now. The caller must set Limits, which
+// depends on the run.
 func (c Change) With(next tasks.Change, now time.Time) Change {
 	if next.Hold != nil {
 		if c.Held && !*next.Hold {
@@ -49,7 +52,8 @@ func (c Change) With(next tasks.Change, now time.Time) Change {
 	return c
 }
 
-// Limit returns the changed limit of tasks that run at once, or else the submitted one.
+// Limit returns how many tasks may run at once: the changed limit if there is one, and otherwise
+// submitted.
 func (c Change) Limit(submitted int) int {
 	if c.AtOnce == nil {
 		return submitted
@@ -57,8 +61,9 @@ func (c Change) Limit(submitted int) int {
 	return cmp.Or(*c.AtOnce, tasks.MaxAtOnce)
 }
 
-// ApplyTo gives the changed priority and limits to the options of a retry, or of a run of a schedule. A hold is not
-// passed on. A batch has a further limit outside its options, see Limit.
+// ApplyTo copies the changed priority and limits into o, the options of a retry or of a schedule's
+// run. It doesn't pass on a hold. A batch has one more limit outside its options, which the Limit
+// method returns.
 func (c Change) ApplyTo(o *tasks.Options) {
 	if c.Priority != nil {
 		o.Priority = *c.Priority

@@ -7,30 +7,35 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Checkpoint has the saved copies of a task, which the tasks that repeat it take over. Its id is the first of Tasks.
+// Checkpoint records the saved copies of a task's checkpoint. Tasks that repeat the task inherit
+// them. The record's id is Tasks[0].
 type Checkpoint struct {
-	Job      tasks.ID   // the first run
-	Position int        // of the task in the job, see tasks.Round
-	Tasks    []tasks.ID // that have used it, the newest last
-	Place    string     // see tasks.SavedCheckpoint
+	Job      tasks.ID   // the job's first run
+	Position int        // the task's position in the job, as in tasks.Round
+	Tasks    []tasks.ID // the tasks that have used it, newest last
+	Place    string     // the directory for its files on the submitter's host
 
-	Copies []CheckpointCopy // the best one, and the one that it has replaced
+	Copies []CheckpointCopy // the best copy, and the copy that it replaced
 	Savers []uint32         // the latest attempts of the newest task that have saved a copy
 
-	// LateWorkers are the node ids of the workers whose attempts were closed without a result. They may still bring copies.
+	// LateWorkers lists the node ids of workers whose attempts were closed without a result. These
+	// workers may still send copies.
 	LateWorkers []string
 
-	// Resumable is nil unless a later batch with the same joblog may continue from it.
+	// Resumable is set if a later batch with the same joblog may continue from this checkpoint.
 	Resumable *Resumable `codec:",omitempty"`
 
-	// Key is that of tasks.Options.Reuse, if all tasks that have used it had the same.
+	// Key is the key for tasks.Options.Reuse, if all tasks that used the checkpoint had the same
+	// key.
 	Key string `codec:",omitempty"`
 
-	// Untracked has an entry for each older worker whose last attempt has continued from a copy, by its node id.
+	// Untracked has an entry, keyed by node id, for each worker of an older release whose last
+	// attempt continued from a copy.
 	Untracked map[string]*UntrackedFiles `codec:",omitempty"`
 }
 
-// UntrackedFiles has the fields of tasks.CheckpointResults that an older worker does not know.
+// UntrackedFiles stores the fields of tasks.CheckpointResults that workers of older releases don't
+// support.
 type UntrackedFiles struct {
 	Lost     tasks.FileNames
 	Outdated tasks.FileNames
@@ -38,20 +43,21 @@ type UntrackedFiles struct {
 
 // Resumable says which task may continue from a checkpoint.
 type Resumable struct {
-	Joblog string // see tasks.Options
+	Joblog string // as in tasks.Options.Joblog
 	Input  string
 	Index  uint32
-	Digest string // of the command, the variables and the files
+	Digest string // hash of the command, the variables and the files
 }
 
-// CheckpointCopy is a tasks.CheckpointCopy, with its origin.
+// CheckpointCopy is the stored form of a tasks.CheckpointCopy. It also records which attempt saved
+// the copy, where and when.
 type CheckpointCopy struct {
 	Blob    string
 	Size    int64
 	Ran     time.Duration
 	SavedAt schedule.Stamp
 	Attempt uint32
-	Worker  string // name
+	Worker  string // the worker's name
 
 	Results *tasks.CheckpointResults `codec:",omitempty"`
 }
@@ -59,7 +65,7 @@ type CheckpointCopy struct {
 // Content returns the blob of the copy.
 func (c CheckpointCopy) Content() *tasks.Content { return &tasks.Content{Blob: c.Blob, Size: c.Size} }
 
-// EachBlob calls do with the blob of the copy, and with those of its results.
+// EachBlob calls do with the copy's own blob, and with each blob of its results.
 func (c CheckpointCopy) EachBlob(do func(*tasks.Content)) {
 	do(c.Content())
 	for _, part := range c.Results.Parts() {
@@ -67,7 +73,7 @@ func (c CheckpointCopy) EachBlob(do func(*tasks.Content)) {
 	}
 }
 
-// Plain returns the copy without its origin.
+// Plain converts c to a tasks.CheckpointCopy, which omits where and when it was saved.
 func (c CheckpointCopy) Plain() tasks.CheckpointCopy {
 	return tasks.CheckpointCopy{Content: *c.Content(), Ran: c.Ran, Results: c.Results}
 }

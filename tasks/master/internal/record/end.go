@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// endRecord is a result.
+// endRecord is the stored result of a task that isn't in a block.
 type endRecord struct {
 	Run                  tasks.ID
 	Index                uint32
@@ -22,14 +22,14 @@ type endRecord struct {
 	Worker, WorkerID     string
 	Attempt              uint32
 	QueuedAt, FinishedAt schedule.Stamp
-	Outcome              []byte // encoded
+	Outcome              []byte // encoded by encodeOutcome
 	Fault                tasks.Fault
 	Stdout, Stderr       []byte
 	StdoutCut, StderrCut int64
 	Name, Line, Input    string
 	Past                 []Past
 	Clock                time.Duration // the time by master.Config.Clock when the task ended
-	Order                []byte        // see tasks.Result
+	Order                []byte        // how Stdout and Stderr alternate
 	Origin               *tasks.Origin `codec:",omitempty"`
 
 	Environment *tasks.Environment `codec:",omitempty"`
@@ -41,19 +41,19 @@ type endRecord struct {
 	Owner, CancelledBy string `codec:",omitempty"`
 	TrustedWorker      bool   `codec:",omitempty"`
 	Reused             bool   `codec:",omitempty"`
-	Listing            []byte `codec:",omitempty"` // see EncodeReusedEnd
+	Listing            []byte `codec:",omitempty"` // set only by EncodeReusedEnd
 
 	Cost *tasks.Cost `codec:",omitempty"`
 }
 
-// storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
-// may be millions.
+// storedEnd is the stored result of a task in a block. There may be millions of these, so it omits
+// what the block already records, and is encoded as an array without field names.
 type storedEnd struct {
 	_struct              struct{} `codec:",toarray"` //lint:ignore U1000 the encoder reads the tag
-	Number               uint32   // of earlier ends in the run
-	State                uint8    // an index of finalStates
+	Number               uint32   // how many of the run's tasks ended earlier
+	State                uint8    // an index into FinalStates
 	Worker               string
-	WorkerID             []byte // see packNode
+	WorkerID             []byte // encoded by packNode
 	Attempt              uint32
 	FinishedAt           schedule.Stamp
 	Outcome              []byte
@@ -62,26 +62,28 @@ type storedEnd struct {
 	StdoutCut, StderrCut int64
 	Order                []byte
 	Past                 []Past
-	CancelledBy          string             // earlier versions do not write it, and skip it
-	Cause                *tasks.Cause       // as CancelledBy
-	Temp                 []tasks.OutputFile // as CancelledBy
-	TrustedWorker        bool               // as CancelledBy
-	TempUsed             []byte             // as CancelledBy
-	TempDirs             []tasks.OutputFile // as CancelledBy
-	Reused               bool               // as CancelledBy
-	Cost                 *tasks.Cost        // as CancelledBy
+	CancelledBy          string // earlier versions neither write nor read this field and those below
+	Cause                *tasks.Cause
+	Temp                 []tasks.OutputFile
+	TrustedWorker        bool
+	TempUsed             []byte
+	TempDirs             []tasks.OutputFile
+	Reused               bool
+	Cost                 *tasks.Cost
 }
 
-// FinalStates has the states in which a task ends. New ones are appended.
+// FinalStates lists the states in which a task can end. Stored results refer to them by index, so
+// new states must be appended.
 var FinalStates = []tasks.State{tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 
-// nodeIDBytes is the length of the id of a node before its encoding.
+// nodeIDBytes is the length of a node id in its binary form.
 const nodeIDBytes = 16
 
 // nodeIDs is the encoding of the ids of nodes.
 var nodeIDs = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// packNode returns the bytes that the id of a node encodes. For other texts it returns the text.
+// packNode returns the binary form of a node id. If id isn't a well-formed node id, it returns the
+// string's bytes unchanged.
 func packNode(id string) []byte {
 	b, err := nodeIDs.DecodeString(id)
 	if err == nil && len(b) == nodeIDBytes && nodeIDs.EncodeToString(b) == id {
@@ -98,13 +100,15 @@ func unpackNode(b []byte) string {
 	return string(b)
 }
 
-// encodeOutcome encodes o in the form that all releases read. Its Temp has a field of its own.
+// encodeOutcome encodes o in a form that all releases can read. It omits o.Temp, which records
+// store in a separate field.
 func encodeOutcome(o tasks.Outcome) []byte {
 	o.Temp = nil
 	return wire.AppendOutcome(nil, &o)
 }
 
-// EncodeEnd returns the endRecord of a task that ended at a time of master.Config.Clock.
+// EncodeEnd encodes r as an endRecord. clock is the reading of master.Config.Clock when the task
+// ended.
 func EncodeEnd(r *tasks.Result, clock time.Duration) []byte { return Encode(newEndRecord(r, clock)) }
 
 func newEndRecord(r *tasks.Result, clock time.Duration) *endRecord {
@@ -145,7 +149,8 @@ func newEndRecord(r *tasks.Result, clock time.Duration) *endRecord {
 	}
 }
 
-// EncodeStoredEnd returns the storedEnd of a task.
+// EncodeStoredEnd encodes the result of a task in a block. number is how many of the run's tasks
+// ended before it.
 func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 	return encodeVersion(StoredVersion, &storedEnd{
 		Number:     number,
@@ -174,7 +179,8 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 	})
 }
 
-// DecodeStoredEnd returns the result in a storedEnd. The block of the task has the rest.
+// DecodeStoredEnd decodes a result written by EncodeStoredEnd. The caller must fill in the
+// remaining fields from the task's block.
 func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err error) {
 	var e storedEnd
 	if err := tasks.Unpack(b[1:], &e); err != nil || int(e.State) >= len(FinalStates) {

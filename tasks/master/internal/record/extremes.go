@@ -6,22 +6,24 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SlowestKept is how many of the slowest tasks Extremes has.
+// SlowestKept is how many tasks Rankings.Slowest lists.
 const SlowestKept = 5
 
-// Extremes has the tasks of a batch that a sample would miss. The successes stand apart, because a retry replaces the others.
+// Extremes records a batch's slowest and largest tasks, which a random sample would miss.
+// Successful tasks are ranked separately, because a retry replaces the others.
 type Extremes struct{ Successes, Others Rankings }
 
-// Rankings has the tasks with the longest run times, and that with the most memory.
+// Rankings lists the tasks with the longest run times, and the task that used the most memory.
 type Rankings struct{ Slowest, Largest []Ranked }
 
-// Ranked is a task with its nanoseconds or bytes.
+// Ranked is an entry in a ranking. Amount is a run time in nanoseconds or a peak memory use in
+// bytes.
 type Ranked struct {
 	Task   tasks.ID
 	Amount int64
 }
 
-// Add reports whether a result has changed x.
+// Add enters r into the rankings, and reports whether they changed.
 func (x *Extremes) Add(r *tasks.Result) (changed bool) {
 	took, hasRun := r.RunTime()
 	if !hasRun {
@@ -38,7 +40,8 @@ func (x *Extremes) Add(r *tasks.Result) (changed bool) {
 	return isSlow || isLarge
 }
 
-// rank reports whether a task has got one of the places of a descending list.
+// rank inserts t into a list that is sorted in descending order and limited to places entries. It
+// reports whether t made it onto the list.
 func rank(list *[]Ranked, t Ranked, places int) bool {
 	place := len(*list)
 	for place > 0 && (*list)[place-1].Amount < t.Amount {

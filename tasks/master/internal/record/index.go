@@ -12,11 +12,12 @@ import (
 // record, whose kind says the final state. With this index, the failed tasks are found among a
 // million successful ones.
 
-// StateKinds has the kinds of the index by state.
+// StateKinds maps each unsuccessful final state to the record kind that indexes it.
 var StateKinds = map[tasks.State]journal.Kind{tasks.StateFailed: KindFailed, tasks.StateCancelled: KindCancelled, tasks.StateLost: KindLost}
 
-// ForEnd returns the records that the journal gets when a task ends. Those without a value remove a record. resumes is
-// that of the task.
+// ForEnd returns the journal records to write when a task ends. A record without a value is a
+// deletion. resumes says whether the task's run continues after a restart, in which case its
+// attempt and cancellation records are deleted.
 func ForEnd(r *tasks.Result, end []byte, resumes bool) []journal.Record {
 	rs := []journal.Record{{Kind: KindEnd, ID: r.ID, Value: end}}
 	if resumes {
@@ -28,7 +29,8 @@ func ForEnd(r *tasks.Result, end []byte, resumes bool) []journal.Record {
 	return rs
 }
 
-// AppendEndRemoval appends the records that remove the end of a task, its entry in the index, and its past outputs.
+// AppendEndRemoval appends the records that delete a task's result, its index entry, and the output
+// of its past attempts.
 func AppendEndRemoval(rs []journal.Record, id tasks.ID) []journal.Record {
 	for _, k := range []journal.Kind{KindEnd, KindFailed, KindCancelled, KindLost, KindPastOutputs} {
 		rs = append(rs, journal.Record{Kind: k, ID: id})
@@ -36,7 +38,8 @@ func AppendEndRemoval(rs []journal.Record, id tasks.ID) []journal.Record {
 	return rs
 }
 
-// IndexEnds builds the index in a journal from a version without one.
+// IndexEnds builds the index of unsuccessful tasks if the journal was written by a version that had
+// no index.
 func IndexEnds(j Journal) error {
 	if _, err := j.Get(KindIndexed, tasks.ID{}); !errors.Is(err, journal.ErrNone) {
 		return err

@@ -6,12 +6,14 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// LimitStart is one start of an attempt under the name of a rate limit. It is removed once it no longer counts.
+// LimitStart records that an attempt started under a named rate limit. The record is removed once
+// the start no longer counts against the rate.
 type LimitStart struct {
 	Name string
 	At   schedule.Stamp
 
-	// N and Per are the largest numbers of the rates with that name. They say how long the record is needed.
+	// N and Per are the largest count and the longest period among the rates with this name. They
+	// determine how long the record is needed.
 	N   int
 	Per time.Duration
 }

@@ -8,20 +8,20 @@ import (
 
 // Note says what has happened to the results of a run.
 type Note struct {
-	Removal    *tasks.Removal `codec:",omitempty"` // the last one of bulk
-	IsStripped bool           `codec:",omitempty"` // its other records hold no files, not even inputs
-	IsRead     bool           `codec:",omitempty"` // a client has had its values and output
+	Removal    *tasks.Removal `codec:",omitempty"` // the most recent removal of its files, values or output
+	IsStripped bool           `codec:",omitempty"` // its files were all removed, including inputs
+	IsRead     bool           `codec:",omitempty"` // a client has read its values and output
 }
 
-// Trace is what stays of a removed job, so that its name means no older one.
+// Trace is what remains of a removed job. It keeps the job's name from resolving to an older job.
 type Trace struct {
 	Name, Owner, From string
 
 	Removal tasks.Removal
-	Clock   time.Duration // the time by master.Config.Clock of the removal
+	Clock   time.Duration // when the job was removed, by master.Config.Clock
 
-	// Only a successful job that was forgotten has these.
+	// These fields are set only for a successful job that a user removed.
 	Key      string        `codec:",omitempty"`
-	KeyUntil time.Duration `codec:",omitempty"` // as Clock
-	OnlyTask *tasks.ID     `codec:",omitempty"` // nil: it had several
+	KeyUntil time.Duration `codec:",omitempty"` // when Key expires, by master.Config.Clock
+	OnlyTask *tasks.ID     `codec:",omitempty"` // nil if the job had several tasks
 }

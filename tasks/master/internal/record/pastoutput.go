@@ -2,14 +2,14 @@ package record
 
 import "github.com/scagent/scagent/tasks"
 
-// PastOutput is the stored output of an attempt that did not count. A record of KindPastOutputs has a list of them, in the
-// order in which the attempts have ended.
+// PastOutput is the stored output of an attempt that didn't produce the task's result. A
+// KindPastOutputs record contains a list of them, in the order in which the attempts ended.
 type PastOutput struct {
 	N                    uint32
 	Worker, Name         string // id and name
 	Stdout, Stderr       []byte
 	StdoutCut, StderrCut int64
-	Order                []byte // see tasks.Result
+	Order                []byte // how Stdout and Stderr alternate
 }
 
 // PastOutputOf returns the attempt, the worker and the output of a result.

@@ -9,12 +9,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Queue has the tasks in a journal that have not ended.
+// Queue describes the tasks in a journal that haven't ended.
 type Queue struct {
 	Tasks int
 	ids   map[tasks.ID]bool // the ids of these tasks and of their runs
 
-	blocks []Span // with tasks of detached batches
+	blocks []Span // the blocks of detached batches that contain open tasks
 }
 
 // Has reports whether the task or run with the id is in the queue.

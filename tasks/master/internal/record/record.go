@@ -12,8 +12,60 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Kinds of journal records, with the ids that they are stored by. The kinds 16 to 19 belong to package
-// worker, and those from 32 on to other packages.
+// These are the kinds of a master's journal records. The comment on each gives the id that the
+// record is stored under, and what it contains. Kinds 16 to 19 belong to package worker, and kinds
+// from 32 on to other packages.
+//
+// An id has 16 bytes. The following table also includes the kinds that workers and keepers store in
+// a journal.
+//
+//	kind     id                  contents
+//	1        run                 the submission
+//	2        task                its newest attempt, until the task has ended
+//	3        task                its result
+//	4        task                the reason to stop it
+//	5, 6, 7  task                empty: it has failed, was cancelled, is lost
+//	8        run                 its totals, once it has ended
+//	9        zero                says that kinds 5 to 7 exist for all such tasks
+//	10       task or run         the time at which its files were fetched
+//	11       first task          a block of the tasks of a batch
+//	12       task of a block     the files that are kept for it
+//	13       run                 the sum of its changes
+//	13       zero                marks a backup from which no master has started; releases up to 7 ignore it
+//	                             (tasks/master/journal_backup.go)
+//	14       task                the two copies of its checkpoint, its position in the job, and the tasks that
+//	                             repeat it
+//	15       task                the output of its attempts that did not count
+//	16       a counter           a worker's result that its master has not acknowledged (tasks/worker/outbox.go)
+//	17       task and attempt    a worker's newest copy of a checkpoint, while its master is away
+//	                             (tasks/worker/checkpoint_record.go)
+//	20       first run of a job  the ids of the jobs of other nodes that take its files; releases up to 4 ignore it
+//	                             (tasks/master/files_consumers.go)
+//	21       run                 the output of its setups; releases up to 4 ignore it
+//	                             (tasks/master/prepare_setuplogs.go)
+//	22       task                the blobs with its whole output, in the format of
+//	                             tasks/master/internal/output/transcript.go; releases up to 5 ignore it
+//	                             (tasks/master/output_transcripts.go)
+//	23       task or run         delivered files, which kinds 10 and 12 list as removed; releases up to 5 do not
+//	                             remove them (tasks/master/internal/retention/delivered.go)
+//	24, 25   key                 a result of -reuse: its blobs; its end, as in kind 3. Kind 25 with the zero id is
+//	                             the secret of the keys. Releases up to 5 ignore both
+//	                             (tasks/master/reuse_storage.go)
+//	26       run                 the slowest and the largest tasks of a batch. Releases up to 5 ignore it
+//	                             (tasks/master/status_usage.go)
+//	27       run                 when and why it has lost bulk, and whether it was read. Releases up to 6 ignore it
+//	                             (tasks/master/internal/retention/notes.go)
+//	28       run                 the trace of a removed job: its name, owner and key. Releases up to 6 ignore it
+//	                             (tasks/master/internal/names)
+//	29       run                 the attempts that a followed batch has recorded ahead. Releases up to 6 ignore it
+//	                             (tasks/master/journal_reservation.go)
+//	30       its own             a recent start under a rate of -limit, since release 10
+//	                             (tasks/master/limit_journal.go)
+//	32       zero                the total uptime, which measures the age of records (tasks/store/uptime)
+//	48       half of a hash      a file of a replica (agent/internal/keeper/storage.go)
+//	64       zero                the state of a replica, as JSON
+//	65       zero                the vote of Raft
+//	66       index               an entry of the log that is not applied yet
 const (
 	KindRun     journal.Kind = 1 // by run: the submission
 	KindAttempt journal.Kind = 2 // by task: its newest attempt, until the task has ended
@@ -25,43 +77,47 @@ const (
 	KindCancelled journal.Kind = 6
 	KindLost      journal.Kind = 7
 
-	KindTotals  journal.Kind = 8  // by ended run: see Totals
-	KindIndexed journal.Kind = 9  // by the zero ID: the journal has kinds 5 to 7 for all ended tasks
-	KindFetched journal.Kind = 10 // by task or run: its other records no longer hold the files that it made
+	KindTotals  journal.Kind = 8  // by ended run: its Totals
+	KindIndexed journal.Kind = 9  // by the zero ID: marks that kinds 5 to 7 are complete
+	KindFetched journal.Kind = 10 // by task or run: its output files were fetched or removed
 
-	KindBlock journal.Kind = 11 // by its first task: see Block
-	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see File
+	KindBlock journal.Kind = 11 // by the block's first task: a Block
+	KindFiles journal.Kind = 12 // by task of a block: a list of File, the files kept for the task
 
-	KindChange journal.Kind = 13 // by run: see Change; by the zero ID: the journal is an unused backup
+	KindChange journal.Kind = 13 // by run: a Change; by the zero ID: marks the journal as an unused backup
 
-	KindCheckpoint  journal.Kind = 14 // by task: see Checkpoint
-	KindPastOutputs journal.Kind = 15 // by task: see PastOutput
+	KindCheckpoint  journal.Kind = 14 // by task: a Checkpoint
+	KindPastOutputs journal.Kind = 15 // by task: a list of PastOutput
 
-	KindConsumers  journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
+	KindConsumers  journal.Kind = 20 // by a job's first run: the ids of other nodes' jobs that use its files
 	KindSetupLogs  journal.Kind = 21 // by run: a list of tasks.SetupLog
-	KindTranscript journal.Kind = 22 // by task: see Transcript
-	KindDelivery   journal.Kind = 23 // by task or run: see Delivery
+	KindTranscript journal.Kind = 22 // by task: a Transcript
+	KindDelivery   journal.Kind = 23 // by task or run: a Delivery
 
-	KindReusable  journal.Kind = 24 // by key: see Reusable
-	KindReusedEnd journal.Kind = 25 // by key: the result, as in KindEnd; by the zero ID: the secret of all keys
+	KindReusable  journal.Kind = 24 // by reuse key: a Reusable
+	KindReusedEnd journal.Kind = 25 // by reuse key: the result, as in KindEnd; by the zero ID: the secret for all keys
 
-	KindExtremes journal.Kind = 26 // by batch: see Extremes
+	KindExtremes journal.Kind = 26 // by batch: its Extremes
 
-	KindNote  journal.Kind = 27 // by run: see Note
-	KindTrace journal.Kind = 28 // by the first run of a removed job: see Trace
+	KindNote  journal.Kind = 27 // by run: a Note
+	KindTrace journal.Kind = 28 // by a removed job's first run: its Trace
 
-	KindReservation journal.Kind = 29 // by rejoinable batch: see Reservation
-	KindLimitStart  journal.Kind = 30 // by an id of its own: see LimitStart
+	KindReservation journal.Kind = 29 // by rejoinable batch: a Reservation
+	KindLimitStart  journal.Kind = 30 // by an id of its own: a LimitStart
 
-	// Later releases may use these kinds. A new kind takes the first of them.
+	// This range of kinds is reserved for later releases. A new kind should use FirstFreeKind.
 	FirstFreeKind journal.Kind = 31
 	LastFreeKind  journal.Kind = 31
 )
 
-// Version is the first byte of each record. The struct follows in msgpack; fields may be added.
-// The record of a durable batch and the ends of its tasks have StoredVersion: versions of scagent that do not know blocks
-// then leave the batch on disk. A record with DeflatedVersion has its struct in the format of package flate. The record of a
-// run that needs release 3 or 4 has startVersion. From release 5 on, its version is the number of the release.
+// A record's first byte is its version, and the struct follows in msgpack. Fields may be added to
+// the struct without changing the version.
+//   - Version is the default.
+//   - StoredVersion marks a durable batch and the results of its tasks, so that releases that don't
+//     support blocks leave the batch on disk.
+//   - startVersion marks a run that needs release 3 or 4. From release 5 on, a run's version is the
+//     number of the release that it needs.
+//   - DeflatedVersion marks a struct that is compressed with package flate.
 const (
 	Version         = 1
 	StoredVersion   = 2
@@ -72,7 +128,7 @@ const (
 // ErrFormat is the error for a record that is damaged, or that a later version wrote.
 var ErrFormat = errors.New("not a record of this version of scagent")
 
-// Encode returns the value of a record with the version Version.
+// Encode encodes v as a record value with the default version.
 func Encode(v any) []byte { return encodeVersion(Version, v) }
 
 func encodeVersion(version byte, v any) []byte {

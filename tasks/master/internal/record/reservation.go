@@ -2,8 +2,9 @@ package record
 
 import "github.com/scagent/scagent/tasks"
 
-// Reservation records first attempts ahead. Each task of the batch up to Last may be at any of the Workers, without a
-// record of its own. It has no meaning while Run.AllRecorded is set.
+// Reservation records a batch's first attempts in advance. Any task up to Last may have been sent
+// to any of the Workers without having its own Attempt record. A Reservation is ignored while
+// Run.AllRecorded is set.
 type Reservation struct {
 	Last    tasks.ID
 	Workers []Open

@@ -9,22 +9,24 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Reusable describes a result of tasks.Options.Reuse. The result itself has another record, which a start need not read.
+// Reusable describes a result that is kept for tasks.Options.Reuse. The result itself is in a
+// separate record, so that the agent doesn't have to read it at startup.
 type Reusable struct {
 	Files    []File
-	Segments []File // of its transcript
-	Bytes    int64  // of both records on disk
+	Segments []File // the segments of its transcript
+	Bytes    int64  // the size of both records on disk
 
-	Run              tasks.ID // that has made it; zero before release 7
+	Run              tasks.ID // the run that produced it; zero before release 7
 	Worker, WorkerID string
 	Clock            time.Duration // the time by master.Config.Clock when its task ended
 
-	HasValueFile bool     // the last of Files is the value of a function
-	OwnKey       tasks.ID // of a task that takes files of other jobs: its key without these
-	Tags         string   // see reuse.TagsOf; empty: not known
+	HasValueFile bool     // the last of Files is a function's return value
+	OwnKey       tasks.ID // for a task with inputs from other jobs, its key without those inputs
+	Tags         string   // the digest from reuse.TagsOf; empty if unknown
 }
 
-// Essentials returns the blobs that no submitter has: the value and the segments.
+// Essentials returns the blobs that the submitter has no copy of: the function's return value and
+// the transcript's segments.
 func (r *Reusable) Essentials() []File {
 	if r.HasValueFile && len(r.Files) > 0 {
 		return slices.Concat(r.Files[len(r.Files)-1:], r.Segments)
@@ -32,7 +34,8 @@ func (r *Reusable) Essentials() []File {
 	return r.Segments
 }
 
-// EncodeReusedEnd returns a record of KindReusedEnd. listing is that of reuse.List for the tree of r, or nil.
+// EncodeReusedEnd encodes r as a KindReusedEnd record. listing is what reuse.List returned for r's
+// tree, or nil.
 func EncodeReusedEnd(r *tasks.Result, listing []tasks.OutputFile) []byte {
 	e := newEndRecord(r, 0)
 	if listing != nil {
@@ -41,7 +44,7 @@ func EncodeReusedEnd(r *tasks.Result, listing []tasks.OutputFile) []byte {
 	return Encode(e)
 }
 
-// DecodeListing returns the listing of EncodeReusedEnd, or nil.
+// DecodeListing returns the listing that EncodeReusedEnd stored in b, or nil if there is none.
 func DecodeListing(b []byte) []tasks.OutputFile {
 	var e endRecord
 	var listing tasks.Outcome

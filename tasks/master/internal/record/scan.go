@@ -21,14 +21,15 @@ func (s *Scanner) Records(k journal.Kind, after tasks.ID) iter.Seq2[tasks.ID, []
 	}
 }
 
-// AllIDs is Records without the values.
+// AllIDs yields the ids of the records of kind k that follow after, in ascending order.
 func (s *Scanner) AllIDs(k journal.Kind, after tasks.ID) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		s.Note(s.IDs(k, after, func(id tasks.ID) error { return stopUnless(yield(id)) }))
 	}
 }
 
-// IDsDownFrom yields the ids of a kind before an id (zero: all), in descending order.
+// IDsDownFrom yields the ids of the records of kind k that precede before, in descending order. If
+// before is zero, it starts at the last record.
 func (s *Scanner) IDsDownFrom(k journal.Kind, before tasks.ID) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		s.Note(s.IDsBefore(k, before, func(id tasks.ID) error { return stopUnless(yield(id)) }))
@@ -62,7 +63,8 @@ func Read[T any](j journal.Reader, k journal.Kind, id tasks.ID) (*T, error) {
 	return rec, Decode(b, rec)
 }
 
-// Marked yields the tasks in spans that have a record of a kind.
+// Marked yields the ids in spans for which the journal has a record of the given kind. spans must
+// be sorted and not empty.
 func (s *Scanner) Marked(kind journal.Kind, spans []Span) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		for id := range s.AllIDs(kind, spans[0].First.Plus(-1)) {

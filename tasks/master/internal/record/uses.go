@@ -8,15 +8,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Uses says what the runs in a journal are for.
+// Uses summarizes which registered functions the runs in a journal call, and whether there are any
+// other runs.
 type Uses struct {
-	Functions map[string]bool // the names of registered functions
-	Open      map[string]bool // those of them with a run that has not ended
-	Keyed     map[string]bool // those of them with a run that has a key
-	Senders   map[string]bool // the ids of the other nodes that have handed such runs over
-	HasOthers bool            // runs of other kinds, batches, and runs that this release cannot read
+	Functions map[string]bool // the names of the functions that runs call
+	Open      map[string]bool // the functions with a run that hasn't ended
+	Keyed     map[string]bool // the functions with a run that has a key
+	Senders   map[string]bool // the ids of other nodes that handed over runs of functions
+	HasOthers bool            // there are other kinds of runs, batches, or runs that this release can't read
 
-	// HasForgottenKeys says that keys remain of jobs that a user has removed. Their functions are unknown.
+	// HasForgottenKeys is true if the journal still contains keys of jobs that a user has removed.
+	// Which functions those jobs called is unknown.
 	HasForgottenKeys bool
 }
 
@@ -68,7 +70,8 @@ func (u *Uses) Read(j journal.Reader) error {
 	})
 }
 
-// isOpen reports whether a run that is not a batch waits, or has a task without a result.
+// isOpen reports whether a run is still waiting to start, or has a task without a result. rec must
+// not be a batch.
 func isOpen(j journal.Reader, rec *Run) bool {
 	if rec.Stopped {
 		return false

@@ -1,9 +1,9 @@
-// Package refusal has the error for a request that does not fit the state of its job.
+// Package refusal defines the error for a request that isn't possible in its job's current state.
 package refusal
 
 import "github.com/scagent/scagent/tasks"
 
-// Error has the code of tasks.ErrBadOptions, but not its text.
+// Error is an error that matches tasks.ErrBadOptions but has its own message.
 type Error string
 
 func (e Error) Error() string { return string(e) }

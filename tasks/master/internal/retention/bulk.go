@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// RemoveBulk removes at least some bytes of each class, the oldest first. It returns how many.
+// RemoveBulk removes data from each class, oldest first, until it has freed the wanted number of
+// bytes or the class is empty. It returns the bytes freed in each class.
 func (s *Store) RemoveBulk(wanted rules.Stock, why tasks.RemovalReason) (freed rules.Stock) {
 	for class := range rules.DeliveredClasses {
 		freed[class] = s.removeDelivered(class, wanted[class], why)
@@ -24,7 +25,8 @@ func (s *Store) RemoveBulk(wanted rules.Stock, why tasks.RemovalReason) (freed r
 	return freed
 }
 
-// isSpare reports whether the outputs of an item are rules.Spare. They stay while its job is retried.
+// isSpare reports whether e's outputs are in the class rules.Spare: already fetched, but kept for a
+// retry. They aren't spare while a retry is running.
 func (s *Store) isSpare(e *Item) bool {
 	return e.Spare && e.standing == rules.Protected && !s.retried[e.ID].isOpen()
 }
@@ -34,7 +36,7 @@ func (s *Store) removeSpare(n int64, why tasks.RemovalReason) (freed int64) {
 		return 0
 	}
 
-	for _, e := range s.Ended() { // Fetched changes the order
+	for _, e := range s.Ended() { // iterate over a copy, because Fetched reorders s.ended
 		if freed < n && s.isSpare(e) {
 			freed += e.OutputBytes()
 			e.Spare = false
@@ -45,13 +47,15 @@ func (s *Store) removeSpare(n int64, why tasks.RemovalReason) (freed int64) {
 	return freed
 }
 
-// isUnclaimed reports whether an item has bulk of that class. Only a full disk removes that of the newest one.
+// isUnclaimed reports whether e has removable data in the class rules.Unclaimed. The newest item's
+// data is removed only if the disk is full.
 func (s *Store) isUnclaimed(e *Item, why tasks.RemovalReason) bool {
 	mayGo := why == tasks.RemovedForDisk || !s.isNewest(e)
 	return mayGo && e.standing != rules.Protected && e.bulkBytes() > 0
 }
 
-// removeUnclaimed begins with successful jobs, because the others may be retried.
+// removeUnclaimed removes the files of unprotected items until it has freed n bytes. It begins with
+// successful jobs, because failed ones may still be retried.
 func (s *Store) removeUnclaimed(n int64, why tasks.RemovalReason) (freed int64) {
 	for _, hasFailed := range []bool{false, true} {
 		for i := 0; i < len(s.ended) && freed < n; i++ {
@@ -66,7 +70,7 @@ func (s *Store) removeUnclaimed(n int64, why tasks.RemovalReason) (freed int64) 
 	return freed
 }
 
-// strip leaves an item only its records.
+// strip removes an item's files and checkpoints, leaving only its records.
 func (s *Store) strip(e *Item, why tasks.RemovalReason) {
 	s.cfg.Owner.RemoveCheckpoints(e.ID)
 

@@ -11,16 +11,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// delivery is a part of a result that a client has. It no longer belongs to its item, but ends with that at the latest.
+// delivery is a part of a result that a client has already received. It no longer counts towards
+// its item's size, but is removed with the item at the latest.
 type delivery struct {
 	deliveryKey
 	run     tasks.ID
 	class   rules.Class
-	files   []record.File // held; nil for output
+	files   []record.File // the files that it keeps alive; nil for output
 	bytes   int64         // on disk
 	element *list.Element
 
-	reusable *reusable // nil for other classes
+	reusable *reusable // set only for reusable results
 }
 
 type deliveryKey struct {
@@ -33,10 +34,10 @@ type deliveries struct {
 	bytes  [rules.DeliveredClasses]atomic.Int64
 	byTask map[deliveryKey]*delivery
 	byRun  map[tasks.ID]map[*delivery]bool
-	byKey  map[tasks.ID]*delivery // the reusable ones, which the other maps lack
+	byKey  map[tasks.ID]*delivery // reusable results, which aren't in the other maps
 
-	newestKeys map[tasks.ID]tasks.ID // by record.Reusable.OwnKey
-	crowdedOut map[tasks.ID]bool     // see WasCrowdedOut
+	newestKeys map[tasks.ID]tasks.ID // the newest key for each record.Reusable.OwnKey
+	crowdedOut map[tasks.ID]bool     // the keys of results that were removed for lack of space
 }
 
 func (ds *deliveries) add(d *delivery) {
@@ -87,7 +88,8 @@ func (ds *deliveries) filesOf(id tasks.ID) (found []*delivery) {
 	return found
 }
 
-// RestoreDelivery adds delivered files, which the caller has held.
+// RestoreDelivery adds a delivery to the store without writing it to the journal. The caller must
+// already have called Contents.Hold for its files.
 func (s *Store) RestoreDelivery(task tasks.ID, rec *record.Delivery) {
 	d := &delivery{deliveryKey: deliveryKey{task: task}, run: rec.Run, files: rec.Files}
 	if rec.ByOther {
@@ -100,7 +102,8 @@ func (s *Store) RestoreDelivery(task tasks.ID, rec *record.Delivery) {
 	s.delivered.add(d)
 }
 
-// addDelivery adds and records held files.
+// addDelivery adds a delivery, writes it to the journal, and enforces the limits. Its files must
+// already be held.
 func (s *Store) addDelivery(task tasks.ID, rec *record.Delivery) {
 	if earlier := s.delivered.byTask[deliveryKey{task: task}]; earlier != nil { // a crash has left the files in the item too
 		s.removeDelivery(earlier)
@@ -117,7 +120,8 @@ func (s *Store) OutputDelivered(run, task tasks.ID, bytes int64) {
 	s.delivered.add(&delivery{deliveryKey: deliveryKey{task, true}, run: run, class: rules.ReadOutput, bytes: bytes})
 }
 
-// ForgetOutput is called when the Owner removes a transcript.
+// ForgetOutput stops tracking a task's transcript. The Owner calls it when it removes the
+// transcript.
 func (s *Store) ForgetOutput(task tasks.ID) {
 	if d := s.delivered.byTask[deliveryKey{task, true}]; d != nil {
 		s.delivered.forget(d)
@@ -147,7 +151,8 @@ func (s *Store) discard(files []record.File) {
 	}
 }
 
-// DeliveredStock returns the sizes of the rules.DeliveredClasses. It needs no lock.
+// DeliveredStock returns the size in bytes of each class below rules.DeliveredClasses. It can be
+// called without the lock.
 func (s *Store) DeliveredStock() (stock rules.Stock) {
 	for class := range s.delivered.bytes {
 		stock[class] = s.delivered.bytes[class].Load()
@@ -155,7 +160,8 @@ func (s *Store) DeliveredStock() (stock rules.Stock) {
 	return stock
 }
 
-// removeDelivered removes the oldest data of a class until it has freed n bytes. It returns how many.
+// removeDelivered removes the oldest data of a class until it has freed n bytes. It returns the
+// number of bytes freed.
 func (s *Store) removeDelivered(class rules.Class, n int64, why tasks.RemovalReason) (freed int64) {
 	for q := &s.delivered.queues[class]; freed < n && q.Len() > 0; {
 		oldest := q.Front().Value.(*delivery)
@@ -178,14 +184,15 @@ func (s *Store) removeAndNote(d *delivery, why tasks.RemovalReason) {
 	}
 }
 
-// fitNewDelivery keeps rules.OwnersFiles within the limits.
+// fitNewDelivery brings the class rules.OwnersFiles back within the limits after a delivery was
+// added.
 func (s *Store) fitNewDelivery() {
 	q := &s.delivered.queues[rules.OwnersFiles]
 	if q.Len() == 0 {
 		return
 	}
 
-	// Files that cannot stay must not displace the others first.
+	// If the new files can't fit at all, remove them first, so that they don't evict the others.
 	room := s.limits.RoomForDelivered(s.Usage())
 	if newest := q.Back().Value.(*delivery); newest.bytes > room {
 		s.removeAndNote(newest, tasks.RemovedForBytes)
@@ -195,15 +202,16 @@ func (s *Store) fitNewDelivery() {
 	s.limitNumberOf(rules.OwnersFiles)
 }
 
-// limitNumberOf bounds the memory for a class.
-// A class keeps at most as many deliveries as -retain-tasks allows.
+// limitNumberOf removes the oldest deliveries of a class until there are no more than -retain-tasks
+// allows. This bounds the memory that the class uses.
 func (s *Store) limitNumberOf(class rules.Class) {
 	for s.delivered.queues[class].Len() > s.limits.Tasks {
 		s.removeDelivered(class, 1, tasks.RemovedForNumber)
 	}
 }
 
-// awaitsOwner reports whether only other users have fetched an item. A delivery with the id of its run marks that.
+// awaitsOwner reports whether e's files were fetched by other users but not yet by the owner. This
+// state is marked by a delivery that is stored under the run's id.
 func (s *Store) awaitsOwner(e *Item) bool {
 	return e.Durable && s.delivered.queues[rules.OthersFiles].Len() > 0 && s.delivered.byTask[deliveryKey{task: e.ID}] != nil
 }

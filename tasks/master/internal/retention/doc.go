@@ -1,10 +1,13 @@
-// Package retention keeps the accounts of a master's ended jobs, and removes what package rules selects.
+// Package retention tracks the space that a master's ended jobs use, and removes the data that
+// package rules selects.
 //
-// Its items are the ended runs in the journal, and the ended tasks outside the journal that have files (item.go). The runs of a
-// retried job go together (rounds.go), and a run stays while another needs it (recipe.go). The files, values and output that a
-// client has received leave their item (files.go, delivered.go).
+// A Store tracks items. An item is an ended run in the journal, or an ended task that has files but
+// isn't in the journal (item.go). The runs of a retried job are removed together (rounds.go), and a
+// run is kept while another run needs it (recipe.go). Once a client has received files, values or
+// output, they are tracked separately from their item (files.go, delivered.go).
 //
-// review.go gives the facts to the rules. remove.go removes records, bulk.go removes bulk, and notes.go remembers when and why.
+// review.go applies the rules. remove.go removes records, and bulk.go removes bulk, which means
+// files, large values and long output. notes.go remembers when and why data was removed.
 //
 // The package has no lock, and never blocks. The master's lock guards a Store and its items.
 package retention

@@ -20,7 +20,8 @@ const (
 	DeliveredToOther
 )
 
-// Dispose takes over the held files of a task. For one outside the journal, run is the task.
+// Dispose takes over a task's held files, and either removes them or tracks them as delivered,
+// depending on fate. For a task that isn't in the journal, pass the task's id as run.
 func (s *Store) Dispose(run, task tasks.ID, files []record.File, fate Fate) {
 	if fate == Removed {
 		s.discard(files)
@@ -32,7 +33,7 @@ func (s *Store) Dispose(run, task tasks.ID, files []record.File, fate Fate) {
 	s.addDelivery(task, &record.Delivery{Run: run, Files: files, ByOther: fate == DeliveredToOther})
 }
 
-// DisposeAgain applies a fate to the files of a task or a run that were delivered before.
+// DisposeAgain applies fate to the already delivered files of a task or a run.
 func (s *Store) DisposeAgain(id tasks.ID, fate Fate) {
 	for _, d := range s.delivered.filesOf(id) {
 		switch {
@@ -46,7 +47,8 @@ func (s *Store) DisposeAgain(id tasks.ID, fate Fate) {
 	}
 }
 
-// ReleaseFiles takes the files that one task made out of an item. It does nothing if there are none.
+// ReleaseFiles takes the output files of the task id out of an item, and applies fate to them. It
+// does nothing if there are none.
 func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 	e := s.byID[item]
 	if e == nil {
@@ -70,7 +72,7 @@ func (s *Store) ReleaseFiles(item, id tasks.ID, fate Fate) {
 	}
 }
 
-// takeOutputs leaves an item only the inputs of a task, and returns its other files.
+// takeOutputs removes a task's output files from e and returns them. The task's inputs stay in e.
 func (s *Store) takeOutputs(e *Item, id tasks.ID) (made []record.File) {
 	var inputs []record.File
 	for _, f := range e.Files[id] {
@@ -94,8 +96,9 @@ func (s *Store) takeOutputs(e *Item, id tasks.ID) (made []record.File) {
 	return made
 }
 
-// Fetched is ReleaseFiles for all tasks of an ended run. The age of a run that
-// waited for this counts from now, so that there is time to repeat its failures.
+// Fetched releases the output files of all tasks of an ended run, as ReleaseFiles does for one
+// task. If the run was waiting to be fetched, its age is reset to zero, so that there is time to
+// retry its failed tasks.
 func (s *Store) Fetched(e *Item, fate Fate) {
 	awaitsOwner := e.Unfetched && fate == DeliveredToOther
 	if e.Unfetched {
@@ -119,8 +122,9 @@ func (s *Store) Fetched(e *Item, fate Fate) {
 	s.RecordFetched(e.ID, e.EndedAt)
 }
 
-// RecordFetched writes to the journal that the files of a task or a run have left their item, so that the next start
-// does not look for them. For a run, from is the time of Config.Clock from which its age counts.
+// RecordFetched writes to the journal that the files of a task or a run were released from their
+// item, so that the agent doesn't look for them after a restart. For a run, from is the reading of
+// Config.Clock from which its age is measured.
 func (s *Store) RecordFetched(id tasks.ID, from time.Duration) {
 	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindFetched, ID: id, Value: record.Encode(from)})
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// Item is an item of the retention: a run, or a task outside the journal. A run leaves the
-// journal as a whole. If only the end of one of its tasks were removed, the next start would run this
-// task again.
+// Item is the unit that retention keeps or removes: a run, or a task that isn't in the journal. A
+// run is always removed as a whole. If only one task's result were removed, the agent would run
+// that task again after a restart.
 type Item struct {
-	ID       tasks.ID // of the run, or of the task outside the journal
-	Schedule tasks.ID // that has started the run, or zero
+	ID       tasks.ID // the run's id, or the task's if it isn't in the journal
+	Schedule tasks.ID // the schedule that started the run, or zero
 	Tasks    []tasks.ID
-	Blocks   []Block // instead of tasks, for a batch in the journal; then not nil
+	Blocks   []Block // non-nil for a batch in the journal, which doesn't use Tasks
 
-	// Files are held by the item. A task without files has no entry.
+	// Files lists the files that the item keeps alive, by task. A task without files has no entry.
 	Files map[tasks.ID][]record.File
 
-	Bytes       int64 // on disk, with the files
-	recordBytes int64 // on disk, without the files; set when the retention gets the item
+	Bytes       int64 // size on disk, including the files
+	recordBytes int64 // size on disk without the files; set when the item is added to the Store
 
-	// These are times of Config.Clock.
-	EndedAt      time.Duration // of the last task
+	// These times are readings of Config.Clock.
+	EndedAt      time.Duration // when the last task ended
 	clientLeftAt time.Duration
 
 	// These describe the tasks of a batch that were cancelled, and have no result.
@@ -35,20 +35,20 @@ type Item struct {
 	Cause       *tasks.Cause
 	CancelledBy string
 
-	Durable   bool // in the journal
+	Durable   bool // it is stored in the journal
 	HasFailed bool // a task has ended without success
 	HadFiles  bool // its tasks made files, which may have been removed since
 	HasOutput bool // the run is detached, and its tasks have printed or returned something
-	Unfetched bool // the run is detached, its tasks made files, and no client has said that it has them all
-	Spare     bool // a client has its outputs, which stay for a retry; see Run.KeepFetched
+	Unfetched bool // the run is detached and made files, and no client has confirmed fetching them all
+	Spare     bool // its outputs were fetched, but are kept for a retry; see Run.KeepFetched
 
 	unasked map[tasks.ID]bool // the tasks whose only output is project.KeptChanges
 
 	hasClient bool
-	isFetched bool // its last client has the files
-	isOverdue bool // the Owner knows that
+	isFetched bool // its last client has fetched the files
+	isOverdue bool // the Owner has been told that it is overdue
 	isRemoved bool
-	standing  rules.Standing // of its job, at the last review
+	standing  rules.Standing // its job's standing at the last review
 }
 
 // SetSchedule sets Schedule from the options of the run.
@@ -62,14 +62,14 @@ func (e *Item) taskCount() int { return len(e.Tasks) + len(e.Blocks) }
 
 func (e *Item) bulkBytes() int64 { return e.Bytes - e.recordBytes }
 
-// Block has tasks with consecutive ids.
+// Block describes one block of a stored batch, whose tasks have consecutive ids.
 type Block struct {
 	record.Span
-	Loaded bool            // its tasks that have not ended are in memory
-	Inputs []tasks.Content // held until it is loaded
+	Loaded bool            // its unfinished tasks are in memory
+	Inputs []tasks.Content // the tasks' inputs, held until the block is loaded
 }
 
-// SpansOf returns the ranges of ids that blocks have.
+// SpansOf returns the id range of each block.
 func SpansOf(blocks []Block) []record.Span {
 	spans := make([]record.Span, len(blocks))
 	for i, b := range blocks {
@@ -107,7 +107,7 @@ func (e *Item) AddOutputs(id tasks.ID, files []tasks.OutputFile) {
 	}
 }
 
-// hasWantedFiles reports whether a client may be on its way to some files of the item.
+// hasWantedFiles reports whether the item has files that a client may still be about to fetch.
 func (e *Item) hasWantedFiles() bool {
 	for id := range e.Files {
 		if !e.unasked[id] {
@@ -143,7 +143,8 @@ func (e *Item) EachFile(do func(*tasks.Content)) {
 	}
 }
 
-// KeepInputs adds the inputs of blocks that were not loaded to the files, so that their cancelled tasks can be run again.
+// KeepInputs adds the inputs of blocks that were never loaded to e.Files, so that their cancelled
+// tasks can be retried.
 func (e *Item) KeepInputs() {
 	for i, block := range e.Blocks {
 		for _, c := range block.Inputs {
@@ -153,7 +154,7 @@ func (e *Item) KeepInputs() {
 	}
 }
 
-// ApplyTotals sets what the totals of an ended run say about its item.
+// ApplyTotals initializes e from the stored totals of its ended run.
 func (e *Item) ApplyTotals(t *record.Totals) {
 	e.EndedAt = t.Clock
 	e.Bytes = t.Bytes
@@ -174,7 +175,7 @@ func (e *Item) OutputBytes() (n int64) {
 	return n
 }
 
-// isAmong reports whether the run of an item, or one of its tasks, is a key of ids.
+// isAmong reports whether ids contains the id of e or of one of its tasks.
 func (e *Item) isAmong(ids map[tasks.ID]int) bool {
 	if len(ids) == 0 {
 		return false
@@ -195,12 +196,13 @@ func (e *Item) isAmong(ids map[tasks.ID]int) bool {
 	return false
 }
 
-// forgotten returns the tasks of an item for the history.
+// forgotten returns the ids of all of e's tasks, for the history event that reports their removal.
 func (e *Item) forgotten() []tasks.ID {
 	return slices.AppendSeq(slices.Clone(e.Tasks), EachID(e.Blocks))
 }
 
-// Locate returns how many tasks the blocks have before one with an id, and in all. e may be nil.
+// Locate finds a task in e's blocks. It returns the number of tasks before it, and the total number
+// of tasks in the blocks. e may be nil.
 func (e *Item) Locate(id tasks.ID) (before, all int, found bool) {
 	if e == nil {
 		return 0, 0, false

@@ -8,12 +8,13 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// recipes has the reasons why runs need other runs. A recipe is a run that can make lost temporary files again.
+// recipes tracks which runs must be kept because other runs depend on them. A recipe is a run that
+// can be repeated to recreate lost temporary files.
 type recipes struct {
-	taken  map[tasks.ID][]jobfiles.Set // by ended recipe: its files of other jobs, which may be nil
-	givers map[tasks.ID][]tasks.ID     // by open run or ended recipe: the jobs whose files it takes
-	takers map[tasks.ID]int            // how often givers has the id of a job or a task
-	pinned map[tasks.ID]int            // see Pin
+	taken  map[tasks.ID][]jobfiles.Set // for each ended recipe, its input files from other jobs; may be nil
+	givers map[tasks.ID][]tasks.ID     // for each open run or ended recipe, the jobs whose files it uses
+	takers map[tasks.ID]int            // how often each job or task id appears in givers
+	pinned map[tasks.ID]int            // the ids passed to Pin
 }
 
 func newRecipes() recipes {
@@ -28,7 +29,8 @@ func newRecipes() recipes {
 // Pin keeps a run, or the run of a task, for as long as the Store exists.
 func (s *Store) Pin(id tasks.ID) { s.pinned[id]++ }
 
-// TakenBy returns the files of other jobs that an ended recipe keeps.
+// TakenBy returns the input files from other jobs that are kept for an ended run, so that it can
+// recreate its temporary files.
 func (s *Store) TakenBy(run tasks.ID) []jobfiles.Set { return s.taken[run] }
 
 // isNeeded reports whether another run may need an item.
@@ -37,7 +39,8 @@ func (s *Store) isNeeded(e *Item) bool {
 	return isRecipe && e.isAmong(s.takers) || e.isAmong(s.pinned)
 }
 
-// ProtectGivers protects the recipes whose files a run takes, until ForgetRecipe. when may be nil.
+// ProtectGivers protects the recipes whose files run uses as inputs, until ForgetRecipe is called
+// for run. when may be nil.
 func (s *Store) ProtectGivers(run tasks.ID, when *tasks.Start) {
 	if when == nil || len(when.Files) == 0 || s.givers[run] != nil {
 		return
@@ -49,7 +52,8 @@ func (s *Store) ProtectGivers(run tasks.ID, when *tasks.Start) {
 	}
 }
 
-// KeepRecipe adds an ended recipe, unless it was added before. start may be nil.
+// KeepRecipe registers an ended run as a recipe, and holds its input files from other jobs. It does
+// nothing if the run is already registered. start may be nil.
 func (s *Store) KeepRecipe(run tasks.ID, start *record.Start) {
 	if _, kept := s.taken[run]; kept {
 		return
@@ -62,7 +66,7 @@ func (s *Store) KeepRecipe(run tasks.ID, start *record.Start) {
 	}
 }
 
-// RestoreRecipe adds an ended run of the journal if it is a recipe.
+// RestoreRecipe registers an ended run that was read from the journal, if the run is a recipe.
 func (s *Store) RestoreRecipe(run tasks.ID, rec *record.Run) {
 	if rec.Recipe {
 		s.ProtectGivers(run, rec.Options.Start)
@@ -70,7 +74,8 @@ func (s *Store) RestoreRecipe(run tasks.ID, rec *record.Run) {
 	}
 }
 
-// ForgetRecipe releases all that a run keeps or protects.
+// ForgetRecipe releases the files that KeepRecipe held for run, and the protection that
+// ProtectGivers gave to other runs.
 func (s *Store) ForgetRecipe(run tasks.ID) {
 	eachOwnContent(s.taken[run], s.cfg.Contents.Release)
 	delete(s.taken, run)
@@ -84,7 +89,8 @@ func (s *Store) ForgetRecipe(run tasks.ID) {
 	delete(s.givers, run)
 }
 
-// eachOwnContent calls do with the contents that this node stores. The others are temporary, and can be made again.
+// eachOwnContent calls do with each content of the jobs that is stored on this node. It skips
+// temporary files, which stay on workers and can be recreated.
 func eachOwnContent(jobs []jobfiles.Set, do func(*tasks.Content)) {
 	jobfiles.EachContent(jobs, func(c *tasks.Content) {
 		if c.Holder == "" {
@@ -93,7 +99,8 @@ func eachOwnContent(jobs []jobfiles.Set, do func(*tasks.Content)) {
 	})
 }
 
-// OpenTakerOf returns an open run that takes the files of an ended one, or that may have to make lost files from them.
+// OpenTakerOf returns an open run that depends on the files of an ended run. The open run either
+// uses them as inputs, or may need them to recreate lost files.
 func (s *Store) OpenTakerOf(run tasks.ID) (taker tasks.ID, found bool) {
 	e := s.FindEnded(run)
 	if e == nil {

@@ -12,14 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Forget removes the ended job of an item, whatever its standing.
+// Forget removes the ended job that e belongs to, even if the job is protected.
 func (s *Store) Forget(e *Item) {
 	s.removeReusableOf(s.RunsOf(e.ID))
 	s.removeJobs(map[*Item]tasks.RemovalReason{e: tasks.RemovedOnRequest})
 }
 
-// removeJobs removes the jobs of some items. The first run of each goes first: if the agent is killed meanwhile, no job is left
-// with outdated results.
+// removeJobs removes the job of each item in reasons. A job's first run is removed first, so that
+// if the agent is killed partway through, no job is left with outdated results.
 func (s *Store) removeJobs(reasons map[*Item]tasks.RemovalReason) {
 	if len(reasons) == 0 {
 		return
@@ -100,7 +100,8 @@ func (s *Store) RemoveBlocks(blocks []Block) {
 	})
 }
 
-// RemoveRemains removes the delivered files and the note of a run that goes, or is gone.
+// RemoveRemains removes the delivered files and the note of a run that is being removed or is
+// already gone.
 func (s *Store) RemoveRemains(run tasks.ID) {
 	for _, d := range s.delivered.filesOf(run) {
 		s.removeDelivery(d)

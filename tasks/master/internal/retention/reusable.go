@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// promiseTime is how long a client has for the submission of a task whose result was promised.
+// promiseTime is how long a promised result is protected while the client submits the task that
+// will reuse it.
 const promiseTime = 24 * time.Hour
 
 type reusable struct {
@@ -41,11 +42,12 @@ func (s *Store) AddReusable(key tasks.ID, rec *record.Reusable, withFiles bool) 
 	s.enqueueReusable(d)
 }
 
-// ReplaceReusable is AddReusable within the limits, in place of an earlier result. It reports whether the new one stays.
+// ReplaceReusable stores a result under key, replacing any earlier one, and then enforces the
+// limits. It reports whether the new result was kept.
 func (s *Store) ReplaceReusable(key tasks.ID, rec *record.Reusable, withFiles bool) bool {
 	s.RemoveReusable(key)
 
-	// What cannot stay must not displace the others first.
+	// A result that can't fit at all must not evict the others first.
 	room := s.Limits().RoomForReusable(s.Usage())
 	if sizeOfReusable(rec, rec.Essentials()) > room {
 		s.noteCrowdedOut(key)
@@ -67,7 +69,7 @@ func sizeOfReusable(rec *record.Reusable, blobs []record.File) int64 {
 	return n
 }
 
-// Reusable returns the result of a key, or nil. Only its Tags may change.
+// Reusable returns the result stored under key, or nil. The caller may modify only its Tags.
 func (s *Store) Reusable(key tasks.ID) *record.Reusable {
 	if d := s.delivered.byKey[key]; d != nil {
 		return d.reusable.Reusable
@@ -75,7 +77,8 @@ func (s *Store) Reusable(key tasks.ID) *record.Reusable {
 	return nil
 }
 
-// NewestKey returns the key of the last result with a record.Reusable.OwnKey, or zero.
+// NewestKey returns the key of the newest result whose record.Reusable.OwnKey equals ownKey, or
+// zero if there is none.
 func (s *Store) NewestKey(ownKey tasks.ID) tasks.ID { return s.delivered.newestKeys[ownKey] }
 
 // HasFilesOfReusable reports whether an existing result has all its blobs.
@@ -84,7 +87,8 @@ func (s *Store) HasFilesOfReusable(key tasks.ID) bool {
 	return len(d.files) == len(d.reusable.Files)+len(d.reusable.Segments)
 }
 
-// RemoveFilesOfReusable leaves an existing result only its essentials. Its records stay, and the next start misses the files.
+// RemoveFilesOfReusable removes the blobs of an existing result, except for its Essentials. Its
+// records aren't updated, so after a restart the agent finds the files missing.
 func (s *Store) RemoveFilesOfReusable(key tasks.ID) {
 	d := s.delivered.byKey[key]
 	essentials := d.reusable.Essentials()
@@ -94,7 +98,8 @@ func (s *Store) RemoveFilesOfReusable(key tasks.ID) {
 	s.requeueReusable(d)
 }
 
-// reduceReusable removes the files and the promises of a result, or else the result.
+// reduceReusable frees space in two stages. If the result has files or promises, it drops those.
+// Otherwise it removes the whole result.
 func (s *Store) reduceReusable(d *delivery, why tasks.RemovalReason) (freed int64) {
 	before := d.bytes
 	if len(d.files) > len(d.reusable.Essentials()) || d.reusable.promises > 0 {
@@ -117,10 +122,11 @@ func (s *Store) noteCrowdedOut(key tasks.ID) {
 	s.delivered.crowdedOut[key] = true
 }
 
-// WasCrowdedOut reports whether the result of a key is known to have gone for lack of room.
+// WasCrowdedOut reports whether the result for key is known to have been removed for lack of space.
 func (s *Store) WasCrowdedOut(key tasks.ID) bool { return s.delivered.crowdedOut[key] }
 
-// Promise protects an existing result until Redeem, unless the disk is full.
+// Promise protects an existing result from removal until Redeem is called or promiseTime has
+// passed. A full disk can still remove it.
 func (s *Store) Promise(key tasks.ID) {
 	d := s.delivered.byKey[key]
 	d.reusable.promises++
@@ -128,7 +134,8 @@ func (s *Store) Promise(key tasks.ID) {
 	s.requeueReusable(d)
 }
 
-// Redeem notes the use of an existing result, which then gives way last.
+// Redeem records that an existing result was used. It ends one promise, and makes the result the
+// last of its class to be evicted.
 func (s *Store) Redeem(key tasks.ID) {
 	d := s.delivered.byKey[key]
 	d.reusable.promises = max(0, d.reusable.promises-1)
@@ -183,7 +190,8 @@ func (s *Store) endOldPromises() {
 	}
 }
 
-// removeReusableOf removes the results that some runs have made.
+// removeReusableOf removes the reusable results that the given runs produced, except for promised
+// ones.
 func (s *Store) removeReusableOf(runs []tasks.ID) {
 	for key, d := range s.delivered.byKey {
 		if slices.Contains(runs, d.reusable.Run) && d.class != rules.Promised {

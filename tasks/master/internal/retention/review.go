@@ -61,7 +61,8 @@ func (s *Store) setStandings() {
 	}
 }
 
-// jobs yields the ended jobs, the oldest first. The run that has ended last stands for a job with rounds.
+// jobs yields the ended jobs, oldest first. A retried job is represented by the item of the run
+// that ended last.
 func (s *Store) jobs(yield func(*Item, rules.Job) bool) {
 	for i, e := range s.ended {
 		runs := s.ended[i : i+1]
@@ -85,7 +86,8 @@ func (s *Store) jobs(yield func(*Item, rules.Job) bool) {
 
 func (s *Store) isNewest(e *Item) bool { return e == s.ended[len(s.ended)-1] }
 
-// Usage returns what counts against the limit. It lacks the classes that only a full disk removes from jobs.
+// Usage returns the bytes that count against the size limit. Its Stock omits the classes that only
+// a full disk removes from jobs.
 func (s *Store) Usage() rules.Usage {
 	u := rules.Usage{Stock: s.DeliveredStock(), Jobs: s.size.Bytes}
 	for e := range s.open {
@@ -97,10 +99,12 @@ func (s *Store) Usage() rules.Usage {
 	return u
 }
 
-// IsOverdue reports whether a run stays only for its reader.
+// IsOverdue reports whether a run is past the age limit, and is kept only so that its output can
+// still be read.
 func (s *Store) IsOverdue(run tasks.ID) bool { return s.byID[run] != nil && s.byID[run].isOverdue }
 
-// KeyTimeLeft is rules.Limits.KeyTimeLeft for the job of an item.
+// KeyTimeLeft returns how much longer the key of e's job would stay valid if the job were removed
+// now.
 func (s *Store) KeyTimeLeft(e *Item) (left time.Duration) {
 	for _, run := range s.itemsOfJob(e) {
 		left = max(left, s.limits.KeyTimeLeft(s.factsOf(run, s.cfg.Clock.Now())))

@@ -7,12 +7,12 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// retriedJob has the runs of a job that was retried.
+// retriedJob lists the runs of a job that was retried.
 type retriedJob struct {
 	runs []tasks.ID // the first run, then the rounds in their order
 
-	// ended has the runs that the retention has. It removes them together, because the job would have other results
-	// without one of them.
+	// ended lists the runs that have ended and were added to the Store. They are removed together,
+	// because removing only one would change the job's results.
 	ended []*Item
 }
 
@@ -61,8 +61,9 @@ func (s *Store) itemsOfJob(e *Item) []*Item {
 // IsRetried reports whether a run belongs to a job with rounds.
 func (s *Store) IsRetried(run tasks.ID) bool { return s.retried[run] != nil }
 
-// AddRound adds an accepted or restored run to its job. round may be nil. A round whose job was removed is a job
-// by itself. isOpen reports whether a run is in the journal, and the Store is still to get it.
+// AddRound links a newly accepted or restored run to the job that it retries. It does nothing if
+// round is nil. If that job was removed, the run counts as a job of its own. isOpen must report
+// whether a run is in the journal but hasn't been added to the Store yet.
 func (s *Store) AddRound(run tasks.ID, round *tasks.Round, isOpen func(tasks.ID) bool) {
 	if round == nil || len(s.RunsOf(round.Job)) != round.Number {
 		return

@@ -8,13 +8,15 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// Relief is what has gone for a full disk.
+// Relief reports what MakeRoom removed to free disk space.
 type Relief struct {
 	Freed rules.Stock
-	Jobs  []tasks.ID // whose records have gone
+	Jobs  []tasks.ID // the jobs whose records were removed
 }
 
-// MakeRoom removes data if that ends a shortage. Records help only if they are longer than minValueBytes.
+// MakeRoom removes data to relieve a shortage of disk space, but only if that is enough to help.
+// Removing a run's records is assumed to free space only if they average more than minValueBytes
+// per task.
 func (s *Store) MakeRoom(shortage rules.Shortage, minValueBytes int) (r Relief) {
 	s.setStandings()
 	wanted := rules.ForShortage(s.stockForDisk(minValueBytes), shortage)
@@ -57,7 +59,8 @@ func (s *Store) stockForDisk(minValueBytes int) rules.Stock {
 	return stock
 }
 
-// gainOfRecords estimates what the records of an item's job can free, by the average task of each run.
+// gainOfRecords estimates how many bytes removing the records of e's job would free. It counts only
+// runs whose records average more than minValueBytes per task.
 func (s *Store) gainOfRecords(e *Item, minValueBytes int) (n int64) {
 	if e.standing == rules.Protected {
 		return 0
@@ -72,7 +75,8 @@ func (s *Store) gainOfRecords(e *Item, minValueBytes int) (n int64) {
 	return n
 }
 
-// Unfetched returns the bytes of the runs that wait for a fetch. Those of a schedule count under its id.
+// Unfetched returns the size in bytes of each job whose files are waiting to be fetched. The runs
+// of a schedule are added up under the schedule's id.
 func (s *Store) Unfetched() map[tasks.ID]int64 {
 	sizes := map[tasks.ID]int64{}
 	for _, e := range s.byID {

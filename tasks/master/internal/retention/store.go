@@ -16,19 +16,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/uptime"
 )
 
-// Owner has the other state that belongs to items. Its methods may call the Store.
+// Owner is implemented by the master, which manages the parts of an item's state that are outside
+// the Store. Its methods may call the Store.
 type Owner interface {
 	// Retained is called when an ended item was added, and Removing before one is removed.
 	Retained(*Item)
 	Removing(*Item, tasks.Removal)
 
-	// Overdue gets the items that now stay only for their readers, see rules.Overdue.
+	// Overdue is called with the items whose standing has just become rules.Overdue.
 	Overdue([]*Item)
 
-	// IsLastRun reports whether Item.Schedule is active, and has started no later run.
+	// IsLastRun reports whether the item is the most recent run of a schedule that is still active.
 	IsLastRun(*Item) bool
 
-	// OutputBytes returns the size of all transcripts. RemoveOutput removes that of a task.
+	// OutputBytes returns the total size of all transcripts, and RemoveOutput removes one task's
+	// transcript.
 	OutputBytes() int64
 	RemoveOutput(run, task tasks.ID)
 	RemoveUnreadOutput(n int64, why tasks.RemovalReason) (freed int64)
@@ -39,19 +41,20 @@ type Owner interface {
 	Go(func(context.Context))
 }
 
-// Journal stores records, and removes those without a value. Write must not block.
+// Journal stores records. Writing a record without a value deletes it. Write must not block.
 type Journal interface {
 	Write(done func(error), rs ...journal.Record)
 }
 
-// Contents has the files of items, see master.Contents.
+// Contents manages the stored files that items refer to. Its methods are described at
+// master.Contents.
 type Contents interface {
 	Hold(*tasks.Content)
 	Release(*tasks.Content)
 	Discard(*tasks.Content)
 }
 
-// Config has what a Store uses. Only History may be nil.
+// Config contains the dependencies of a Store. Only History may be nil.
 type Config struct {
 	Owner    Owner
 	Journal  Journal
@@ -60,26 +63,27 @@ type Config struct {
 	History  *history.Log
 }
 
-// Store has the items of one master.
+// Store tracks one master's items and removes those that exceed the limits. The master's lock
+// guards it.
 type Store struct {
 	cfg    Config
 	limits rules.Limits
 
 	byID  map[tasks.ID]*Item
-	open  map[*Item]bool // see Open
-	ended []*Item        // the others, in the order of their ends
-	size  Size           // of those
+	open  map[*Item]bool // the items of batches that haven't ended
+	ended []*Item        // all other items, in the order in which they ended
+	size  Size           // the total size of ended
 
 	unreviewed     int   // items that have ended since the last review
-	unclaimedBytes int64 // at that review
+	unclaimedBytes int64 // the size of rules.Unclaimed at the last review
 
-	retried map[tasks.ID]*retriedJob // by the id of each of its runs
+	retried map[tasks.ID]*retriedJob // keyed by the id of each of the job's runs
 	recipes
 	delivered deliveries
 	notes     map[tasks.ID]record.Note // by run
 }
 
-// New returns a Store without items. It sets the RecordBytes of the limits itself.
+// New returns an empty Store. It ignores limits.RecordBytes, which the Store gets from the journal.
 func New(cfg Config, limits rules.Limits) *Store {
 	return &Store{
 		cfg:     cfg,
@@ -114,13 +118,14 @@ func (s *Store) Size() Size { return s.size }
 // Item returns an open or ended item, or nil.
 func (s *Store) Item(id tasks.ID) *Item { return s.byID[id] }
 
-// Items yields all items that Item finds.
+// Items yields all open and ended items.
 func (s *Store) Items() iter.Seq[*Item] { return maps.Values(s.byID) }
 
 // Ended returns the ended items, the oldest first.
 func (s *Store) Ended() []*Item { return slices.Clone(s.ended) }
 
-// Open returns the item of a batch that has not ended. It does not count against the limits before Add.
+// Open creates and returns the item for a batch that hasn't ended. The item doesn't count against
+// the limits until it is passed to Add.
 func (s *Store) Open(run tasks.ID) *Item {
 	s.byID[run] = &Item{ID: run, Blocks: []Block{}, Durable: true, hasClient: true}
 	s.open[s.byID[run]] = true
@@ -137,13 +142,14 @@ func (s *Store) Discard(e *Item) {
 	s.RemoveBlocks(e.Blocks)
 }
 
-// Restore adds an item of an earlier start. Sort must follow the last one.
+// Restore adds an item that was read from the journal at startup. Call Sort after restoring the
+// last item.
 func (s *Store) Restore(e *Item) {
 	s.cfg.Clock.Advance(e.EndedAt)
 	s.insert(e, false)
 }
 
-// Sort orders restored items by their ends.
+// Sort orders the restored items by the time at which they ended.
 func (s *Store) Sort() {
 	slices.SortStableFunc(s.ended, func(a, b *Item) int { return cmp.Compare(a.EndedAt, b.EndedAt) })
 }
@@ -154,13 +160,14 @@ func (s *Store) Charge(e *Item, n int64) {
 	s.size.Bytes += n
 }
 
-// Size has the number of tasks and the size of items. A block counts as one task.
+// Size is the number of tasks and bytes in a set of items. A block counts as one task.
 type Size struct {
 	Tasks int
 	Bytes int64
 }
 
-// itemsPerReview bounds the work for each end. A review reads all items, so a large Store has one only after several ends.
+// itemsPerReview limits the average work done when an item ends. A review reads all items, so a
+// Store with more items than this reviews only after several have ended.
 const itemsPerReview = 256
 
 // Add adds an item that has just ended. With hasClient, it is protected until Delivered is called.
@@ -192,8 +199,8 @@ func (s *Store) insert(e *Item, hasClient bool) {
 	}
 }
 
-// Delivered is called when a client has the results of an item. From then on, the item is protected
-// only while a client may fetch its files.
+// Delivered records that a client has received an item's results. From then on, the item is
+// protected only for as long as a client may still fetch its files.
 func (s *Store) Delivered(id tasks.ID) {
 	if e := s.FindEnded(id); e != nil {
 		e.hasClient = false
@@ -210,7 +217,8 @@ func (s *Store) FindEnded(run tasks.ID) *Item {
 	return nil
 }
 
-// AwaitsClient reports whether results are protected for a client that has not got them.
+// AwaitsClient reports whether any results are being protected for a client that hasn't received
+// them yet.
 func (s *Store) AwaitsClient() bool {
 	now := s.cfg.Clock.Now()
 	isAwaited := func(e *Item) bool { return e.hasClient || s.factsOf(e, now).AwaitsFetch() }

@@ -9,7 +9,8 @@ import (
 // A task that was repeated only for its temporary files had succeeded. If the repetition fails, the job keeps the earlier
 // result. Only the callers that have waited for that round get an error, and a later caller starts another round.
 
-// isFailedRemake reports whether a task of the job was to make lost files again, and has ended without success.
+// isFailedRemake reports whether a task was started to recreate lost files, and ended without
+// success.
 func (j *Job) isFailedRemake(id tasks.ID) bool {
 	in, _, found := j.find(id)
 	if !found || in == j.rounds[0] || !IsRemake(in.Options) {
@@ -20,7 +21,7 @@ func (j *Job) isFailedRemake(id tasks.ID) bool {
 	return err == nil && t.State.Final() && t.State != tasks.StateDone
 }
 
-// roundOf returns the number of the round that has a task. That of the first run is 0.
+// roundOf returns the number of the round that contains a task. The first run has the number 0.
 func (j *Job) roundOf(id tasks.ID) int {
 	in, _, found := j.find(id)
 	if !found || in == j.rounds[0] {
@@ -29,7 +30,8 @@ func (j *Job) roundOf(id tasks.ID) int {
 	return in.Options.Round.Number
 }
 
-// checkRemade returns an error if the awaited round, or a later one, has failed to repeat a task whose files are lost.
+// checkRemade returns an error if a task in lost was already repeated without success, in the round
+// numbered awaited or a later one.
 func (j *Job) checkRemade(lost []plannedTask, awaited int) error {
 	if awaited <= 0 {
 		return nil

@@ -18,10 +18,11 @@ const (
 	maxAskedHolders = 32
 )
 
-// holderSilence is the time in which a worker has answered no question about its files.
+// holderSilence is a period during which a worker didn't answer requests about its files.
 type holderSilence struct{ from, to time.Time }
 
-// holderCheck is a question to one worker, with its answer.
+// holderCheck is a request that asks one worker whether it still has some files, together with the
+// answer.
 type holderCheck struct {
 	files   []tasks.Content
 	lost    map[string]bool
@@ -29,7 +30,8 @@ type holderCheck struct {
 	awaited bool // the worker is silent, and may still come back
 }
 
-// findLost returns the makers whose files are lost, and the name of a worker that is silent and may still come back.
+// findLost asks the workers about the makers' files, and returns the tasks whose files are lost. If
+// a worker is silent but may still come back, silent is its name.
 func (rm *Remaker) findLost(ctx context.Context, makers []maker) (lost []plannedTask, silent string) {
 	checks := map[string]*holderCheck{}
 	for _, t := range makers {
@@ -58,7 +60,8 @@ func (rm *Remaker) findLost(ctx context.Context, makers []maker) (lost []planned
 	return lost, silent
 }
 
-// ask sets the answer of a check. The error is that of ctx.
+// ask asks holder which of c.files it still has, and stores the answer in c. It returns an error
+// only if ctx has ended.
 func (rm *Remaker) ask(ctx context.Context, holder string, c *holderCheck) error {
 	if len(c.files) == 0 {
 		return nil
@@ -87,7 +90,8 @@ func (rm *Remaker) ask(ctx context.Context, holder string, c *holderCheck) error
 	return nil
 }
 
-// noteSilenceLocked records a question without an answer, and returns how long the worker had been silent before it.
+// noteSilenceLocked records that holder didn't answer a request, and returns how long it had
+// already been silent when it was asked.
 func (rm *Remaker) noteSilenceLocked(holder string, asked time.Time) time.Duration {
 	// A worker that was not asked for a while may have been back meanwhile.
 	maps.DeleteFunc(rm.silent, func(_ string, s holderSilence) bool { return asked.Sub(s.to) > holderPatience })

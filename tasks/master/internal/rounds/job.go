@@ -24,28 +24,30 @@ type Run struct {
 	Spans      []record.Span // the ids of its tasks
 }
 
-// Job is a run with its rounds, or one position of these. It is constant.
+// Job is an immutable view of a run and its retry rounds. Each task of the first run has a position
+// in the job, which its retries share. A Job covers either all positions or just one.
 type Job struct {
 	source Source
-	id     tasks.ID // of the first run, or of the first task at the position
+	id     tasks.ID // the id of the first run, or of the first task at the single position
 	rounds []*round // the first run first
 	size   int      // number of positions
-	only   int      // the position, or allPositions
+	only   int      // the single position, or allPositions
 }
 
-// allPositions is Job.only for the id of a run.
+// allPositions is the value of Job.only for a Job that covers all positions.
 const allPositions = -1
 
-// round is a Run with its positions.
+// round is one run of a job, with the mapping from its tasks to the job's positions.
 type round struct {
 	Run
 	offsets  []int    // for each span, the number of tasks before it
-	count    int      // of tasks
-	repeats  []uint32 // the positions of its first tasks
-	firstNew int      // the position of the next task, if it has more
+	count    int      // the number of tasks
+	repeats  []uint32 // the positions that its first tasks repeat
+	firstNew int      // the position of its first task that isn't a repeat
 }
 
-// New returns the job of some runs, the first run first.
+// New returns the Job that consists of runs. The original run must come first, followed by its
+// rounds.
 func New(source Source, runs []Run) *Job {
 	j := &Job{source: source, id: runs[0].ID, only: allPositions}
 	for _, r := range runs {
@@ -70,13 +72,15 @@ func (j *Job) add(r Run) {
 	j.rounds = append(j.rounds, next)
 }
 
-// ID returns the id of the first run or, for one position, of its first task.
+// ID returns the id of the job's first run. If the Job covers a single position, it returns the id
+// of the first task there.
 func (j *Job) ID() tasks.ID { return j.id }
 
 // Size returns the number of positions of the whole job.
 func (j *Job) Size() int { return j.size }
 
-// At returns the position of a task as a Job. For any other id it returns j.
+// At returns a Job that covers only the position of the task id. If id isn't a task of the job, it
+// returns j.
 func (j *Job) At(id tasks.ID) *Job {
 	in, n, found := j.find(id)
 	if !found {
@@ -89,13 +93,13 @@ func (j *Job) At(id tasks.ID) *Job {
 	return &one
 }
 
-// Has reports whether an id is that of a run or a task of the job.
+// Has reports whether id belongs to one of the job's runs or tasks.
 func (j *Job) Has(id tasks.ID) bool {
 	_, _, isTask := j.find(id)
 	return isTask || slices.ContainsFunc(j.rounds, func(r *round) bool { return r.ID == id })
 }
 
-// numberOf returns how many tasks the round has before the task with an id.
+// numberOf returns the index of the task id within the round.
 func (r *round) numberOf(id tasks.ID) (n int, found bool) {
 	i, found := slices.BinarySearchFunc(r.Spans, id, func(b record.Span, id tasks.ID) int { return b.Compare(id) })
 	if !found {
@@ -105,7 +109,7 @@ func (r *round) numberOf(id tasks.ID) (n int, found bool) {
 	return r.offsets[i] + inBlock, true
 }
 
-// taskID is the reverse of numberOf.
+// taskID returns the id of the task with index n in the round.
 func (r *round) taskID(n int) tasks.ID {
 	i, begins := slices.BinarySearch(r.offsets, n)
 	if !begins {
@@ -122,7 +126,7 @@ func (r *round) position(n int) int {
 	return r.firstNew + n - len(r.repeats)
 }
 
-// numberAt is the reverse of position.
+// numberAt returns the index of the round's task at a position of the job, if it has a task there.
 func (r *round) numberAt(position int) (n int, found bool) {
 	if position >= r.firstNew {
 		n = len(r.repeats) + position - r.firstNew
@@ -131,7 +135,8 @@ func (r *round) numberAt(position int) (n int, found bool) {
 	return slices.BinarySearch(r.repeats, uint32(position))
 }
 
-// name returns the id by which users know a round: that of its task if it is for one worker, or else that of its run.
+// name returns the id that users see for a round. This is the id of its only task if the round is
+// for one worker, and otherwise the id of its run.
 func (r *round) name() tasks.ID {
 	if r.count == 1 && !r.Several {
 		return r.taskID(0)
@@ -139,7 +144,7 @@ func (r *round) name() tasks.ID {
 	return r.ID
 }
 
-// find returns the round that has the task with an id, and the number of the task in it.
+// find returns the round that contains the task id, and the task's index in that round.
 func (j *Job) find(id tasks.ID) (in *round, n int, found bool) {
 	for _, r := range j.rounds {
 		if n, found := r.numberOf(id); found {
@@ -159,7 +164,8 @@ func (j *Job) tasksAt(position int) (ids []tasks.ID) {
 	return ids
 }
 
-// newestAt returns the id of the newest task at a position. A failed remake does not count.
+// newestAt returns the id of the newest task at a position, ignoring tasks that failed to recreate
+// lost files.
 func (j *Job) newestAt(position int) tasks.ID {
 	ids := j.tasksAt(position)
 	for j.isFailedRemake(ids[len(ids)-1]) {
@@ -168,7 +174,7 @@ func (j *Job) newestAt(position int) tasks.ID {
 	return ids[len(ids)-1]
 }
 
-// positions yields the positions that the Job stands for.
+// positions yields the positions that j covers.
 func (j *Job) positions() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if j.OneTask() {
@@ -183,7 +189,8 @@ func (j *Job) positions() iter.Seq[int] {
 	}
 }
 
-// positionsOf yields the positions that the id of any run or task of the job stands for.
+// positionsOf yields the positions that id refers to: one for a task, those that it ran for a retry
+// round, and all of j's positions otherwise.
 func (j *Job) positionsOf(id tasks.ID) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if in, n, found := j.find(id); found {

@@ -6,8 +6,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// HeirOfOutput returns the task that shows the output of a repeated task as its own. That is the newest at its position,
-// if all repetitions have ended without running, or with soFar have not begun. Otherwise it returns the zero ID.
+// HeirOfOutput returns the retry that should display the output of task as its own, because the
+// retry never ran. This is the newest task at the same position, provided that all retries since
+// task ended without running. If soFar is true, retries that haven't begun yet also qualify. It
+// returns the zero ID if there is no such retry.
 func (j *Job) HeirOfOutput(task tasks.ID, soFar bool) tasks.ID {
 	in, n, found := j.find(task)
 	if !found {
@@ -36,7 +38,8 @@ func neverRan(r *tasks.Result) bool {
 		return false
 	}
 
-	// An attempt begins with its inputs and its setup. Functions may run without a process.
+	// An attempt starts by fetching inputs and running the setup, so having an attempt doesn't
+	// prove that the program ran. Functions, however, may run without a process.
 	hadProcess := r.Signal != "" || r.MaxRSS > 0 || r.User+r.System > 0
 	wasPreparing := r.State == tasks.StateCancelled && !hadProcess && !r.Kind.ReturnsValue()
 	return r.Attempt == 0 || wasPreparing || r.Code == tasks.SetupFailed

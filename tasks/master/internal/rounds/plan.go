@@ -13,19 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 )
 
-// ErrNothingToRepeat is master.ErrNothingToRepeat.
+// ErrNothingToRepeat is returned when a job has no tasks to retry. Package master exports it under
+// the same name.
 var ErrNothingToRepeat error = refusal.Error("nothing to retry")
 
-// Plan has the tasks of a job that are to run once more.
+// Plan describes a retry: which of a job's tasks will run again.
 type Plan struct {
 	job   *Job
 	tasks []plannedTask // in the order of their positions
 
-	// isRound says that the tasks have ended without success, or have lost their temporary files.
-	// Otherwise all selected tasks run again, as a new job.
+	// isRound is true if the retry is a round of the same job, because the tasks were unsuccessful
+	// or lost their temporary files. Otherwise all selected tasks run again as a new job.
 	isRound bool
-	open    int  // selected tasks that have not ended
-	hasRest bool // see AddRest
+	open    int  // the number of selected tasks that haven't ended
+	hasRest bool // set by AddRest
 }
 
 // plannedTask is the newest task at a position of a job.
@@ -35,8 +36,8 @@ type plannedTask struct {
 	state    tasks.State
 }
 
-// Plan selects the tasks that an id stands for, and of these the ones whose newest result is unsuccessful. If
-// there are none, it keeps all.
+// Plan plans a retry of the tasks that id refers to. If the newest results of some of them are
+// unsuccessful, the plan contains only those tasks. Otherwise it contains all of them.
 func (j *Job) Plan(id tasks.ID, log *slog.Logger) (*Plan, error) {
 
 	p := &Plan{job: j}
@@ -55,7 +56,8 @@ func (j *Job) Plan(id tasks.ID, log *slog.Logger) (*Plan, error) {
 	return p, nil
 }
 
-// add adds a selected task. The first unsuccessful one replaces those before it.
+// add adds a selected task to the plan. Once it has seen an unsuccessful task, the plan keeps only
+// unsuccessful ones.
 func (p *Plan) add(t plannedTask) {
 	unsuccessful := t.state.Final() && t.state != tasks.StateDone
 	if !t.state.Final() {
@@ -70,7 +72,8 @@ func (p *Plan) add(t plannedTask) {
 	}
 }
 
-// AddRest makes the plan a round that also gets the tasks which the job lacks.
+// AddRest turns the plan into a round that also runs the tasks that were never submitted to the
+// job.
 func (p *Plan) AddRest() {
 	if !p.isRound {
 		p.tasks = nil
@@ -79,7 +82,8 @@ func (p *Plan) AddRest() {
 	p.hasRest = true
 }
 
-// newestRound returns the newest run that has one of the tasks. The retry has its options.
+// newestRound returns the newest run that contains one of the planned tasks. The retry inherits
+// that run's options.
 func (p *Plan) newestRound() *round {
 	if len(p.tasks) == 0 {
 		return p.job.rounds[0]
@@ -90,8 +94,9 @@ func (p *Plan) newestRound() *round {
 	return in
 }
 
-// paceOfRetry returns the pace with which a run is repeated. A search stays one. Any other halt of a followed map has
-// ended with its command.
+// paceOfRetry returns the pace for a retry of a run with the options o. A search keeps its halt
+// condition. Any other halt condition of a followed map is dropped, because it applied only to the
+// original command.
 func paceOfRetry(o *tasks.Options) *tasks.Pace {
 	pace := *cmp.Or(o.Pace, &tasks.Pace{})
 	isFollowedMap := o.Command != "" && !o.Detached
@@ -107,7 +112,8 @@ func paceOfRetry(o *tasks.Options) *tasks.Pace {
 	return &pace
 }
 
-// options returns the options of the retry. before is the record of its newest round.
+// options returns the options for the retry. before is the record of the run that newestRound
+// returns.
 func (p *Plan) options(before *record.Run) tasks.Options {
 	o := before.Options
 	o.Rejoinable = false
@@ -144,9 +150,12 @@ func (p *Plan) options(before *record.Run) tasks.Options {
 	return o
 }
 
-// remainingOrder returns the conditions of a run that count when it runs again, or nil. A success that it has seen is
-// final, unless it takes files. A job of AfterAny may be open again, so a round waits for it once more. No retry waits for
-// a time.
+// remainingOrder returns the start conditions that still apply when a run is retried, or nil if
+// there are none.
+//
+// The retry doesn't wait again for a job that has already succeeded, unless it uses that job's
+// files. A round does wait again for the jobs in AfterAny, because they may have been reopened. A
+// retry never waits for a start time.
 func remainingOrder(rec *record.Run, isRound bool) *tasks.Start {
 	before := rec.Options.Start
 	if before == nil {
@@ -170,7 +179,8 @@ func remainingOrder(rec *record.Run, isRound bool) *tasks.Start {
 	return when
 }
 
-// Submission returns the tasks of a plan for a job that is not a batch. change may be nil.
+// Submission returns the submission that carries out the plan, for a job that isn't a batch. change
+// may be nil.
 func (p *Plan) Submission(change TargetChange) (s tasks.Submission, err error) {
 	r := p.job.rounds[0]
 	before, err := p.job.source.Submission(p.newestRound().ID)
@@ -194,7 +204,8 @@ func (p *Plan) Submission(change TargetChange) (s tasks.Submission, err error) {
 	return s, nil
 }
 
-// Batch returns the target and the options for the tasks of a batch, and their limit.
+// Batch returns the target and the options for retrying a batch, and the limit on how many of its
+// tasks run at once.
 func (p *Plan) Batch() (s tasks.Submission, limit int, _ error) {
 	run := p.newestRound().ID
 	before, err := p.job.source.Submission(run)

@@ -15,16 +15,19 @@ import (
 )
 
 const (
-	// maxRemakes is how often a task is repeated for its temporary files.
+	// maxRemakes is the most times that a task is repeated to recreate its temporary files.
 	maxRemakes = 5
-	// remakeWorkerWait is how long a round of bound tasks waits for a worker that the master does not know.
+	// remakeWorkerWait is how long a round that recreates files waits for a required worker that
+	// the master doesn't know.
 	remakeWorkerWait = 5 * time.Second
 )
 
-// ErrCannotRemake is master.ErrCannotRemake.
+// ErrCannotRemake is returned when temporary files were lost and can't be recreated. Package master
+// exports it under the same name.
 var ErrCannotRemake error = refusal.Error("temporary files were lost")
 
-// remake asks the holders of some files, and starts a round for those that are lost.
+// remake asks the workers whether they still have the given blobs, and starts a round to recreate
+// any that are lost.
 func (rm *Remaker) remake(ctx context.Context, j *Job, blobs []string, awaited int) (Progress, error) {
 	makers, err := j.makersOf(blobs)
 	if err != nil {
@@ -58,15 +61,16 @@ func (rm *Remaker) remake(ctx context.Context, j *Job, blobs []string, awaited i
 	return Progress{Wait: remaking, Round: len(j.rounds)}, nil
 }
 
-// maker is the newest task at a position of a job whose temporary files a caller needs.
+// maker is the newest task at a position that produces temporary files which a caller needs.
 type maker struct {
 	plannedTask
 	holder     string          // the id of its worker
 	holderName string          // the name of that worker
-	files      []tasks.Content // its version of these files; nil while it is open
+	files      []tasks.Content // its version of the needed files; nil until the task has ended
 }
 
-// makersOf returns a maker for each position at which any round has made one of some blobs.
+// makersOf returns a maker for each position at which a task of any round produced one of the
+// blobs.
 func (j *Job) makersOf(blobs []string) (makers []maker, _ error) {
 	wanted := make(map[string]bool, len(blobs))
 	for _, hash := range blobs {
@@ -93,8 +97,8 @@ func (j *Job) makersOf(blobs []string) (makers []maker, _ error) {
 	return makers, nil
 }
 
-// tempNamesAt returns the names under which the tasks at a position have made wanted blobs, and the newest task there
-// that is open or has succeeded.
+// tempNamesAt returns the file names under which the tasks at a position produced wanted blobs. It
+// also returns the newest task at that position that is open or has succeeded.
 func (j *Job) tempNamesAt(position int, wanted map[string]bool) (names map[string]bool, newest tasks.Result, err error) {
 	names = map[string]bool{}
 	for _, id := range j.tasksAt(position) {
@@ -116,7 +120,7 @@ func (j *Job) tempNamesAt(position int, wanted map[string]bool) (names map[strin
 	return names, newest, nil
 }
 
-// IsRemake reports whether options are those of a round that makes lost files again.
+// IsRemake reports whether o belongs to a round that recreates lost temporary files.
 func IsRemake(o *tasks.Options) bool { return o.Round != nil && o.Round.Done > 0 }
 
 // remakesAt returns how often the task at a position has made its files again.
@@ -129,7 +133,7 @@ func (j *Job) remakesAt(position int) (n int) {
 	return n
 }
 
-// submit starts the round of a plan whose tasks have succeeded.
+// submit starts a round that repeats the successful tasks in p, to recreate their files.
 func (rm *Remaker) submit(ctx context.Context, p *Plan) (err error) {
 	j := p.job
 	for _, t := range p.tasks {
@@ -157,7 +161,7 @@ func (rm *Remaker) submit(ctx context.Context, p *Plan) (err error) {
 
 var errStdinNotKept = errors.New("its standard input was not kept")
 
-// submitRun is submit for a job that is not a batch.
+// submitRun starts the round that recreates files, for a job that isn't a batch.
 func (rm *Remaker) submitRun(ctx context.Context, p *Plan) error {
 	s, err := p.Submission(nil)
 	if err != nil {
@@ -172,7 +176,7 @@ func (rm *Remaker) submitRun(ctx context.Context, p *Plan) error {
 	return rm.host.Submit(ctx, s)
 }
 
-// submitBatch is submit for a batch.
+// submitBatch starts the round that recreates files, for a batch.
 func (rm *Remaker) submitBatch(ctx context.Context, p *Plan) error {
 	rm.host.Sync(p.job.rounds[0].ID)
 	s, limit, err := p.Batch()
@@ -184,8 +188,8 @@ func (rm *Remaker) submitBatch(ctx context.Context, p *Plan) error {
 	return rm.host.SubmitCopies(ctx, s, limit, p.Tasks())
 }
 
-// setRemakeOptions turns the options of a retry into those of a round that no client attends. All its tasks must run,
-// and the conditions of their start were met before.
+// setRemakeOptions adapts a retry's options for a round that recreates files. No client follows
+// this round, all its tasks must run, and their start conditions were already met.
 func setRemakeOptions(o *tasks.Options) {
 	o.Durable = true
 	o.Detached = true

@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// answerTime is how long Check waits. Another node gives up on a request after 10 s.
+	// answerTime is the longest that Check blocks. It must be shorter than the 10 s after which
+	// another node gives up on a request.
 	answerTime = 5 * time.Second
 
-	// checkAge is how long the result of a check waits for the caller's next question.
+	// checkAge is how long the result of a finished check is kept for the caller's next call to
+	// Check.
 	checkAge = 10 * time.Second
 )
 
-// Host is the master of a Remaker.
+// Host is the part of the master that a Remaker uses.
 type Host interface {
 	// Missing returns the hashes of the files that their holder does not have. An error means that it did not answer.
 	Missing(ctx context.Context, files []tasks.Content) ([]string, error)
@@ -27,14 +29,15 @@ type Host interface {
 	// Offline reports whether this host has no network.
 	Offline() bool
 
-	// Sync returns when the journal has all tasks of a run.
+	// Sync blocks until all of a run's tasks are in the journal.
 	Sync(run tasks.ID)
 
 	// Submit starts a run, and SubmitCopies a batch with copies of stored tasks.
 	Submit(context.Context, tasks.Submission) error
 	SubmitCopies(ctx context.Context, s tasks.Submission, limit int, of []tasks.ID) error
 
-	// Go runs a function in the background, with a context that ends with the master. It fails after that.
+	// Go runs a function in the background, with a context that ends when the master closes. It
+	// returns an error if the master is already closed.
 	Go(func(context.Context)) error
 }
 
@@ -46,11 +49,13 @@ type Remaker struct {
 	// mu guards the maps. It is taken before the master's lock.
 	mu sync.Mutex
 
-	// checks has those whose result no caller has read. A check outlasts its request, because a holder may be silent, or
-	// hash large files first.
+	// checks contains the checks whose results no caller has read yet. A check can outlive the
+	// request that started it, because a worker may be silent or may have to hash large files
+	// first.
 	checks map[question]*check
 
-	// All jobs share what is known of a worker, so the steps of a pipeline do not wait for it in turn.
+	// silent tracks the workers that don't answer. It is shared by all jobs, so that the steps of a
+	// pipeline don't each wait for the same worker in turn.
 	silent map[string]holderSilence
 }
 
@@ -59,7 +64,9 @@ func NewRemaker(host Host, log *slog.Logger) *Remaker {
 	return &Remaker{host: host, log: log, checks: map[question]*check{}, silent: map[string]holderSilence{}}
 }
 
-// Progress has the fields of master.Remaking that a check decides.
+// Progress is the result of a check. Wait says why the caller must ask again later, and is nil if
+// it doesn't have to. Round is the number of the round that it is waiting for. Both are used in
+// master.Remaking.
 type Progress struct {
 	Wait  *tasks.Wait
 	Round int
@@ -72,7 +79,7 @@ type question struct {
 	awaited int
 }
 
-// check is one call of remake. It has its result when done is closed.
+// check is one background call of remake. progress and err are valid once done is closed.
 type check struct {
 	done     chan struct{}
 	progress Progress
@@ -84,8 +91,9 @@ func CheckingWait(job tasks.ID) *tasks.Wait {
 	return &tasks.Wait{Code: tasks.WaitRemake, Job: job, Detail: "checking whether their workers still have them"}
 }
 
-// Check asks the holders of some files of a job, and starts a round for those that are lost. If answerTime is too short
-// for that, a later call with the same arguments gets the result.
+// Check asks the workers whether they still have the given blobs of j, and starts a round to
+// recreate any that are lost. If that takes longer than answerTime, Check returns a Wait, and a
+// later call with the same arguments gets the result.
 func (rm *Remaker) Check(ctx context.Context, j *Job, blobs []string, awaited int) (Progress, error) {
 	q := question{j.id, sha256.Sum256([]byte(strings.Join(blobs, ""))), awaited}
 	c, err := rm.findOrBegin(q, j, blobs)

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Withdrawer is the CancelledBy of a repetition whose files are back. No user has this name, because it lacks a host.
+// Withdrawer is the CancelledBy value of a task that was recreating files, and was cancelled
+// because the originals reappeared. It can't be a user's name, because it has no host part.
 const Withdrawer = "scagent"
 
 func (j *Job) isWithdrawn(id tasks.ID) bool {
@@ -18,10 +19,11 @@ func (j *Job) isWithdrawn(id tasks.ID) bool {
 // Repetition is a task that makes temporary files again.
 type Repetition struct {
 	Task  tasks.ID
-	files []tasks.Content // all that the task before it has left, because any caller may wait for the round
+	files []tasks.Content // all files of the original task, because any caller may be waiting for the round
 }
 
-// Repetitions returns the tasks of a round that makes files again, by the worker that had these files.
+// Repetitions returns the tasks of run, a round that recreates files. They are grouped by the id of
+// the worker that had the original files.
 func (j *Job) Repetitions(run tasks.ID) map[string][]Repetition {
 	i := slices.IndexFunc(j.rounds, func(r *round) bool { return r.ID == run })
 	if i <= 0 {
@@ -34,7 +36,7 @@ func (j *Job) Repetitions(run tasks.ID) map[string][]Repetition {
 	byHolder := map[string][]Repetition{}
 	for n, position := range j.rounds[i].repeats {
 		made, err := j.source.Task(before.newestAt(int(position)))
-		if err != nil { // the repetition goes on
+		if err != nil { // let the repetition continue
 			continue
 		}
 
@@ -51,7 +53,8 @@ func (j *Job) Repetitions(run tasks.ID) map[string][]Repetition {
 	return byHolder
 }
 
-// Needless asks a holder, and returns the repetitions of which it has all files.
+// Needless asks holder which files it has, and returns the repetitions that are unnecessary because
+// it has all their files. answered is false if holder didn't answer.
 func (rm *Remaker) Needless(ctx context.Context, holder string, all []Repetition) (needless []tasks.ID, answered bool) {
 	c := &holderCheck{lost: map[string]bool{}}
 	for _, r := range all {

@@ -17,12 +17,13 @@ type TargetChange interface {
 	NamesWorkers() bool
 	OnlyExcludes() bool
 
-	// Allowed returns the ids of the workers that may get the tasks of s. present has those of the job's tasks.
+	// Allowed returns the ids of the workers that may run the tasks of s. present lists the ids of
+	// the workers that the job's tasks are on.
 	Allowed(s tasks.Submission, present []string) ([]string, error)
 }
 
-// target returns the target of a retry that is no batch. s is the submission of its newest round. It removes the tasks
-// from the plan for which the changed target has no worker.
+// target returns the target for retrying a job that isn't a batch. s is the submission of the
+// newest round. Tasks for which the changed target has no worker are removed from the plan.
 func (p *Plan) target(s *tasks.Submission, change TargetChange) (tasks.Target, error) {
 	workers, err := p.workers()
 	if err != nil {
@@ -36,7 +37,8 @@ func (p *Plan) target(s *tasks.Submission, change TargetChange) (tasks.Target, e
 	return target, err
 }
 
-// targetOfFirstRun is targetAmong as if no earlier retry had moved the tasks.
+// targetOfFirstRun computes the retry's target from the first run's target and workers, as if no
+// earlier retry had moved the tasks.
 func (p *Plan) targetOfFirstRun(workers []taskWorker, s tasks.Submission, change TargetChange) (tasks.Target, error) {
 	first, err := p.FirstRun()
 	if err != nil {
@@ -54,7 +56,8 @@ func (p *Plan) targetOfFirstRun(workers []taskWorker, s tasks.Submission, change
 	return p.targetAmong(workers, &s, change)
 }
 
-// targetAmong is target, given the worker at each position. It fails only because of a change.
+// targetAmong computes the retry's target, given the worker at each position. It can fail only if
+// change isn't nil.
 func (p *Plan) targetAmong(workers []taskWorker, s *tasks.Submission, change TargetChange) (_ tasks.Target, err error) {
 	changed := s.Target
 	if change != nil {
@@ -83,7 +86,7 @@ func (p *Plan) targetAmong(workers []taskWorker, s *tasks.Submission, change Tar
 
 // taskWorker is the worker of the newest task at a position of a job.
 type taskWorker struct {
-	id    string // empty: the task is not bound, and has had no attempt
+	id    string // empty if the task isn't bound and has had no attempt
 	bound bool
 }
 
@@ -141,8 +144,9 @@ func (p *Plan) unboundTarget(t tasks.Target, workers []taskWorker) tasks.Target 
 	return t
 }
 
-// moveTasks returns the worker of each task by a changed target. A task stays on its worker if the target has it.
-// Otherwise it moves to a worker of the target that has no task of the job. Without such a worker it leaves the plan.
+// moveTasks returns the worker for each planned task under a changed target. A task stays on its
+// worker if the target still includes that worker. Otherwise it moves to a worker in the target
+// that has no task of this job. If there is none, the task is dropped from the plan.
 func (p *Plan) moveTasks(s *tasks.Submission, change TargetChange, workers []taskWorker) (on []string, err error) {
 	var present []string
 	for _, w := range workers {

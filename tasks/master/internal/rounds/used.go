@@ -8,8 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
-// TempUsed calls add with the tasks.Outcome.TempUsed of each position. It leaves out the successes that the run with the
-// options o replaces.
+// TempUsed calls add with the tasks.Outcome.TempUsed of each position. If o belongs to a round that
+// recreates files, the earlier results that this round replaces are ignored.
 func (j *Job) TempUsed(o *tasks.Options, add func(used string)) error {
 	var replaced []uint32
 	if IsRemake(o) {
@@ -31,7 +31,8 @@ func (j *Job) TempUsed(o *tasks.Options, add func(used string)) error {
 	return nil
 }
 
-// tempUsedBy returns what the newest success among the tasks of a position has used, or else their checkpoint.
+// tempUsedBy returns the TempUsed of the newest successful task among ids. If none succeeded, it
+// returns the TempUsed of the newest task that left a checkpoint.
 func (j *Job) tempUsedBy(ids []tasks.ID) (used string, _ error) {
 	for _, id := range slices.Backward(ids) {
 		t, err := j.source.Task(id)

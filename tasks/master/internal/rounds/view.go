@@ -8,13 +8,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Retried implements the method of master.Job.
+// Retried reports whether the job has any retry rounds.
 func (j *Job) Retried() bool { return len(j.rounds) > 1 }
 
-// OneTask implements the method of master.Job.
+// OneTask reports whether the Job covers a single task's position rather than the whole job.
 func (j *Job) OneTask() bool { return j.only != allPositions }
 
-// Parts implements the method of master.Job.
+// Parts returns the ids of the job's runs, oldest first. If the Job covers one task, it returns the
+// ids of that task and its retries instead.
 func (j *Job) Parts() (ids []tasks.ID) {
 	if j.OneTask() {
 		return j.tasksAt(j.only)
@@ -25,7 +26,7 @@ func (j *Job) Parts() (ids []tasks.ID) {
 	return ids
 }
 
-// Rounds implements the method of master.Job.
+// Rounds returns the id that users see for each retry round, oldest first.
 func (j *Job) Rounds() (ids []tasks.ID) {
 	for _, r := range j.rounds[1:] {
 		ids = append(ids, r.name())
@@ -33,7 +34,7 @@ func (j *Job) Rounds() (ids []tasks.ID) {
 	return ids
 }
 
-// RoundsOf implements the method of master.Job.
+// RoundsOf returns the ids that users see for the rounds that ran task's position, oldest first.
 func (j *Job) RoundsOf(task tasks.ID) (ids []tasks.ID) {
 	in, n, found := j.find(task)
 	if !found {
@@ -48,7 +49,8 @@ func (j *Job) RoundsOf(task tasks.ID) (ids []tasks.ID) {
 	return ids
 }
 
-// Newest implements the method of master.Job.
+// Newest returns the id of the newest retry of task, or task itself if it wasn't retried. isFirst
+// is false if task is itself a retry of another task.
 func (j *Job) Newest(task tasks.ID) (newest tasks.ID, isFirst bool) {
 	in, n, found := j.find(task)
 	if !found { // the task was added after the Job was made
@@ -57,7 +59,9 @@ func (j *Job) Newest(task tasks.ID) (newest tasks.ID, isFirst bool) {
 	return j.newestAt(in.position(n)), n >= len(in.repeats)
 }
 
-// Present implements the method of master.Job.
+// Present rewrites r's ids and index so that a retry's result appears in place of the original
+// task's result. It returns false and changes nothing if a later round repeated the task, or if r
+// is a failed attempt to recreate files.
 func (j *Job) Present(r *tasks.Result) (newest bool) {
 	in, n, found := j.find(r.ID)
 	if !found { // the task was added after the Job was made
@@ -81,16 +85,17 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 	return true
 }
 
-// Each implements the method of master.Job.
+// Each yields the newest state of each task, in the order of their positions.
 func (j *Job) Each() iter.Seq[tasks.Result] { return j.resultsAt(j.positions()) }
 
-// Spread is Each for at most n tasks, one from each of n equal parts. It always yields the same ones.
+// Spread yields a sample of at most n tasks, one from each of n equal parts of the job. It always
+// picks the same tasks.
 func (j *Job) Spread(n int) iter.Seq[tasks.Result] {
 	if j.OneTask() || j.size <= n {
 		return j.Each()
 	}
 
-	random := rand.New(rand.NewPCG(1, 1)) // equal steps could match a period of the inputs
+	random := rand.New(rand.NewPCG(1, 1)) // fixed steps could coincide with a pattern in the inputs
 	start := func(part int) int { return int(int64(part) * int64(j.size) / int64(n)) }
 
 	positions := make([]int, n)
@@ -104,7 +109,7 @@ func (j *Job) resultsAt(positions iter.Seq[int]) iter.Seq[tasks.Result] {
 	return func(yield func(tasks.Result) bool) {
 		for p := range positions {
 			r, err := j.newestResultAt(p)
-			if err != nil { // as in Run.Each
+			if err != nil { // skip unreadable results, as Run.Each does
 				continue
 			}
 			if !yield(r) {
@@ -114,7 +119,8 @@ func (j *Job) resultsAt(positions iter.Seq[int]) iter.Seq[tasks.Result] {
 	}
 }
 
-// BlockedBy implements the method of master.Job.
+// BlockedBy returns the jobs that the newest round waited for, if the round was cancelled because
+// one of them didn't succeed. Otherwise it returns nil.
 func (j *Job) BlockedBy() []tasks.ID {
 	last := j.rounds[len(j.rounds)-1]
 	if last.Options.Start == nil || last.count == 0 || IsRemake(last.Options) {
@@ -128,7 +134,7 @@ func (j *Job) BlockedBy() []tasks.ID {
 	return last.Options.Start.After
 }
 
-// newestResultAt returns the presented result at a position.
+// newestResultAt returns the newest result at a position, as rewritten by Present.
 func (j *Job) newestResultAt(position int) (tasks.Result, error) {
 	for {
 		r, err := j.source.Task(j.newestAt(position))

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// NoteRun adds a run to the progress of its schedule, unless that has a later one. at is zero for a run outside the times.
+// NoteRun records run as the schedule's last run in p, unless p already has a later one. at is the
+// scheduled time, or zero for a run that was started manually.
 func NoteRun(p *record.Start, run tasks.ID, at time.Time) {
 	if p.LastRun.Compare(run) >= 0 {
 		return
@@ -30,7 +31,7 @@ func noteFailure(p *record.Start, f tasks.FailedRun) {
 	p.Failures = append([]tasks.FailedRun{f}, p.Failures[:min(len(p.Failures), maxFailures-1)]...)
 }
 
-// maxMissed limits the count of missed times, because each takes a step through the calendar.
+// maxMissed caps the count of missed times, because counting each one takes a calendar computation.
 const maxMissed = 1000
 
 // countMissedLocked counts the times from due until now, except the last one, for which a run has just started.
@@ -52,7 +53,8 @@ func (s *Schedule) countMissedLocked(due, now time.Time) {
 	}
 }
 
-// leaveOutLocked passes over the times until now. It counts at most maxMissed, because the clock may have jumped by years.
+// leaveOutLocked skips the scheduled times up to now, and adds them to Progress.LeftOut. It counts
+// at most maxMissed, because the clock may have jumped by years.
 func (s *Schedule) leaveOutLocked(now time.Time) {
 	p := s.Progress
 	if !s.hasTimeIn(p.Last.Time(), now) {
@@ -69,7 +71,7 @@ func (s *Schedule) leaveOutLocked(now time.Time) {
 	p.SkippedAt = p.Last
 }
 
-// hasTimeIn reports whether the schedule has a time after from, and not after to.
+// hasTimeIn reports whether a scheduled time falls in the interval (from, to].
 func (s *Schedule) hasTimeIn(from, to time.Time) bool {
 	next := s.Times.Next(from)
 	return !next.IsZero() && !next.After(to)
@@ -80,11 +82,13 @@ func (s *Schedule) awaitsResultLocked() bool {
 	return !s.Progress.LastRun.IsZero() && s.Progress.LastResult == ""
 }
 
-// describeLocked updates the reason that lists show for a schedule, and returns its next time.
+// describeLocked updates the status that job listings show for the schedule, and returns its next
+// scheduled time.
 func (s *Schedule) describeLocked() (due time.Time) {
 	due = s.Times.Next(s.Progress.Last.Time())
 
-	// The times during a hold are left out. A release in the future was noted by a wrong clock.
+	// Skip the times that passed while the schedule was on hold. A release time in the future must
+	// come from a wrong clock, so it is ignored.
 	released := s.Host.ChangeLocked().Released.Time()
 	if due.Before(released) && !released.After(s.Now()) {
 		s.Progress.Last = schedule.StampOf(released)
@@ -103,7 +107,7 @@ var runResults = map[string]tasks.RunResult{
 	record.ResultRemoved: tasks.RunRemoved,
 }
 
-// reasonForLocked returns the state of a schedule for lists.
+// reasonForLocked builds the status that job listings show for the schedule, given its next time.
 func (s *Schedule) reasonForLocked(next time.Time) *tasks.Wait {
 	wait := &tasks.Wait{Code: tasks.WaitSchedule, At: next, Detail: s.noStart.Reason}
 	if s.Host.ChangeLocked().Held {

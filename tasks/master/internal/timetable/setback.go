@@ -11,17 +11,20 @@ import (
 // progress, so it is the same after a restart and on another keeper.
 
 const (
-	// alwaysAwaited covers small corrections, and the difference between the clocks of keepers.
+	// alwaysAwaited is the largest backward jump of the clock that a schedule always waits out. It
+	// covers small corrections, and differences between the keepers' clocks.
 	alwaysAwaited = time.Minute
-	// longestAwaited is the longest wait for the clock.
+	// longestAwaited is the longest that a schedule waits for the clock to catch up.
 	longestAwaited = 24 * time.Hour
 )
 
-// followClockLocked adapts the last time to a clock that was set back, or that has returned from there.
+// followClockLocked adjusts the schedule's last time if the clock was set back, or has caught up
+// again since.
 func (s *Schedule) followClockLocked(now time.Time) {
 	p := s.Progress
 
-	// The times up to BeforeSetBack have had their runs, so a clock that returns has missed none of them.
+	// The times up to BeforeSetBack have already run, so they don't count as missed when the clock
+	// catches up.
 	if p.BeforeSetBack != 0 && !now.Before(p.BeforeSetBack.Time()) {
 		p.Last = max(p.Last, p.BeforeSetBack)
 		p.BeforeSetBack = 0
@@ -40,7 +43,8 @@ func (s *Schedule) followClockLocked(now time.Time) {
 	s.Host.SaveLocked()
 }
 
-// goesBackLocked reports whether the schedule continues from now, instead of waiting for its last time.
+// goesBackLocked reports whether the clock was set back and the schedule should continue from now,
+// instead of waiting for the clock to reach its last time again.
 func (s *Schedule) goesBackLocked(now time.Time) bool {
 	p := s.Progress
 	last := p.Last.Time()
@@ -50,9 +54,9 @@ func (s *Schedule) goesBackLocked(now time.Time) bool {
 		return false
 	case ahead > longestAwaited, p.LastRun.IsZero():
 		return true
-	case !s.hasTimeIn(s.Times.Next(now), last): // waiting omits at most the time that has just run
+	case !s.hasTimeIn(s.Times.Next(now), last): // waiting skips at most the time that has just run
 		return false
-	case s.Times.HasTimesOfDay(): // they come once, unless the clock has jumped over them
+	case s.Times.HasTimesOfDay(): // a time of day runs only once, unless a clock jump skipped it
 		return p.SkippedAt.Time().After(now)
 	}
 	return true

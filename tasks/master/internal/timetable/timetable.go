@@ -1,10 +1,12 @@
-// Package timetable starts the runs of a schedule at their times.
+// Package timetable starts a schedule's runs at their scheduled times.
 //
-// A schedule leaves out the times during a hold, and while its last run has not ended. Times that it has missed run once.
-// Each run names its schedule and its time. So a time runs once, even if the agent is killed before the progress is saved.
-// setback.go has the exceptions for a clock that was set back.
+// A schedule skips the times that pass while it is on hold or while its last run is still going. If
+// it has missed times, it starts one run for all of them. Each run records its schedule and its
+// time, so a time runs only once, even if the agent is killed before the progress is saved.
+// setback.go handles the exceptions for a clock that was set back.
 //
-// The progress is a part of the master's record, so the master's lock guards it. A name that ends in Locked needs that lock.
+// The progress is part of the master's record, so the master's lock guards it. Functions whose
+// names end in Locked need that lock.
 package timetable
 
 import (
@@ -21,7 +23,7 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// ClockInterval is how often a wait for a time reads the clock, which may have been set.
+// ClockInterval is how often a waiting schedule rereads the clock, in case the clock was changed.
 const ClockInterval = time.Minute
 
 // The errors of RunNow.
@@ -30,7 +32,7 @@ var (
 	ErrNotNow   = errors.New("can't run the schedule now")
 )
 
-// Host is the master of a schedule.
+// Host is the part of the master that a Schedule uses.
 type Host interface {
 	// Watch returns the state of a run that the schedule has started.
 	Watch(ctx context.Context, run tasks.ID) RunState
@@ -38,7 +40,7 @@ type Host interface {
 	// IsActiveLocked is false once the schedule is cancelled.
 	IsActiveLocked() bool
 
-	// ChangeLocked returns the sum of the changes that users have made to the schedule.
+	// ChangeLocked returns the combined changes that users have made to the schedule.
 	ChangeLocked() record.Change
 
 	// ReportNoStart tells users that a run could not be submitted.
@@ -50,14 +52,14 @@ type Host interface {
 
 // RunState is the state of one run of a schedule.
 type RunState struct {
-	Result   string // see record.Start.LastResult; empty while the run is open
+	Result   string // a value for record.Start.LastResult; empty while the run is open
 	Finished time.Time
-	Failure  tasks.FailedRun // with record.ResultFailed
+	Failure  tasks.FailedRun // set if Result is record.ResultFailed
 	Changed  <-chan struct{} // is closed when an open run may have ended; may be nil
-	Report   func()          // tells users of a failure, without the lock; may be nil
+	Report   func()          // tells users of a failure; call it without the lock; may be nil
 }
 
-// Submit starts a run for a time, which is zero outside the times of the schedule.
+// Submit starts a run for the scheduled time at. at is zero for a run that is started manually.
 type Submit func(ctx context.Context, at time.Time) (run tasks.ID, _ error)
 
 // Config describes a schedule.
@@ -74,25 +76,25 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// Schedule keeps the times of one schedule.
+// Schedule starts the runs of one recurring job at their scheduled times.
 type Schedule struct {
 	Config
-	turn chan struct{} // has a token while a goroutine checks or starts a run
-	wake chan struct{} // has a token if Keep must look again
+	turn chan struct{} // a semaphore, held while a goroutine checks or starts a run
+	wake chan struct{} // signals Keep to check again
 
 	// guarded by Mu
 	reason  *tasks.Wait
-	noStart tasks.FailedRun // the last time without a run, until one starts; else zero
+	noStart tasks.FailedRun // the last failure to start a run; cleared when one starts
 }
 
-// NewLocked returns a Schedule, which starts no run before Keep.
+// NewLocked returns a Schedule. No scheduled runs start until Keep is called.
 func NewLocked(cfg Config) *Schedule {
 	s := &Schedule{Config: cfg, turn: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	s.reason = s.reasonForLocked(s.Times.Next(s.Progress.Last.Time()))
 	return s
 }
 
-// ReasonLocked returns the state of the schedule for lists.
+// ReasonLocked returns the status that job listings show for the schedule.
 func (s *Schedule) ReasonLocked() *tasks.Wait { return s.reason }
 
 // ChangedLocked must be called after a change of the schedule, or of its progress.
@@ -125,7 +127,8 @@ func (s *Schedule) Keep(ctx context.Context, submit Submit) error {
 	}
 }
 
-// RunNow starts a run outside the times. It counts as the last run, and the next time stays.
+// RunNow starts a run immediately. It becomes the schedule's last run, but doesn't affect the next
+// scheduled time.
 func (s *Schedule) RunNow(ctx context.Context, submit Submit) error {
 	if err := s.takeTurn(ctx); err != nil {
 		return err
@@ -177,7 +180,8 @@ func (s *Schedule) checkIdle() error {
 	return nil
 }
 
-// checkLastRun leaves out the times at which the last run went on, and notes its result. It returns RunState.Changed.
+// checkLastRun records the result of the last run if it has ended, and skips the scheduled times
+// that passed while it was running. If the run is still open, it returns RunState.Changed.
 func (s *Schedule) checkLastRun(ctx context.Context, now time.Time) <-chan struct{} {
 	p := s.Progress
 
@@ -249,7 +253,8 @@ func (s *Schedule) startIfDue(ctx context.Context, now time.Time, submit Submit)
 	return 0
 }
 
-// noteNoStart counts a submission that has failed as a failed run, unless it has repeated one for the same time.
+// noteNoStart counts a failed submission as a failed run. Repeated failures for the same scheduled
+// time count only once.
 func (s *Schedule) noteNoStart(now time.Time, err error) {
 	failure := tasks.FailedRun{At: now.UTC(), Reason: tasks.Line("it couldn't start: " + err.Error())}
 

@@ -1,28 +1,30 @@
 package rules
 
-// Class is a kind of data that may go. A full disk removes the classes in their order.
+// Class is a category of removable data. When the disk is full, the classes are removed in the
+// order of these constants.
 type Class uint8
 
 const (
-	OwnersFiles Class = iota // files and values that the owner of the job has
-	ReadOutput               // long output that a client has had
+	OwnersFiles Class = iota // files and values that the job's owner has fetched
+	ReadOutput               // long output that a client has read
 	Reusable                 // results for later tasks with the same key; they outlive their jobs
-	Listed                   // such results of at most MaxListedBytes, without files; a full disk would gain little
-	OthersFiles              // files that only another user has
-	Promised                 // reusable results for which a client has not sent its files
+	Listed                   // reusable results without files, up to MaxListedBytes; too small to relieve a full disk
+	OthersFiles              // files that only another user has fetched
+	Promised                 // reusable results promised to a client, which therefore hasn't uploaded its files
 	Spare                    // fetched files of protected jobs, which a retry may use
 
 	Unclaimed // the other files, the inputs and the checkpoints of jobs that are not protected
 	UnreadOutput
-	Records // of jobs that are not protected
+	Records // the records of jobs that are not protected
 
 	classCount
 )
 
-// DeliveredClasses is the number of classes that no longer belong to their jobs.
+// DeliveredClasses is the number of classes, counting from the first, whose data is tracked
+// separately from its job.
 const DeliveredClasses = Promised + 1
 
-// Stock has the bytes of each class.
+// Stock is a number of bytes for each class.
 type Stock [classCount]int64
 
 // Sum returns the bytes of all classes.
@@ -33,7 +35,7 @@ func (s Stock) Sum() (n int64) {
 	return n
 }
 
-// MaxListedBytes bounds a result of the class Listed.
+// MaxListedBytes is the maximum size of a result in the class Listed.
 const MaxListedBytes = 64 << 10
 
 // Delivered returns the part of s in the DeliveredClasses that a full disk may remove.
@@ -43,7 +45,8 @@ func (s Stock) Delivered() Stock {
 	return s
 }
 
-// Take returns n bytes of s, or all, from the first classes.
+// Take selects n bytes from s, starting with the first class, and returns how many come from each
+// class. If s is smaller than n, it selects everything.
 func (s Stock) Take(n int64) (taken Stock) {
 	for class, bytes := range s {
 		taken[class] = max(0, min(bytes, n))
@@ -58,7 +61,9 @@ type Usage struct {
 	Jobs int64 // the records and files of all jobs, Unclaimed included
 }
 
-// Excess returns the bulk that exceeds the limit. OthersFiles and Promised have readers to come, so only a full disk removes them.
+// Excess returns how many bytes to remove from each class to get back within the size limit. It
+// never selects OthersFiles or Promised: clients are still expected to read those, so only a full
+// disk removes them.
 func (l Limits) Excess(u Usage) Stock {
 	bounded := Stock{ReadOutput: u.Stock[ReadOutput], Unclaimed: u.Stock[Unclaimed]}
 	excess := bounded.Take(bounded.Sum() - l.roomForBulk(u))
@@ -68,7 +73,8 @@ func (l Limits) Excess(u Usage) Stock {
 	return excess
 }
 
-// ExcessOfReusable is Excess for Reusable and Listed, which share their room. Files go first, until they have only half of it.
+// ExcessOfReusable returns how many bytes to remove from the classes Reusable and Listed, which
+// share one allowance. Reusable is reduced first, but not below half of the allowance.
 func (l Limits) ExcessOfReusable(u Usage) (reusable, listed int64) {
 	both := l.RoomForReusable(u)
 	reusable = max(0, u.Stock[Reusable]-room(both, u.Stock[Listed]))
@@ -79,24 +85,32 @@ func (l Limits) roomForBulk(u Usage) int64 {
 	return room(l.Bytes, u.Jobs-u.Stock[Unclaimed]+u.Stock[UnreadOutput])
 }
 
-// RoomForDelivered returns the bytes for OwnersFiles, which get what all else leaves.
+// RoomForDelivered returns how many bytes the class OwnersFiles may use, which is whatever the
+// other classes leave free.
 func (l Limits) RoomForDelivered(u Usage) int64 {
 	others := u.Stock[Unclaimed] + u.Stock[ReadOutput] + u.Stock[Reusable] + u.Stock[Listed] + u.Stock[Promised]
 	return max(0, l.roomForBulk(u)-others)
 }
 
-// KeepsSmallFiles reports whether a reusable result may have its small files in its record, which cannot lose them later.
+// KeepsSmallFiles reports whether there is enough space to inline a reusable result's small files
+// in its record. Inlined files can't be removed separately later.
 func (l Limits) KeepsSmallFiles(u Usage) bool { return u.Stock[Listed] < l.RoomForReusable(u)/4 }
 
-// RoomForReusable returns the bytes for Reusable and Listed. They have room of their own, because recent jobs count the same files.
+// RoomForReusable returns how many bytes the classes Reusable and Listed may use together. They
+// have a separate allowance, because the same files are also counted for the recent jobs that
+// produced them.
 func (l Limits) RoomForReusable(u Usage) int64 {
 	return min(room(l.Bytes, u.Jobs+u.output()), l.RecordBytes)
 }
 
 func (u Usage) output() int64 { return u.Stock[ReadOutput] + u.Stock[UnreadOutput] }
 
-// OutputShortage returns the bytes that are missing for n more bytes of an output, on a disk with some free bytes. Output never
-// makes a task wait. It may displace earlier output until it has half of the room, so an endless one cannot remove all others.
+// OutputShortage returns how many bytes must be freed before a task's output can grow from stored
+// to stored+n bytes, on a disk with free bytes available.
+//
+// A task never waits for space for its output. mayDisplace reports whether earlier output may be
+// removed instead. That is allowed until the task uses half of the space for output, so a task that
+// prints endlessly can't evict all other output.
 func (l Limits) OutputShortage(u Usage, stored, n, free int64) (missing int64, mayDisplace bool) {
 	ofDisk := roomOnDisk(free-Reserve, u.output()+u.Stock[OwnersFiles])
 	share := min(room(l.Bytes, u.Jobs), ofDisk)

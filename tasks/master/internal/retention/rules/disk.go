@@ -8,18 +8,20 @@ const (
 	Reserve = 16 << 20
 )
 
-// roomOnDisk returns the bytes for data that must leave as much free as it takes.
+// roomOnDisk returns the most bytes that some data may use if it must leave as much space free as
+// it occupies. taken is the data's current size.
 func roomOnDisk(free, taken int64) int64 { return free/2 + taken/2 }
 
-// Shortage is the space that a disk lacks.
+// Shortage describes how much more disk space is needed.
 type Shortage struct {
 	Bytes int64
 
-	IsUpperBound bool // the writer does not know its size, and asks again
-	IsDivisible  bool // any part helps, because several writes wait
+	IsUpperBound bool // the writer doesn't know its size, and will ask again
+	IsDivisible  bool // freeing any amount helps, because several writes are waiting
 }
 
-// ForShortage returns what a full disk removes. That is nothing if all of the stock would not be enough.
+// ForShortage returns how many bytes to remove from each class to relieve the shortage s. It
+// normally selects nothing if removing all of stock wouldn't be enough.
 func ForShortage(stock Stock, s Shortage) Stock {
 	stock[Listed] = 0
 
@@ -32,14 +34,15 @@ func ForShortage(stock Stock, s Shortage) Stock {
 	}
 
 	going := stock.Take(missing)
-	if going[Records] > 0 { // single records rarely free a page of the journal
+	if going[Records] > 0 { // removing a few records rarely frees a page of the journal
 		going[Records] = max(going[Records], Step, stock[Records]/8)
 	}
 	return going
 }
 
-// ForReplicas returns what goes ahead of a shortage, given the free bytes of the fullest keeper. Keepers remove files too
-// late for a write that needs the room.
+// ForReplicas returns how many bytes to remove from each class before the keepers run out of space.
+// leastFree is the free space on the fullest keeper. The removal must happen in advance, because
+// keepers delete files too late to help a write that needs the space.
 func ForReplicas(stock Stock, leastFree int64) Stock {
 	delivered := stock.Delivered()
 	return delivered.Take(delivered.Sum() - roomOnDisk(leastFree, delivered.Sum()))

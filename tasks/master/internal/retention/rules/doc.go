@@ -1,38 +1,48 @@
 // Package rules decides what a master keeps of ended jobs. It has no state, no clock and no I/O.
 //
-//  1. A job has a small record, and bulk: its files, large values and long output.
-//  2. Records go by age and number, or if they alone exceed the limit or fill the disk (records.go).
-//  3. Lack of bytes removes bulk, delivered before unread, but nothing that cannot help (bulk.go).
-//  4. What a detached job has made waits seven days, and the last run of a schedule waits for the next (job.go).
-//  5. A command that needs removed bulk fails, and says when and why it went.
+//  1. A job consists of a small record and its bulk, which means its files, large values and long
+//     output.
+//  2. Records are removed by age and number, or if they alone exceed the size limit or fill the
+//     disk (records.go).
+//  3. When space is short, bulk is removed, delivered data before unread data. Nothing is removed
+//     if that can't help (bulk.go).
+//  4. A detached job's results are kept for seven days, and a schedule's last run is kept until the
+//     next one (job.go).
+//  5. A command that needs removed bulk fails, and reports when and why the bulk was removed.
 //
-// Unfetched files never make room for others; further tasks wait instead.
+// Unfetched files are never removed to make space for others. New tasks wait instead.
 //
 // # Exceptions
 //
-// Above a limit, the oldest job is removed first, with these exceptions:
+// When a limit is exceeded, the oldest job is removed first, with these exceptions:
 //
-//   - The record of the newest job stays, whatever its size.
-//   - Failed jobs stay longest, as long as they take at most half of the limit.
-//   - If large records exceed the size limit, much smaller ones stay, because their removal would free little.
+//   - The record of the newest job is kept, whatever its size.
+//   - Failed jobs are kept longest, as long as they use at most half of the limit.
+//   - If large records exceed the size limit, much smaller ones are kept, because removing them
+//     would free little.
 //
-// A fetch does not shorten the time for which files stay in these cases:
+// Fetching files doesn't shorten the time for which they are kept in these cases:
 //
-//   - It comes from another user or host. The files stay for ReaderAge, unless the disk is full.
-//   - Their job has not succeeded, so a retry may need them.
-//   - A later job has them as inputs, and has not succeeded. That job may belong to any master, but must be submitted
-//     before the fetch. While its master is away, it counts as running.
+//   - The fetch comes from another user or host. The files are kept for ReaderAge, unless the disk
+//     is full.
+//   - Their job hasn't succeeded, so a retry may need them.
+//   - A later job uses them as inputs, and hasn't succeeded. That job may belong to any master, but
+//     must have been submitted before the fetch. While its master is unreachable, it is treated as
+//     running.
 //
-// In the last two cases, the files survive a full disk only if such a later job was open at the fetch.
+// In the last two cases, the files survive a full disk only if such a later job was open at the
+// time of the fetch.
 //
-// Delivered results never take more space on a keeper than remains free: at most 3 GiB, if 6 GiB would be free without
-// them.
+// On a keeper, delivered results never take more space than remains free. For example, if 6 GiB
+// would be free without them, they take at most 3 GiB.
 //
 // # Output
 //
-// The whole output of all tasks may use the part of the limit of bytes that jobs leave, and at least half of that limit. It
-// must also leave its own size and Reserve free on the disk: of 1,016 MiB of free space, it takes at most 500 MiB.
+// The complete output of all tasks may use whatever part of the size limit the jobs leave, and
+// always at least half of that limit. It must also leave its own size plus Reserve free on the
+// disk. With 1,016 MiB of free space, for example, it takes at most 500 MiB.
 //
-// When this share is used up, output that was read or cut is removed to store that of a running task. That stops once the
-// task has half of the share, so an endless task cannot remove the output of all others.
+// When this share is used up, output that was already read or cut is removed to make space for a
+// running task's output. That stops once the task has half of the share, so a task that prints
+// endlessly can't evict the output of all others.
 package rules

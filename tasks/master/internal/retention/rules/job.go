@@ -3,17 +3,19 @@ package rules
 import "time"
 
 const (
-	// DefaultAge is the default of Limits.Age. A lower one also bounds the values and output of detached jobs.
+	// DefaultAge is the default for Limits.Age. Setting a lower age also limits how long the values
+	// and output of detached jobs are kept.
 	DefaultAge = 24 * time.Hour
 
-	// ReaderAge is how long the results of a detached job wait for their reader.
+	// ReaderAge is how long a detached job's results are kept for someone to read or fetch them.
 	ReaderAge = 7 * 24 * time.Hour
 
-	// FetchGrace is how long a client has for the files of a result that it has got.
+	// FetchGrace is how long a client has to fetch a result's files after it has received the
+	// result.
 	FetchGrace = 10 * time.Minute
 )
 
-// Limits bound the ended jobs together. A block counts as one task.
+// Limits applies to all ended jobs together. A block counts as one task.
 type Limits struct {
 	Age   time.Duration
 	Tasks int
@@ -22,32 +24,35 @@ type Limits struct {
 	RecordBytes int64 // what the journal can hold
 }
 
-// Run has the facts about an ended run that decide how long it stays.
+// Run contains the facts about an ended run that determine how long it is kept.
 type Run struct {
 	Age time.Duration
 
-	IsInUse   bool // by a client, a retry or another job
-	IsLastRun bool // of an active schedule
+	IsInUse   bool // a client, a retry or another job is using it
+	IsLastRun bool // it is the last run of an active schedule
 
-	HasFiles    bool          // that its last client may still want
-	SinceClient time.Duration // since that client has left
+	HasFiles    bool          // it has files that its last client may still want
+	SinceClient time.Duration // the time since that client left
 
-	// Only detached runs have these.
-	IsUnfetched bool // its owner lacks its files
-	HasOutput   bool // or values
+	// These fields are set only for detached runs.
+	IsUnfetched bool // its owner hasn't fetched its files
+	HasOutput   bool // it produced output or values
 }
 
-// Standing says what may happen to a run. A job has the highest standing of its runs.
+// Standing says how strongly a run is protected from removal. A job has the highest standing of its
+// runs.
 type Standing uint8
 
 const (
-	// Expired runs go.
+	// Expired runs are removed.
 	Expired Standing = iota
-	// Overdue runs stay only for their reader. Their keys and secrets go.
+	// Overdue runs are past the age limit, and are kept only so that their output can be read.
+	// Their keys and secrets are removed.
 	Overdue
-	// Recent runs stay within the limits.
+	// Recent runs are kept as long as they fit within the limits.
 	Recent
-	// Protected runs stay with their files, whatever the limits and the disk say.
+	// Protected runs are kept with their files, even if the limits are exceeded or the disk is
+	// full.
 	Protected
 )
 
@@ -68,12 +73,13 @@ func (l Limits) StandingOf(r Run) Standing {
 	return Expired
 }
 
-// AwaitsFetch reports whether a client still has time for the files.
+// AwaitsFetch reports whether the run's files must be kept because a client still has time to fetch
+// them.
 func (r Run) AwaitsFetch() bool {
 	return r.IsUnfetched && r.Age < ReaderAge || r.HasFiles && r.SinceClient < FetchGrace
 }
 
-// KeyTimeLeft returns how long the key of a run lasts if the run is forgotten now.
+// KeyTimeLeft returns how much longer the run's key would stay valid if the run were removed now.
 func (l Limits) KeyTimeLeft(r Run) time.Duration {
 	if r.IsUnfetched {
 		return max(l.Age, ReaderAge) - r.Age
@@ -81,6 +87,7 @@ func (l Limits) KeyTimeLeft(r Run) time.Duration {
 	return l.Age - r.Age
 }
 
-// room returns what is left of a limit beside the part that must stay. It is at least half of the limit: if that part is too
-// large, the removal of all else cannot help.
+// room returns how much of limit is left after subtracting staying, the part that can't be removed.
+// The result is at least half of limit, because if staying is too large, removing everything else
+// wouldn't help.
 func room[N int | int64](limit, staying N) N { return max(limit-staying, limit-limit/2) }

@@ -11,7 +11,7 @@ type Job struct {
 	Standing Standing
 	Size
 	HasFailed bool
-	IsNewest  bool // no limit of size removes it
+	IsNewest  bool // the newest job is never removed to meet a size limit
 }
 
 // Size is the size of records.
@@ -36,7 +36,8 @@ func (s Size) excess(limit Size) tasks.RemovalReason {
 	return ""
 }
 
-// RecordsToRemove returns the jobs that go, with the reasons. jobs yields the oldest first, and is read several times.
+// RecordsToRemove returns the jobs to remove, each with the reason. jobs must yield the oldest job
+// first, and is iterated several times.
 func RecordsToRemove[K comparable](l Limits, jobs iter.Seq2[K, Job]) map[K]tasks.RemovalReason {
 	going := map[K]tasks.RemovalReason{}
 
@@ -62,11 +63,12 @@ func RecordsToRemove[K comparable](l Limits, jobs iter.Seq2[K, Job]) map[K]tasks
 	limit := Size{room(l.Tasks, protected.Tasks), room(min(l.Bytes, l.RecordBytes), protected.Bytes)}
 	half := Size{limit.Tasks / 2, limit.Bytes / 2}
 
-	// The end of a long output makes a record a thousand times as large. Small records cannot make up for that.
+	// A record that contains the tail of a long output is a thousand times larger than others.
+	// Removing small records can't make up for that, so they are spared at first.
 	bytesPerTask := removable.Bytes / int64(max(1, removable.Tasks))
 	helps := func(j Job) bool { return removable.Tasks > limit.Tasks || 2*j.Bytes >= bytesPerTask }
 
-	// Failures stay longest, as long as they take at most half of the room.
+	// Failed jobs are kept longest, as long as they use at most half of the limit.
 	turns := []func(Job) bool{
 		func(j Job) bool { return helps(j) && j.Standing == Overdue },
 		func(j Job) bool { return helps(j) && j.HasFailed && failed.excess(half) != "" },
@@ -92,5 +94,6 @@ func RecordsToRemove[K comparable](l Limits, jobs iter.Seq2[K, Job]) map[K]tasks
 	return going
 }
 
-// KeepsExtras reports whether a followed run whose records have some bytes gets further ones that its client does not need.
+// KeepsExtras reports whether a followed run may write optional records that its client doesn't
+// need. recordBytes is the size of its records so far.
 func (l Limits) KeepsExtras(recordBytes int64) bool { return recordBytes <= l.Bytes/2 }
