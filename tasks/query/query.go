@@ -14,7 +14,7 @@ type Node struct {
 	Facts any  // the same types as Data
 	Slots int  // the number of tasks that it can run at the same time
 	Free  int  // the number of free slots
-	Known bool // false until Data and Facts are fetched; terms that use them are then unknown
+	Known bool // Data and Facts have been fetched; until then, terms that use them are unknown
 }
 
 // compiled is a parsed and checked expression. It is immutable.

@@ -35,7 +35,7 @@ type seat struct {
 	turn  uint64 // when the owner last got a task there; 0 if never
 	slots int    // the slots that its tasks use or wait for at the worker
 	whole int    // the number of its tasks that take all slots
-	held  int    // the total of slots and whole in slots, capped at the worker's slots
+	held  int    // the slots that all its tasks take together, at most the worker's slots
 
 	// used is the total slot-seconds of the owner's ended attempts. It is treated as at least
 	// Worker.floor, which tracks the owners that currently hold slots. A new or idle owner

@@ -110,11 +110,12 @@ const (
 //	                          program in the home directory and a doubtful input (up to 15 texts);
 //	                          what follows is ignored: the facts behind the text of the next result
 //	55    temp        worker  key, a list with the time of each temporary file of the next result, and
-//	                          one of directories: name, mode, time; what follows is ignored
+//	                          one of directories: name text, mode uvarint, time; a time is i64
+//	                          (Unix ns); what follows is ignored
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
-//	60    cost        worker  key, ns of fetching and of the setup, bytes of memory, u8 (1: the run time
-//	                          that follows counts), ns of running: of the next result
+//	60    cost        worker  key, ns of fetching and of the setup, bytes of memory uvarint, u8 (1: the
+//	                          run time that follows counts), ns of running uvarint: of the next result
 //	53    setup log   worker  key, id of the setup u32, state u8 (0 running, 1 done, 2 failed,
 //	                          3 stopped), offset u64, at most 64 KiB of output (the rest)
 //	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase text,
@@ -124,7 +125,7 @@ const (
 //	59    speed       worker  bytes per second u64 of its downloads for this master
 //	46    dropped     worker  key, stream u8, total u64: a gap in the output, and the bytes of all
 //	                          gaps in this stream so far; they count in no offset
-//	48    holders     worker  count (at most 32), then for each an owner text and its slots uvarint
+//	48    holders     worker  count uvarint (at most 32), then for each an owner text and slots uvarint
 //	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
 //	                          worker may fetch its inputs; an empty spec withdraws that
 //	51    ask cache   master  most u32: asks for an inventory
@@ -137,6 +138,7 @@ const (
 //	49    not saved   worker  key, text (the rest): why the checkpoint was not copied
 //
 // The table uses these compound values:
+//   - A list is a count (uvarint) and the elements. A frame that begins with "more" has no count.
 //   - A file is name text, mode uvarint (as io/fs.FileMode) and a content. A content is inline
 //     bytes, blob text and size uvarint.
 //   - A step is a command of a git task: stage and command text, exit varint and signal text.
@@ -162,8 +164,9 @@ type frameType uint8
 //     terms differ. If it gets no terms, a worker treats no attempt as detached, and treats each
 //     attempt with spec field 71 as forced.
 //   - With the lease flag, a worker of release 6 keeps an at-most-once attempt running for that
-//     long without a link. If the attempt isn't detached, this applies only while the stream of its
-//     keys is open or, if there is no such stream, only if the link ended because of silence.
+//     long without a link. If the attempt isn't detached, this applies only while the stream that
+//     carries its terminal's keystrokes is open or, if there is no such stream, only if the link
+//     ended because of silence.
 //   - With the batch flag, a worker keeps what the run's tasks share. That ends with the link, or
 //     with an "announce" that has the run's id and no spec.
 //   - A worker that was set unavailable, or is pausing as a guest, sets flag 4 in its pings. It

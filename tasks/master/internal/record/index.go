@@ -16,8 +16,8 @@ import (
 var StateKinds = map[tasks.State]journal.Kind{tasks.StateFailed: KindFailed, tasks.StateCancelled: KindCancelled, tasks.StateLost: KindLost}
 
 // ForEnd returns the journal records to write when a task ends. A record without a value is a
-// deletion. resumes says whether the task's run continues after a restart, in which case its
-// attempt and cancellation records are deleted.
+// deletion. Pass resumes as true if the task may have an attempt or cancellation record, which is
+// then deleted.
 func ForEnd(r *tasks.Result, end []byte, resumes bool) []journal.Record {
 	rs := []journal.Record{{Kind: KindEnd, ID: r.ID, Value: end}}
 	if resumes {

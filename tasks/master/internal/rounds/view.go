@@ -119,8 +119,8 @@ func (j *Job) resultsAt(positions iter.Seq[int]) iter.Seq[tasks.Result] {
 	}
 }
 
-// BlockedBy returns the jobs that the newest round waited for, if the round was cancelled because
-// one of them didn't succeed. Otherwise it returns nil.
+// BlockedBy returns the jobs that the newest round was to run after, if the round was cancelled
+// because its start conditions could no longer be met. Otherwise it returns nil.
 func (j *Job) BlockedBy() []tasks.ID {
 	last := j.rounds[len(j.rounds)-1]
 	if last.Options.Start == nil || last.count == 0 || IsRemake(last.Options) {
