@@ -12,6 +12,7 @@ import (
 var quickWithAgent = []string{
 	"agent",
 	"agent/agenttest",
+	"agent/client",
 	"command",
 	"command/internal/admin",
 	"command/internal/agentcmd",
