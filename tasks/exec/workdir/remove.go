@@ -47,7 +47,7 @@ func (d *Dir) Remove() error {
 
 	// Most tasks leave no files, so their directories can be removed without listing them.
 	syscall.Rmdir(d.Tmp())
-	if err := syscall.Rmdir(d.path); err == nil {
+	if syscall.Rmdir(d.path) == nil {
 		return err
 	}
 	return errors.Join(err, RemoveAll(d.path))
