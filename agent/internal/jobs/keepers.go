@@ -158,8 +158,6 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 			return all, o.attribute(err, pool)
 		}
 
-		if err != nil {
-		}
 		all.Incomplete = all.Incomplete || err != nil
 		all.Items = append(all.Items, list...)
 	}
