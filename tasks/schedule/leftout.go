@@ -7,14 +7,16 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// laterFacts are the facts that older workers don't report. Each function reports whether a worker could have the fact
-// after an upgrade.
-var laterFacts = map[string]func(*Worker) bool{
-	"distribution": predatesResources,
-	"release":      predatesResources,
-	"free_disk":    predatesResources,
-	"gpu_model":    hasUndescribedGPUs,
-	"gpu_memory":   hasUndescribedGPUs,
+// laterFact looks up a fact that older workers don't report. It returns a function that reports whether
+// a worker could have the fact after an upgrade, or nil for a fact that every release reports.
+func laterFact(name string) func(*Worker) bool {
+	switch name {
+	case "distribution", "release", "free_disk":
+		return predatesResources
+	case "gpu_model", "gpu_memory":
+		return hasUndescribedGPUs
+	}
+	return nil
 }
 
 func predatesResources(w *Worker) bool { return w.Info.Resources == nil }
@@ -63,7 +65,7 @@ func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 // returns "".
 func (c *Class) unreportedFact(w *Worker) string {
 	fact := c.where.MissingFact(&w.node)
-	if isTooOld := laterFacts[fact]; isTooOld == nil || !isTooOld(w) {
+	if isTooOld := laterFact(fact); isTooOld == nil || !isTooOld(w) {
 		return ""
 	}
 	return fact

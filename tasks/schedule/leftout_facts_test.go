@@ -17,8 +17,8 @@ var originalFacts = []string{"os", "arch", "cpus", "memory", "hostname", "kernel
 func TestEachFactIsKnownToOlderWorkersOrListed(t *testing.T) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[facts.Facts]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if !slices.Contains(originalFacts, name) && laterFacts[name] == nil {
-			t.Errorf("older workers lack facts.%s; add it to laterFacts", name)
+		if !slices.Contains(originalFacts, name) && laterFact(name) == nil {
+			t.Errorf("older workers lack facts.%s; add it to laterFact", name)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -157,8 +158,8 @@ func groupBy(names []string, key func(string) string) (groups [][]string) {
 	return groups
 }
 
-// escapePattern returns a pattern that matches only the given text.
-func escapePattern(text string) string { return patternEscaper.Replace(text) }
-
-// patternEscaper also escapes {}, which -discard rejects because it looks like a replacement string.
-var patternEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{}", `{\}`)
+// escapePattern returns a pattern that matches only the given text. It also escapes {}, which
+// -discard rejects because it looks like a replacement string.
+func escapePattern(text string) string {
+	return strings.ReplaceAll(omit.PatternQuoter.Replace(text), "{}", `{\}`)
+}

@@ -24,15 +24,18 @@ type sharedCache struct {
 // name returns the name of the cache in the shared entry.
 func (c sharedCache) name() string { return path.Base(c.inProject) }
 
-var sharedCaches = []sharedCache{
-	{inProject: goModules.name},
-	{inProject: userCacheDir() + "/go-build"},
-	{inProject: userCacheDir() + "/pip"},
-	{inProject: uvCache},
-	{inProject: "npm"},
-	{inProject: "cargo"},
-	{inProject: "cargo.lock", isLock: true},
-	{inProject: "cargo-mutate.lock", isLock: true},
+// sharedCaches lists the caches that an owner's projects share.
+func sharedCaches() []sharedCache {
+	return []sharedCache{
+		{inProject: goModules.name},
+		{inProject: userCacheDir() + "/go-build"},
+		{inProject: userCacheDir() + "/pip"},
+		{inProject: uvCache},
+		{inProject: "npm"},
+		{inProject: "cargo"},
+		{inProject: "cargo.lock", isLock: true},
+		{inProject: "cargo-mutate.lock", isLock: true},
+	}
 }
 
 // userCacheDir returns the name of the cachePlace in which this system's tools usually keep their caches.
@@ -64,7 +67,7 @@ func (h *heldCaches) linkShared(shown string, u *process.User) {
 	defer shared.Close()
 
 	giveToUser(u, shared, ".")
-	for _, c := range sharedCaches {
+	for _, c := range sharedCaches() {
 		c.link(project, shared, path.Join(shown, c.name()), u)
 	}
 }
@@ -156,7 +159,7 @@ func (h *heldCaches) unlinkShared() {
 	}
 	defer project.Close()
 
-	for _, c := range sharedCaches {
+	for _, c := range sharedCaches() {
 		if _, err := project.Readlink(c.inProject); err == nil {
 			project.Remove(c.inProject) // if this fails, the next task checks the link
 		}

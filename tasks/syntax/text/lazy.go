@@ -10,7 +10,23 @@ type Regexp func() *regexp.Regexp
 
 // MustCompile returns an expression. Its methods panic if the pattern is invalid.
 func MustCompile(pattern string) Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+	return (&lazyPattern{pattern: pattern}).compiled
+}
+
+// lazyPattern takes fewer allocations than sync.OnceValue. Every command pays for them at its start.
+type lazyPattern struct {
+	pattern string
+	once    sync.Once
+	re      *regexp.Regexp
+	err     error
+}
+
+func (p *lazyPattern) compiled() *regexp.Regexp {
+	p.once.Do(func() { p.re, p.err = regexp.Compile(p.pattern) })
+	if p.err != nil {
+		panic(p.err)
+	}
+	return p.re
 }
 
 func (r Regexp) Match(b []byte) bool                    { return r().Match(b) }
