@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// answerOf returns the answer for a task that has ended, without the id.
+// answerOf converts the status of a finished task to the reply for its call. It leaves ID unset.
 func answerOf(t *api.TaskStatus) *reply {
 	answer := &reply{
 		Worker: t.Worker,
@@ -26,7 +26,7 @@ func answerOf(t *api.TaskStatus) *reply {
 		answer.Error = newFailure(reasonCancelled, "%s", outcome.FailureText(t))
 	case t.Cause.Is(tasks.CauseTempLost), t.Cause.Is(tasks.CauseTempUnreachable):
 		answer.Error = newFailure(reasonHeldLost, "%s", t.Error)
-	case t.Reason == tasks.Failed && t.Kind == tasks.Python && bytes.HasPrefix(t.Result, []byte("[")): // it describes the exception
+	case t.Reason == tasks.Failed && t.Kind == tasks.Python && bytes.HasPrefix(t.Result, []byte("[")): // the result describes the exception
 		answer.Result = t.Result
 	case outcome.ExitStatus(t) != cmdutil.ExitOK:
 		answer.Error = newFailure(t.Reason.String(), "%s", outcome.FailureText(t))
@@ -38,7 +38,8 @@ func answerOf(t *api.TaskStatus) *reply {
 	return answer
 }
 
-// printed returns the kept part of a stream, which the agent sends as text or as bytes.
+// printed returns the output that the agent kept of one stream, which it sends either as text or as
+// raw bytes. If cutBytes is positive, it appends a line that says how much is missing.
 func printed(text *string, raw []byte, cutBytes int64) string {
 	kept := string(raw)
 	if text != nil {
@@ -51,15 +52,16 @@ func printed(text *string, raw []byte, cutBytes int64) string {
 	return kept
 }
 
-// failLastCall replaces the result by an error. The earlier calls of a group have no files, so their results stay.
+// failLastCall replaces the reply's result with the error f. If the task ran a group of calls, only
+// the last call fails, because the earlier ones have no files.
 func (r *reply) failLastCall(kind tasks.Kind, f *failure) {
 	var group []json.RawMessage
 	if opaque.IsAnswer(kind, r.Result) && bytes.HasPrefix(r.Result, []byte("[[")) {
-		json.Unmarshal(r.Result, &group) // after an error, the whole group fails
+		json.Unmarshal(r.Result, &group) // if this fails, the whole group fails
 	}
 
 	if len(group) > 0 {
-		group[len(group)-1], _ = json.Marshal(f) // it has only texts
+		group[len(group)-1], _ = json.Marshal(f) // can't fail: f contains only strings
 		r.Result, _ = json.Marshal(group)
 		return
 	}

@@ -17,10 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// maxDownloads is how many results come from the agent at once.
+// maxDownloads limits how many results are downloaded from the agent at once.
 const maxDownloads = 4
 
-// askForBytes lets the function of a call return a file.
+// askForBytes marks t so that its function may return its result as a file. The result of a lazy
+// call stays on its worker, if the agent supports that.
 func (s *session) askForBytes(t *tasks.Task, r *request) {
 	switch {
 	case r.Group:
@@ -44,7 +45,8 @@ func isResultFile(f api.OutputStatus) bool { return f.Name == opaque.ResultName 
 
 func isOwnFile(f api.OutputStatus) bool { return !isResultFile(f) }
 
-// finish answers the call of a task, as soon as the file of its result is here.
+// finish answers the call that belongs to a finished task, after downloading the task's files. If
+// the only file is the function's result, it is downloaded in the background.
 func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 	answer := answerOf(t)
 	s.showNotices(t)
@@ -77,12 +79,13 @@ func (s *session) finish(ctx context.Context, index int, t *api.TaskStatus) {
 		}
 
 		s.ledger.finish(index, answer)
-		s.client.DropOutputs(ctx, t.ID) // only this caller can read it; after an error, it goes with the job
+		s.client.DropOutputs(ctx, t.ID) // nobody else can read it; on error, it is removed with the job
 		return nil
 	})
 }
 
-// minLinkedBytes is the size from which a hard link saves more than its request costs.
+// minLinkedBytes is the smallest file that is shared with the agent by a hard link. For a smaller
+// file, the extra request costs more than the copy.
 const minLinkedBytes = 1 << 20
 
 func (s *session) saveReturned(ctx context.Context, f *api.OutputStatus) (path string, _ error) {
@@ -111,7 +114,8 @@ func (s *session) copyReturned(ctx context.Context, to io.Writer, f *api.OutputS
 	return copyAll(to, from, f.Size)
 }
 
-// fetch answers a request for a result that has stayed on its worker.
+// fetch downloads, in the background, a result that a lazy call left on its worker. It answers r
+// with the path of the local file.
 func (s *session) fetch(ctx context.Context, r *request) {
 	s.fetched.Go(func() error {
 		path, err := s.save(ctx, func(to io.Writer) error { return s.copyHeld(ctx, to, r.Fetch) })
@@ -127,7 +131,8 @@ func (s *session) fetch(ctx context.Context, r *request) {
 	})
 }
 
-// copyHeld compares the hash, because the agent only passes the bytes on.
+// copyHeld downloads a result that was left on its worker. It verifies the checksum, because the
+// agent only forwards the bytes.
 func (s *session) copyHeld(ctx context.Context, to io.Writer, held *opaque.Held) error {
 	from, err := s.client.GetFile(ctx, held.Task, held.Blob)
 	if err != nil {
@@ -154,7 +159,8 @@ func copyAll(to io.Writer, from io.Reader, size int64) error {
 	return err
 }
 
-// save writes a new file for the caller, who removes it. It begins again after a restart of the agent.
+// save creates a file in the results directory, fills it with write, and returns its path. It
+// starts over if the agent restarts. The Python or Node.js process removes the file.
 func (s *session) save(ctx context.Context, write func(io.Writer) error) (path string, err error) {
 	path = s.newResultPath()
 	err = s.batch.Persist(ctx, func() error {

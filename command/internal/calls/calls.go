@@ -21,13 +21,14 @@ import (
 // Command is "scagent calls".
 var Command = cmdutil.WithOwnParser(defineFlags, run)
 
-// Fatal errors without details.
+// Fatal errors that have a fixed message.
 var (
 	errCallerLeft = newFailure(reasonCancelled, "cancelled")
 	errJobStopped = newFailure(reasonCancelled, "the job was cancelled, and accepts no more calls")
 )
 
-// run reports all errors on standard output, where the caller reads.
+// run runs "scagent calls". It reports errors as JSON on standard output, which is the stream that
+// the Python or Node.js process reads.
 func run(e *cmdutil.Env, args []string) (int, error) {
 	o := &options{}
 	_, err := cmdflag.New(defineFlags, o).Parse(args)
@@ -63,16 +64,17 @@ func run(e *cmdutil.Env, args []string) (int, error) {
 	}
 }
 
-// bridge is the side of the command that faces the caller. Its fields are constant.
+// bridge holds the state for talking to the caller, which is the Python or Node.js process. Its
+// fields are never reassigned.
 type bridge struct {
 	options *options
 	out     *output
 	ledger  *ledger
 
-	aborted   chan os.Signal // the only signals that the cmdutil.Interrupter gets
+	aborted   chan os.Signal // replaces the real signals for the cmdutil.Interrupter
 	abortOnce sync.Once
 
-	scanRequests atomic.Uint64 // that have been read
+	scanRequests atomic.Uint64 // how many scan requests have been read
 }
 
 // abort cancels all calls and ends the command, as SIGTERM does for map.
@@ -81,7 +83,8 @@ func (b *bridge) abort(f *failure) {
 	b.abortOnce.Do(func() { b.aborted <- syscall.SIGTERM })
 }
 
-// listenForSignals aborts on SIGTERM. It drops the signals of the terminal, which the caller gets too and may survive.
+// listenForSignals aborts the command on SIGTERM. It ignores the signals that a terminal sends,
+// such as SIGINT, because the parent process receives them too and may carry on.
 func (b *bridge) listenForSignals(e *cmdutil.Env) (stop func()) {
 	signals, stopSignals := e.Signals(false)
 	stopCalls := cmdutil.OnEach(signals, func(s os.Signal) {
@@ -96,7 +99,8 @@ func (b *bridge) listenForSignals(e *cmdutil.Env) (stop func()) {
 	}
 }
 
-// readRequests passes the lines of the caller to the ledger.
+// readRequests parses each line of stdin and passes it to the ledger. An invalid line or the end of
+// the input aborts the command.
 func (b *bridge) readRequests(stdin io.Reader) {
 	lines := bufio.NewReaderSize(stdin, 64<<10)
 	for number := 1; ; number++ {
@@ -117,7 +121,8 @@ func (b *bridge) readRequests(stdin io.Reader) {
 	}
 }
 
-// connectAndServe finds or starts an agent, and serves the calls. The ledger gets any error.
+// connectAndServe finds or starts an agent, and serves the calls. It records any error in the
+// ledger as fatal.
 func (b *bridge) connectAndServe(e cmdutil.Env) {
 	builder, err := b.options.readShared(&e, func(text string) { b.out.noticeOnce(text, text) })
 	if err != nil {
@@ -125,7 +130,7 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 		return
 	}
 
-	if e.Getenv("SCAGENT_LOG_LEVEL") == "" { // the messages of map are not meant for the user of a package
+	if e.Getenv("SCAGENT_LOG_LEVEL") == "" { // messages written for "scagent map" would confuse a package's user
 		e.Stderr = io.Discard
 	}
 	e.Quiet = true
@@ -145,7 +150,8 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 	}
 }
 
-// failureOf describes an error for the caller. reason applies unless the error has one of its own.
+// failureOf converts err to a failure that can be sent in a reply. reason is the default for errors
+// that don't imply a more specific one.
 func failureOf(err error, reason string) *failure {
 	var own *failure
 	var rejected *api.Error
@@ -153,7 +159,7 @@ func failureOf(err error, reason string) *failure {
 	switch {
 	case errors.As(err, &own):
 		return own
-	case errors.As(err, &absent): // without the name of an upload, which the user may not know
+	case errors.As(err, &absent): // omit the upload's name, which the user may not know
 		return newFailure(reasonNoAgent, "%v", absent)
 	case cmdutil.UnknownField(err) != "" || errors.As(err, new(cmdutil.OldAgentError)):
 		return newFailure(reasonTooOld, "%v", cmdutil.OldAgentError{What: "a function in Python or Node.js"})

@@ -13,15 +13,18 @@ import (
 )
 
 const (
-	// searchPause separates two searches for tasks. A cancelled task may still be on its way to the agent.
+	// searchPause is the delay between searches for the tasks of cancelled calls. The search is
+	// repeated because such a task may not have reached the agent yet.
 	searchPause = 20 * time.Millisecond
-	// pageTasks is the number of tasks that one request lists.
+	// pageTasks is the page size for listing tasks.
 	pageTasks = 1000
-	// parallelCancels is the number of requests to cancel that are in flight. They share the agent's writes to its disk.
+	// parallelCancels is how many cancel requests are sent at once, so that the agent can combine
+	// their disk writes.
 	parallelCancels = 32
 )
 
-// stopCancelled stops the tasks of cancelled calls, until ctx ends. Their results answer the calls.
+// stopCancelled asks the agent to stop the tasks of cancelled calls, until ctx ends. The calls are
+// answered later, when the results of those tasks are received.
 func (s *session) stopCancelled(ctx context.Context) {
 	for wake.Wait(ctx, s.ledger.cancelled) {
 		for s.ledger.hasTasksToStop() && ctx.Err() == nil {
@@ -35,8 +38,9 @@ func (s *session) stopCancelled(ctx context.Context) {
 	}
 }
 
-// findCancelled looks up the tasks to stop, because the events of a batch name a task only at its end. After an error
-// it returns those found so far.
+// findCancelled returns the tasks that must be stopped, grouped by state. It has to list the tasks,
+// because a batch's events give a task's ID only when it ends. On error, it returns the tasks found
+// so far.
 func (s *session) findCancelled(ctx context.Context) map[tasks.State][]api.TaskStatus {
 	run := s.batch.Run
 	filter := client.Filter{States: []tasks.State{tasks.StateQueued, tasks.StateRunning}, After: run, Limit: pageTasks}

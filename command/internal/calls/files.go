@@ -20,29 +20,32 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// maxArgsBytes limits the arguments of a call, and leaves room for the rest of its task.
+// maxArgsBytes limits the total size of a call's arguments, so that the rest of the task still fits
+// within the size limit for a task.
 const maxArgsBytes = tasks.MaxValueBytes
 
-// renewEvery is well below the time for which the agent keeps an upload that no task names.
+// renewEvery is how often uploads are renewed. It is well below the time for which the agent keeps
+// an upload that no task refers to.
 const renewEvery = blob.Grace / 3
 
-// files uploads the files of calls, and keeps them on the agent. Only renew may run beside another method.
+// files uploads the files that calls need, and keeps them from expiring on the agent. Only renew
+// may run concurrently with the other methods.
 type files struct {
 	client  *client.Client
 	builder *taskbuild.Builder
 	exclude []string
 
-	common *tasks.Task              // the part that all later calls share
-	own    map[string]tasks.Content // by local path
+	common *tasks.Task              // the template for the tasks of all later calls
+	own    map[string]tasks.Content // the uploaded files of individual calls, by local path
 
 	mu     sync.Mutex     // guards needed
-	needed map[string]int // the number of uploads that later calls may name, by hash
-	layers []string       // hashes of the image; constant
+	needed map[string]int // reference counts of the uploads that later calls may use, by hash
+	layers []string       // hashes of the image's layers; constant
 
 	hasPacks bool // the image is a snapshot; constant
 }
 
-// newFiles takes over the uploads of a sender.
+// newFiles returns a files that takes ownership of everything s has uploaded so far.
 func newFiles(s *sender.Sender, exclude []string) *files {
 	common := &s.Builder.Task
 	f := &files{
@@ -98,7 +101,7 @@ func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 	return &t, err
 }
 
-// addSecrets adds the variables that t lacks.
+// addSecrets adds secrets to t.SecretEnv, skipping any variable that t already sets.
 func addSecrets(t *tasks.Task, secrets map[string]string) {
 	if len(secrets) == 0 {
 		return
@@ -112,7 +115,8 @@ func addSecrets(t *tasks.Task, secrets map[string]string) {
 	t.SecretEnv = all
 }
 
-// upload sends the file of a call to the agent, unless an earlier call has named its path.
+// upload sends one of a call's files to the agent. If an earlier call used the same path, it
+// returns that upload without reading the file again.
 func (f *files) upload(ctx context.Context, name, path string) (tasks.Content, error) {
 	content, known := f.own[path]
 	if known {
@@ -131,7 +135,8 @@ func (f *files) upload(ctx context.Context, name, path string) (tasks.Content, e
 	return content, nil
 }
 
-// linkOrCopy shares a large value with the agent if it can. The caller may change other files.
+// linkOrCopy uploads the file at path. A large file that holds a serialized value is hard-linked
+// instead, if possible. Other files are always copied, because the user's program may change them.
 func (f *files) linkOrCopy(ctx context.Context, name, path string) (tasks.Content, error) {
 	if st, err := os.Stat(path); err == nil && st.Size() >= minLinkedBytes && strings.HasPrefix(name, opaque.PartPrefix) {
 		if hash, size, err := f.client.PutLinkedBlob(ctx, path); err == nil {
@@ -156,7 +161,8 @@ func (f *files) keep(hashes ...string) {
 	}
 }
 
-// release undoes one keep. It does not drop the upload, because a task that names it may still be on its way.
+// release undoes one call of keep. It leaves the upload on the agent, because a task that refers to
+// it may not have reached the agent yet.
 func (f *files) release(hash string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -173,11 +179,12 @@ func (f *files) neededHashes() []string {
 	return slices.Collect(maps.Keys(f.needed))
 }
 
-// renew makes the agent keep the uploads until ctx ends. The request for layers does that for any content.
+// renew periodically touches the uploads so that the agent keeps them, until ctx ends. HasLayer has
+// that effect on any upload, not only on image layers.
 func (f *files) renew(ctx context.Context) {
 	for wake.Wait(ctx, time.After(renewEvery)) {
 		for _, hash := range f.neededHashes() {
-			f.client.HasLayer(ctx, hash) // the next call that names a lost upload reports it
+			f.client.HasLayer(ctx, hash) // a lost upload is reported by the next call that uses it
 		}
 
 		for _, hash := range f.layers {

@@ -19,7 +19,7 @@ import (
 // options are the parsed arguments of calls.
 type options struct {
 	jobflags.Job
-	version    string // of the interpreter
+	version    string // -interpreter-version
 	resultsDir string
 	streams    bool
 	job        string
@@ -48,7 +48,8 @@ func defineFlags(o *options, f *cmdflag.Set) {
 	o.Local.Define(f)
 }
 
-// defineSharedFlags defines the groups of submit from which calls has only some flags.
+// defineSharedFlags defines the flag groups that calls shares with submit. borrowFlags picks from
+// them the flags that calls supports.
 func defineSharedFlags(o *options, f *cmdflag.Set) {
 	o.ProjectFlags(f)
 	o.GitFlags(f)
@@ -59,7 +60,8 @@ func defineSharedFlags(o *options, f *cmdflag.Set) {
 	o.DetachFlag(f)
 }
 
-// borrowFlags defines those of the shared flags that calls has, unless f has its own.
+// borrowFlags adds to f the flags from defineSharedFlags that calls supports, skipping any that f
+// already defines.
 func (o *options) borrowFlags(f *cmdflag.Set) {
 	for _, group := range cmdflag.New(defineSharedFlags, o).Groups {
 		for _, flag := range group.Flags {
@@ -70,7 +72,7 @@ func (o *options) borrowFlags(f *cmdflag.Set) {
 	}
 }
 
-// check rejects contradictions, and sets the options that follow from the flags.
+// check rejects invalid combinations of flags, and sets the options that are derived from them.
 func (o *options) check(operands []string) error {
 	if o.job != "" {
 		return jobs.CheckIDs([]string{o.job})
@@ -92,13 +94,13 @@ func (o *options) check(operands []string) error {
 	return cmp.Or(cmdflag.NoOperands(operands), o.CheckGit(), o.CheckCallee(), o.CheckRest())
 }
 
-// givesUpAfter reports whether queued calls fail when no worker has matched for this long. Without -give-up they wait
-// without a limit, like the tasks of a followed list.
+// givesUpAfter reports whether queued calls should fail once no worker has matched for the given
+// time. Without -give-up they wait forever, like the tasks of a foreground "scagent map".
 func (o *options) givesUpAfter(absence time.Duration) bool {
 	return o.Flags.IsSet("give-up") && absence >= o.RunOptions.GiveUp
 }
 
-// readShared reads the part of the tasks that the flags describe.
+// readShared returns a task builder for what all calls have in common, as given by the flags.
 func (o *options) readShared(e *cmdutil.Env, note func(string)) (*taskbuild.Builder, error) {
 	if o.job != "" {
 		return taskbuild.New(o.PackingRules(note)), nil
@@ -114,7 +116,7 @@ func (o *options) readShared(e *cmdutil.Env, note func(string)) (*taskbuild.Buil
 	shared.Task.Callee.Version = o.version
 	shared.ItemsHaveFiles = true // the setup must see neither the files of a call nor later inputs
 	shared.ByHash = true
-	shared.OutDir = "" // the caller gives it again for a detached sweep
+	shared.OutDir = "" // whoever fetches a detached job's results passes -out-dir again
 	if shared.Project != nil {
 		shared.Project.Outputs = append(shared.Project.Outputs, outputOfCaller()...)
 	}
@@ -126,14 +128,16 @@ func (o *options) readShared(e *cmdutil.Env, note func(string)) (*taskbuild.Buil
 	return b, o.PinCommit(&b.Task, note)
 }
 
-// batchRequest returns the request that opens the run. The agent applies -j, so a free place is taken without delay.
+// batchRequest returns the request that opens the batch. It leaves -j to the agent, which can start
+// the next call as soon as one ends.
 func (o *options) batchRequest(common *tasks.Task) api.BatchRequest {
 	r := api.BatchRequest{Target: o.Target, Limit: master.MaxBatchLimit, Kept: !o.streams, Command: common.TypedLine()}
 	r.Options = o.followedOptions()
 	return r
 }
 
-// followedOptions returns the options without those that apply only to a detached sweep.
+// followedOptions returns the job options for ordinary calls. It omits -at, -key and -keep, which
+// apply only to detached jobs.
 func (o *options) followedOptions() (s api.OptionsSpec) {
 	o.SetOptions(&s)
 	s.At = ""

@@ -2,10 +2,12 @@ package calls
 
 import "slices"
 
-// Each flag of this command is in one of these lists. TestEachFlagHasOneScope fails for a new flag of package jobflags, and
-// TestNodeHasScopesOfFlags writes the first two for the package for Node.js.
+// Every flag of "scagent calls" is in exactly one of these lists. TestEachFlagHasOneScope fails if
+// a new flag in package jobflags is missing here, and TestNodeHasScopesOfFlags exports the first
+// two lists to the Node.js package.
 var (
-	// flagsOfAllTasks mean the same to submit, which that package starts for a file or a repository.
+	// flagsOfAllTasks have the same meaning for "scagent submit", which the Node.js package runs
+	// for a task that is a file or a repository.
 	flagsOfAllTasks = []string{
 		"in", "exclude", "gitignore", "links", "relative",
 		"env", "secret-env", "own-home", "host-home", "image", "image-in", "image-exclude", "mount",
@@ -15,10 +17,12 @@ var (
 		"priority", "slots", "need", "name",
 	}
 
-	// reservedFlags would change where that package sends tasks, or how their answers return.
+	// reservedFlags would change where the Node.js package sends tasks, or how it receives their
+	// results.
 	reservedFlags = []string{"addr", "at", "job", "key", "limit", "local", "node", "on", "py", "results", "stream"}
 
-	// flagsOfSharedJob concern a job of many calls, or collide with the target or the result of another task.
+	// flagsOfSharedJob apply only to a job of many calls, or would conflict with the target or the
+	// result of a file or repository task.
 	flagsOfSharedJob = []string{
 		"interpreter", "interpreter-version", "git", "ref", "entrypoint",
 		"project", "project-root", "project-max", "discard", "out", "out-always", "out-dir",

@@ -17,7 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// readJob gives an answer for each call of a detached sweep. Its id is the position of the call.
+// readJob implements -job. It writes a reply for each call of a detached job, with the call's
+// position in the job as the ID.
 func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	c := sender.Client
 	id, err := jobs.FindID(ctx, sender.Env, c, b.options.job)
@@ -63,10 +64,11 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	return files.finish(ctx)
 }
 
-// explainEvery is the time between two questions why a sweep waits.
+// explainEvery is how often the agent is asked why a detached job is waiting.
 const explainEvery = 10 * time.Second
 
-// explainWaits names each reason for which a sweep makes no progress, until ctx ends.
+// explainWaits tells the user why a detached job is making no progress, once for each reason. It
+// runs until ctx ends.
 func (b *bridge) explainWaits(ctx context.Context, c *client.Client, id tasks.ID) {
 	for wake.Wait(ctx, time.After(explainEvery)) {
 		run, _ := c.Run(ctx, id) // the watch reports an error
@@ -78,7 +80,8 @@ func (b *bridge) explainWaits(ctx context.Context, c *client.Client, id tasks.ID
 	}
 }
 
-// storedAnswer returns the answer for a task of a sweep. With -trusted, it passes on no value of another worker.
+// storedAnswer downloads the files of a task in a detached job, and returns the reply for its call.
+// With -trusted, a result from an untrusted worker is replaced with an error.
 func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *reply {
 	answer := answerOf(t)
 	switch {
@@ -89,7 +92,7 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 		return &reply{Worker: t.Worker, Error: newFailure(reasonUntrusted, text, t.Worker)}
 	}
 
-	if outcome.Cancelled(t) && t.CancelledBy == "" && t.Error != "" { // a cancelled future has no message
+	if outcome.Cancelled(t) && t.CancelledBy == "" && t.Error != "" { // a cancelled future can't carry a message
 		f.out.noticeOnce(reasonCancelled, answer.Error.Message)
 	}
 

@@ -8,35 +8,36 @@ import (
 	"sync"
 )
 
-// The window is the number of calls that the agent has at once. It keeps all slots busy. Further calls wait in the ledger,
-// where a cancellation costs nothing.
+// The window is how many calls are sent to the agent at a time, and is large enough to keep all
+// slots busy. Further calls wait in the ledger, where cancelling them costs nothing.
 const (
 	minWindow     = 500
 	windowPerSlot = 8
 )
 
-// ledger has the requests that wait, and the calls that have no answer yet.
+// ledger tracks the requests that are waiting to be handled, and the calls that haven't been
+// answered yet. It is safe for concurrent use.
 type ledger struct {
 	out       *output
 	cancelled chan struct{} // signals that toStop has grown
 
 	mu      sync.Mutex // guards the fields below; lock order: mu, then output.mu
-	changed sync.Cond  // wakes next
-	queue   []*request // has no limit, because a cancellation may follow any number of calls
+	changed sync.Cond  // wakes the next method
+	queue   []*request // unbounded, because a cancellation may follow any number of calls
 	open    map[uint64]*call
-	sent    map[int]*call // by the index of the task
+	sent    map[int]*call // the calls sent to the agent, by task index
 	toStop  map[int]bool  // indexes of cancelled calls whose tasks the agent has yet to stop
-	count   int           // of all tasks that were sent
+	count   int           // how many tasks have been sent
 	window  int
 	ended   bool     // the caller sends no more calls
-	fatal   *failure // the first one; no request leaves the queue after it
+	fatal   *failure // the first fatal error; once it is set, next returns nil
 	closed  bool
 }
 
-// call is a call without an answer.
+// call is a call that hasn't been answered yet.
 type call struct {
 	*request
-	index int // of its task, or unsent
+	index int // the index of its task in the batch, or unsent
 }
 
 const unsent = -1
@@ -54,7 +55,8 @@ func newLedger(out *output) *ledger {
 	return l
 }
 
-// accept records a request, and never blocks. An error is a violation of the protocol.
+// accept records a request without blocking. It returns an error if the request violates the
+// protocol.
 func (l *ledger) accept(r *request) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +83,7 @@ func (l *ledger) accept(r *request) error {
 
 func (l *ledger) cancelLocked(id uint64) {
 	switch c := l.open[id]; {
-	case c == nil: // its answer is on the way
+	case c == nil: // already answered
 	case c.index == unsent:
 		l.answerLocked(c, &reply{Error: newFailure(reasonCancelled, "cancelled")})
 	default:
@@ -93,7 +95,8 @@ func (l *ledger) cancelLocked(id uint64) {
 	}
 }
 
-// next waits for a request and for room in the window. It returns nil after the last request, or after a fatal error.
+// next removes the next request from the queue and returns it. It blocks while the queue is empty
+// or the window is full. It returns nil after the last request or a fatal error.
 func (l *ledger) next() *request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +120,8 @@ func (l *ledger) next() *request {
 	return nil
 }
 
-// callOfLocked returns nil if the request has its answer. A later call may have the same id by then.
+// callOfLocked returns the open call for r, or nil if r has been answered. It compares the
+// requests, because a later call may have reused the ID.
 func (l *ledger) callOfLocked(r *request) *call {
 	if c := l.open[*r.ID]; c != nil && c.request == r {
 		return c
@@ -125,7 +129,8 @@ func (l *ledger) callOfLocked(r *request) *call {
 	return nil
 }
 
-// markSent returns the index for the task of a call. ok is false if the call was cancelled meanwhile.
+// markSent records that a call is being sent, and assigns the index of its task. ok is false if the
+// call has been cancelled in the meantime.
 func (l *ledger) markSent(r *request) (index uint32, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,7 +149,8 @@ func (l *ledger) markSent(r *request) (index uint32, ok bool) {
 // reject answers a call that cannot be sent.
 func (l *ledger) reject(r *request, f *failure) { l.answer(r, &reply{Error: f}) }
 
-// answer answers a request without a task.
+// answer sends the reply to a request for which no task was sent. It does nothing if the request
+// has already been answered.
 func (l *ledger) answer(r *request, answer *reply) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,13 +160,13 @@ func (l *ledger) answer(r *request, answer *reply) {
 	}
 }
 
-// finish answers the call of a task.
+// finish sends the reply to the call whose task has the given index.
 func (l *ledger) finish(index int, answer *reply) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	wasCancelled := answer.Error != nil && answer.Error.Reason == reasonCancelled
-	if wasCancelled && l.fatal != nil { // that error has stopped the task
+	if wasCancelled && l.fatal != nil { // the fatal error is what cancelled the task
 		answer.Error = l.fatal
 	}
 
@@ -194,21 +200,22 @@ func (l *ledger) hasTasksToStop() bool {
 	return len(l.toStop) > 0
 }
 
-// mustStop is hasTasksToStop for one task.
+// mustStop reports whether the call with the given task index was cancelled, and the agent hasn't
+// been told yet.
 func (l *ledger) mustStop(index int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.toStop[index]
 }
 
-// markStopped records that the agent has the cancellation of a task.
+// markStopped records that the agent has accepted the request to cancel a task.
 func (l *ledger) markStopped(index int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.toStop, index)
 }
 
-// setSlots fits the window to the slots of the pool.
+// setSlots resizes the window for the given number of worker slots.
 func (l *ledger) setSlots(slots int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -234,7 +241,8 @@ func (l *ledger) hasFailed() bool {
 	return l.fatal != nil
 }
 
-// close answers the open calls with the fatal error, and returns that. It returns nil after an ordinary end.
+// close answers all open calls with the fatal error, and returns that error. It returns nil if the
+// session ended normally.
 func (l *ledger) close() *failure {
 	l.mu.Lock()
 	defer l.mu.Unlock()

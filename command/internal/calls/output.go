@@ -10,18 +10,19 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// maxUnwrittenBytes is the size of the waiting lines from which awaitRoom blocks.
+// maxUnwrittenBytes is how much output may be buffered before awaitRoom blocks.
 const maxUnwrittenBytes = 1 << 20
 
-// output collects replies while earlier ones are written. So a single reply leaves at once, and many share a write.
+// output buffers replies for standard output. A lone reply is written at once, and replies that are
+// added during a write are combined into the next one.
 type output struct {
-	mu      sync.Mutex // guards the fields below; it is not held over a write
+	mu      sync.Mutex // guards the fields below; not held during a write
 	changed sync.Cond
 	lines   []byte
-	started bool // the first line is known
+	started bool // the "ready" line has been added
 	closed  bool
 
-	said    sync.Map       // the topics of noticeOnce
+	said    sync.Map       // the topics that noticeOnce has seen
 	notices notice.Printer // only for the goroutine that reads the results
 }
 
@@ -32,7 +33,8 @@ func newOutput() *output {
 	return o
 }
 
-// put adds a reply, and never blocks. A result must be valid JSON. Replies wait for the line "ready", or for close.
+// put queues a reply without blocking. r.Result must be valid JSON. The "ready" reply goes first,
+// so nothing is written until it is queued or close is called.
 func (o *output) put(r *reply) {
 	var line bytes.Buffer
 	encoder := json.NewEncoder(&line)
@@ -58,14 +60,14 @@ func (o *output) notice(text string) {
 	}
 }
 
-// noticeOnce is notice for the first text on a topic.
+// noticeOnce queues a message for the user, unless one with the same topic was queued before.
 func (o *output) noticeOnce(topic, text string) {
 	if _, said := o.said.LoadOrStore(topic, true); !said {
 		o.notice(text)
 	}
 }
 
-// awaitRoom waits while the caller is far behind with reading.
+// awaitRoom blocks while maxUnwrittenBytes or more are waiting to be written.
 func (o *output) awaitRoom() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -75,7 +77,7 @@ func (o *output) awaitRoom() {
 	}
 }
 
-// close lets run return after the last line.
+// close tells run to return once it has written the remaining lines.
 func (o *output) close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -93,7 +95,8 @@ func (o *output) run(w io.Writer, failed func()) {
 	}
 }
 
-// take waits for lines, and removes them. It returns none at the end.
+// take waits until there are lines to write, then removes and returns them. After close, it returns
+// nothing once the buffer is empty.
 func (o *output) take() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()

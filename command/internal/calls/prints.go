@@ -11,14 +11,16 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// The unfinished line of a call waits within these limits. It then travels in pieces, because only the caller knows
-// whether a person watches its output.
+// An unfinished line of output is buffered up to these limits, and then sent in pieces. The Python
+// or Node.js process decides how to print the pieces, because only it knows whether a person is
+// watching its output.
 const (
 	maxLineDelay = 200 * time.Millisecond
 	maxLineBytes = 64 << 10
 )
 
-// prints passes on what running calls print. It omits their tracebacks, which the caller gets with the exceptions.
+// prints forwards the output of running calls. It drops tracebacks, because the caller receives
+// them with the exceptions.
 type prints struct {
 	out *output
 
@@ -34,14 +36,14 @@ type streamKey struct {
 type stream struct {
 	streamKey
 	waiting     []byte
-	timer       *time.Timer // not nil while it runs
-	inLine      bool        // the caller has the beginning of an open line
+	timer       *time.Timer // non-nil while the timer is running
+	inLine      bool        // part of the current line has already been sent
 	inTraceback bool
 }
 
 func newPrints(out *output) *prints { return &prints{out: out, streams: map[streamKey]*stream{}} }
 
-// add handles an event with output.
+// add buffers the data of an output event, and forwards any complete lines.
 func (p *prints) add(e *api.StreamEvent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,7 +84,8 @@ func (p *prints) sendUnfinished(s *stream) {
 	}
 }
 
-// end sends the rest of an attempt, and gives its open lines their final state.
+// end sends the remaining output of a task's attempt, and closes any unfinished line with the given
+// state.
 func (p *prints) end(index int, state lineState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,7 +103,7 @@ func (p *prints) end(index int, state lineState) {
 	}
 }
 
-// sendLocked sends the first n bytes that wait.
+// sendLocked sends the first n bytes of s.waiting.
 func (p *prints) sendLocked(s *stream, n int, state lineState) {
 	r := &reply{}
 	if s.name == follow.Stdout {
@@ -118,7 +121,7 @@ func (p *prints) sendLocked(s *stream, n int, state lineState) {
 	s.inLine = state == lineOpen
 }
 
-// wholeRunes returns the length of b without an unfinished character at its end.
+// wholeRunes returns the length of b, not counting an incomplete UTF-8 sequence at its end.
 func wholeRunes(b []byte) int {
 	for n := max(0, len(b)-utf8.UTFMax); n < len(b); n++ {
 		if !utf8.FullRune(b[n:]) {

@@ -21,19 +21,21 @@ import (
 // projectCopy is what a session knows about its -project.
 type projectCopy struct {
 	// These two are constant after chooseWorkers.
-	unable    map[string]bool // the workers that get no calls, by id
-	lacksPath bool            // all workers are unable, so they get calls all the same
+	unable    map[string]bool // by ID, the workers that can't mount the project at its path; they get no calls
+	lacksPath bool            // no worker can mount it there, so calls are sent without that requirement
 
-	// disk is held during a scan and during a delivery, so that no call sees half of another's changes.
+	// disk is held while the project is scanned and while a call's changes are written to it, so
+	// that no call sees half of another call's changes.
 	disk sync.Mutex
 
 	// Only feed uses the fields below.
-	served uint64   // the number of requests that had been read at the start of the last scan
-	parts  []string // its hashes
-	err    error    // of the last scan; it fails the calls until the next one
+	served uint64   // how many scan requests had been read when the last scan began
+	parts  []string // the hashes that the last scan uploaded
+	err    error    // the last scan's error; calls fail with it until the next scan
 }
 
-// chooseWorkers asks which of the matching workers can show the path of the project. It returns the slots for the calls.
+// chooseWorkers finds out which matching workers can mount the project at its original path. It
+// returns the number of slots that the calls can use.
 func (s *session) chooseWorkers(ctx context.Context, probe api.SubmitRequest) (slots int, _ error) {
 	matching, err := s.client.DryRun(ctx, probe)
 	if err != nil {
@@ -56,7 +58,9 @@ func (s *session) chooseWorkers(ctx context.Context, probe api.SubmitRequest) (s
 	return slots, err
 }
 
-// noteUnable compares the verdicts without and with the path.
+// noteUnable records which workers can't mount the project at its original path. It compares two
+// dry runs, one without that requirement and one with it. If no worker can, it sets lacksPath
+// instead and tells the user.
 func (s *session) noteUnable(matching, withPath []api.DryRunWorker) {
 	unable := map[string]bool{}
 	for _, w := range matching {
@@ -80,14 +84,15 @@ func (s *session) noteUnable(matching, withPath []api.DryRunWorker) {
 	s.out.notice("no worker can mount the project at its original path: " + example + "; hint: use relative paths in your functions")
 }
 
-// countScan numbers a request for a scan when it is read.
+// countScan gives a scan request its sequence number, at the time when it is read.
 func (b *bridge) countScan(r *request) {
 	if r.Scan {
 		r.scanNumber = b.scanRequests.Add(1)
 	}
 }
 
-// scan gives later calls the project as it is now, unless a scan has begun after the request was read.
+// scan uploads the current state of the project for later calls. It does nothing if another scan
+// has started since r was read.
 func (s *session) scan(ctx context.Context, r *request) {
 	p := &s.project
 	if r.scanNumber <= p.served || !s.options.HasProject() {
@@ -114,7 +119,8 @@ func (s *session) scan(ctx context.Context, r *request) {
 	p.parts = parts
 }
 
-// explainSize is jobflags.ExplainSize in the terms of the packages.
+// explainSize adds hints to the error for a project that is too large. Unlike jobflags.ExplainSize,
+// it words them for users of the Python and Node.js packages.
 func explainSize(err error) error {
 	var large *projectdir.TooLargeError
 	if !errors.As(err, &large) {
@@ -133,7 +139,8 @@ func explainSize(err error) error {
 	return err
 }
 
-// outputOfCaller returns the file to which the standard output of the parent process is redirected. Only Linux shows that.
+// outputOfCaller returns the regular file to which the parent process's standard output is
+// redirected, if any. It works only on Linux.
 func outputOfCaller() []fs.FileInfo {
 	info, err := os.Stat(fmt.Sprintf("/proc/%d/fd/1", os.Getppid()))
 	if err != nil || !info.Mode().IsRegular() {

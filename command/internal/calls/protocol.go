@@ -12,29 +12,31 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// protocolVersion changes when a package of an earlier release could misread the lines.
+// protocolVersion must be increased whenever an older Python or Node.js package could misread the
+// command's output.
 const protocolVersion = 1
 
-// request is a line of standard input. It is a call, or has exactly one of the later fields.
+// request is one line of standard input. It is either a call, which has an ID, or sets exactly one
+// of Inputs, Forget, Drop, Cancel, Scan and End.
 type request struct {
 	ID    *uint64                `json:"id,omitzero"`
 	Args  []json.RawMessage      `json:"args,omitzero"`
 	Files map[string]string      `json:"files,omitzero"` // local paths, by their names in the work directory
-	Held  map[string]opaque.Held `json:"held,omitzero"`  // likewise
+	Held  map[string]opaque.Held `json:"held,omitzero"`  // results left on workers, by name
 	Lazy  bool                   `json:"lazy,omitzero"`
 	Group bool                   `json:"group,omitzero"`
-	Fetch *opaque.Held           `json:"fetch,omitzero"` // in place of a call
-	Sweep *sweep                 `json:"sweep,omitzero"` // likewise
+	Fetch *opaque.Held           `json:"fetch,omitzero"` // download this result instead of calling
+	Sweep *sweep                 `json:"sweep,omitzero"` // submit a detached job instead of calling
 
-	Function string            `json:"function,omitzero"` // its name for people
-	Label    string            `json:"label,omitzero"`    // of a call in a sweep, with its arguments
+	Function string            `json:"function,omitzero"` // the function's display name
+	Label    string            `json:"label,omitzero"`    // a sweep call's display name, with its arguments
 	Options  *opaque.Options   `json:"options,omitzero"`
-	Outputs  []string          `json:"outputs,omitzero"` // in place of those of -out
-	Env      map[string]string `json:"env,omitzero"`     // for its process, unless -env has them
-	Secrets  map[string]string `json:"secrets,omitzero"` // likewise
+	Outputs  []string          `json:"outputs,omitzero"` // replaces the -out patterns
+	Env      map[string]string `json:"env,omitzero"`     // environment variables; -env takes precedence
+	Secrets  map[string]string `json:"secrets,omitzero"` // secret variables; the flags take precedence
 
-	SingleUse bool   `json:"single_use,omitzero"` // see opaque.MarkSingleUse
-	Siblings  string `json:"siblings,omitzero"`   // see opaque.SetSiblings
+	SingleUse bool   `json:"single_use,omitzero"` // a hint that only one call reads the result
+	Siblings  string `json:"siblings,omitzero"`   // a label for calls whose results are used together
 
 	Inputs []string `json:"inputs,omitzero"`
 	Forget string   `json:"forget,omitzero"`
@@ -43,10 +45,11 @@ type request struct {
 	Scan   bool     `json:"scan,omitzero"`
 	End    bool     `json:"end,omitzero"`
 
-	scanNumber uint64 // from 1
+	scanNumber uint64 // the sequence number of a scan request, starting at 1
 }
 
-// parseRequest parses a line. The text of an error is one short line.
+// parseRequest parses one line of standard input. Its error messages are short and have no
+// newlines.
 func parseRequest(line []byte) (*request, error) {
 	if !utf8.Valid(line) {
 		return nil, errors.New("it is not UTF-8")
@@ -70,7 +73,7 @@ func parseRequest(line []byte) (*request, error) {
 	return r, nil
 }
 
-// purposes counts the fields that exclude each other.
+// purposes returns how many of r's mutually exclusive fields are set.
 func (r *request) purposes() (n int) {
 	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", !r.Drop.IsZero(), r.Cancel != nil, r.Scan, r.End} {
 		if given {
@@ -80,7 +83,7 @@ func (r *request) purposes() (n int) {
 	return n
 }
 
-// reply is a line of standard output. An error without an id is fatal.
+// reply is one line of standard output. A reply with an Error but no ID reports a fatal error.
 type reply struct {
 	Ready    *ready `json:"ready,omitempty"`
 	Slots    int    `json:"slots,omitempty"`
@@ -100,42 +103,42 @@ type reply struct {
 	Piece  *piece          `json:"piece,omitempty"`
 }
 
-// piece marks printed text that belongs to a line which is not sent as a whole.
+// piece accompanies output that is only part of a line, so that the caller can reassemble the line.
 type piece struct {
-	Task   int       `json:"task"` // its index
+	Task   int       `json:"task"` // the task's index
 	Stream string    `json:"stream"`
 	State  lineState `json:"state"`
 }
 
-// lineState describes the last line of printed text.
+// lineState says whether the last line in a piece of output is finished.
 type lineState string
 
 const (
 	lineOpen      lineState = "open"
-	lineEnded     lineState = "ended"     // by a newline, or with its task
+	lineEnded     lineState = "ended"     // by a newline or by the end of the task
 	lineAbandoned lineState = "abandoned" // its task starts again
 )
 
-// ready describes the open batch.
+// ready is the first reply, which describes the batch that was opened.
 type ready struct {
 	Protocol  int      `json:"protocol"`
 	Run       tasks.ID `json:"run"`
 	Slots     int      `json:"slots"`
-	Calls     int      `json:"calls,omitempty"`      // with -job
-	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can show the path of the project
-	Emptied   []string `json:"emptied,omitempty"`    // its directories that are left out
+	Calls     int      `json:"calls,omitempty"`      // with -job, the number of calls in the job
+	LacksPath bool     `json:"lacks_path,omitempty"` // no worker can mount the project at its path
+	Emptied   []string `json:"emptied,omitempty"`    // project directories that weren't uploaded
 
-	HashSeed     string `json:"hash_seed,omitempty"`     // see opaque.HashSeed
-	AcceptsHints bool   `json:"accepts_hints,omitempty"` // a call may have single_use and siblings
+	HashSeed     string `json:"hash_seed,omitempty"`     // PYTHONHASHSEED for calls with hints
+	AcceptsHints bool   `json:"accepts_hints,omitempty"` // calls may set single_use and siblings
 }
 
 // failure is the error of a call, or of the whole command.
 type failure struct {
-	Reason  string `json:"reason"` // one of the constants below, the word of a tasks.Code, or a code of the HTTP API
+	Reason  string `json:"reason"` // a constant below, the name of a tasks.Code, or an HTTP API error code
 	Message string `json:"message"`
 }
 
-// The reasons that this command gives itself.
+// The failure reasons that this command defines. docs/internals/calls.md explains them.
 const (
 	reasonUsage     = "usage"
 	reasonProtocol  = "protocol"

@@ -18,19 +18,20 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// resultFiles writes the files of calls. Only one goroutine may use it.
+// resultFiles downloads the files that calls return. It isn't safe for concurrent use.
 type resultFiles struct {
 	*bridge
 	to      *delivery.Receiver
 	plan    delivery.Plan
-	written map[string]bool // by earlier calls
+	written map[string]bool // the files that earlier calls returned
 }
 
 func (b *bridge) newResultFiles(to *delivery.Receiver) *resultFiles {
 	return &resultFiles{bridge: b, to: to, written: map[string]bool{}}
 }
 
-// write writes the files of a task, including that of its value. After an error, the answer has that in place of a result.
+// write downloads a task's files, including the file with its return value. On error, it replaces
+// the result in answer with the error.
 func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *reply) {
 	f.plan.ValueFile = filepath.Join(f.options.resultsDir, "result-"+rand.Text())
 	notes, err := f.to.Receive(ctx, t, f.plan)
@@ -39,7 +40,7 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 		notes = nil
 	}
 	for _, n := range notes {
-		if n.Code != note.Missing && !strings.Contains(t.Notice, n.Text) { // a call need not make its outputs
+		if n.Code != note.Missing && !strings.Contains(t.Notice, n.Text) { // a call doesn't have to create its outputs
 			f.out.noticeOnce(n.Text, cmp.Or(t.Input, "a call")+": "+n.Text)
 		}
 	}
@@ -50,7 +51,7 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 		return
 	}
 
-	hasProject := t.Origin != nil && t.Origin.Project != nil // it has its own rule for conflicts
+	hasProject := t.Origin != nil && t.Origin.Project != nil // projects have their own rule for conflicts
 	for _, file := range t.Outputs {
 		if isResultFile(file) {
 			answer.File = f.plan.ValueFile
@@ -60,7 +61,7 @@ func (f *resultFiles) write(ctx context.Context, t *api.TaskStatus, answer *repl
 	}
 }
 
-// finish returns when the files are on the disk.
+// finish waits until all files are on disk, and forwards any notes about them to the caller.
 func (f *resultFiles) finish(ctx context.Context) error {
 	notes, err := f.to.Finish(ctx, nil)
 	for _, n := range notes {
@@ -88,7 +89,8 @@ func (b *bridge) showNotices(t *api.TaskStatus) {
 	b.out.notices.Show(t, notice.Context{Name: cmp.Or(t.Input, "a call"), IsCall: true, HowToKeep: b.howToKeep})
 }
 
-// howToKeep names the option of the caller's package that brings a file back.
+// howToKeep returns a hint on how to download the named file, worded for the Python or Node.js
+// package.
 func (b *bridge) howToKeep(name string) string {
 	if len(b.options.Flags.Given("node")) > 0 {
 		return fmt.Sprintf(`to download it, pass flags: ["-out", %q]`, name)

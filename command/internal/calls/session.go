@@ -20,7 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// session is the side of the command that faces the agent.
+// session holds the state for talking to the agent: the batch, its uploads and its downloads.
 type session struct {
 	*bridge
 	sender  *sender.Sender
@@ -31,9 +31,9 @@ type session struct {
 	prints  *prints
 	project projectCopy
 
-	agentIsCurrent    bool              // it knows opaque.Hold and opaque.Options
+	agentIsCurrent    bool              // the agent supports opaque.Hold and opaque.Options
 	searches          map[demand]search // only feed uses it
-	returned, fetched errgroup.Group    // downloads for the events, and for the requests
+	returned, fetched errgroup.Group    // downloads of returned results, and for fetch requests
 }
 
 // serve opens the batch, and returns after its last event.
@@ -42,7 +42,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 
 	probe := s.newProbe()
 	slots, err := s.matchingSlots(ctx, probe)
-	if err != nil && !errors.Is(err, errNamedAbsent) { // the first call waits for those
+	if err != nil && !errors.Is(err, errNamedAbsent) { // the first call will wait for the -on workers
 		return err
 	}
 	if s.options.HasProject() {
@@ -95,7 +95,8 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	return err
 }
 
-// feed carries out the requests in their order. After a fatal error the batch stays open, so lists do not show it as done.
+// feed carries out the ledger's requests in order, and then seals the batch. After a fatal error it
+// doesn't seal it, so that job listings don't show it as done.
 func (s *session) feed(ctx context.Context) {
 	for r := s.ledger.next(); r != nil; r = s.ledger.next() {
 		switch {
@@ -104,7 +105,7 @@ func (s *session) feed(ctx context.Context) {
 		case r.ID != nil && r.Sweep != nil:
 			s.detach(ctx, r)
 		case !r.Drop.IsZero():
-			s.client.DropOutputs(ctx, r.Drop) // after an error, the end of the run does it
+			s.client.DropOutputs(ctx, r.Drop) // on error, the outputs are removed when the job ends
 		case r.ID != nil:
 			s.send(ctx, r)
 		case r.Scan:
@@ -143,7 +144,7 @@ func (s *session) send(ctx context.Context, r *request) {
 	}
 
 	if index, ok := s.ledger.markSent(r); ok {
-		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // the events explain an error
+		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // errors are reported through the batch's events
 	}
 }
 

@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// share gives all later calls further inputs, each written as for -in. They replace earlier inputs of the same names.
-// They become part of the task's tree, so a task names any number of modules by one hash.
+// share adds input files for all later calls. Each value has the syntax of -in, and replaces any
+// earlier input with the same name. The files are merged into the task's tree, so that a task
+// refers to any number of modules by a single hash.
 func (f *files) share(ctx context.Context, values []string) error {
 	var parsed jobflags.Job
 	for _, value := range values {
@@ -45,7 +46,7 @@ func (f *files) share(ctx context.Context, values []string) error {
 	return nil
 }
 
-// branch lets share change the common task until restore is called.
+// branch saves the common task, so that restore can undo any changes that share makes to it.
 func (f *files) branch() (restore func()) {
 	before := *f.common
 	f.common.Inputs = slices.Clone(before.Inputs)
@@ -61,7 +62,7 @@ func (f *files) branch() (restore func()) {
 	}
 }
 
-// uploadTree sends the tree of writeTree to the agent.
+// uploadTree uploads a new tree that consists of the current tree and the added files.
 func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*tasks.Content, error) {
 	r, w := io.Pipe()
 
@@ -74,7 +75,8 @@ func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*ta
 	return &tasks.Content{Blob: hash, Size: size}, err
 }
 
-// writeTree writes the entries of the present tree that stay, and then the added files.
+// writeTree writes the entries of the current tree that aren't being replaced, followed by the
+// added files.
 func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.InputFile) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	w := tree.NewWriter(buffered)
@@ -98,7 +100,8 @@ func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.In
 	return buffered.Flush()
 }
 
-// copyTree copies the present tree from the agent, because its files may have changed on this host.
+// copyTree copies the current tree to w, skipping the replaced names. It reads the tree from the
+// agent, because the local files may have changed since they were uploaded.
 func (f *files) copyTree(ctx context.Context, w *tree.Writer, replaced nameSet) error {
 	if f.common.Tree == nil {
 		return nil
@@ -113,7 +116,7 @@ func (f *files) copyTree(ctx context.Context, w *tree.Writer, replaced nameSet) 
 	return tree.CopyEntries(w, tree.NewReader(old), func(name string) bool { return !replaced.covers(name) })
 }
 
-// nameSet has paths in the work directory.
+// nameSet is a set of paths relative to the work directory.
 type nameSet map[string]bool
 
 func namesOf(files []transfer.InputFile) nameSet {
@@ -124,7 +127,7 @@ func namesOf(files []transfer.InputFile) nameSet {
 	return names
 }
 
-// covers reports whether the set has a name, or a directory above it.
+// covers reports whether the set contains name or one of its parent directories.
 func (s nameSet) covers(name string) bool {
 	for ; name != path.Dir(name); name = path.Dir(name) {
 		if s[name] {

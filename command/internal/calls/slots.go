@@ -13,28 +13,28 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// countEvery is the time between two counts of the slots while calls are open.
+// countEvery is how often the available slots are counted while calls are open.
 const countEvery = 2 * time.Second
 
-// errNamedAbsent says that workers match, but none of those of -on.
+// errNamedAbsent means that some workers match, but none that -on lists.
 var errNamedAbsent = fmt.Errorf("%w among the named ones", tasks.ErrNoMatch)
 
 // newProbe returns the request for a dry run that selects the workers of the calls.
 func (s *session) newProbe() api.SubmitRequest {
 	t := *s.files.common
-	t.Inputs = nil // later inputs may replace these two
+	t.Inputs = nil // later requests may replace Inputs and Tree
 	t.Tree = nil
 
 	probe := api.SubmitRequest{Task: api.TaskSpec{Task: t}, Target: s.options.Target}
 	probe.Target.On = nil // a dry run would wait for each named worker, and a batch needs only one
 	if t.Project != nil {
-		probe.Target.N = 1 // a query alone would stand for a task on each worker
+		probe.Target.N = 1 // without N, a query means one task on every matching worker
 	}
 	probe.Options = s.options.followedOptions()
 	return probe
 }
 
-// matchingSlots waits for the first worker that matches, and returns the slots of all that do.
+// matchingSlots waits until a worker matches, and returns the total slots of all matching workers.
 func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (slots int, _ error) {
 	dry, err := s.client.DryRun(ctx, probe)
 	if err != nil {
@@ -64,19 +64,19 @@ func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (s
 	return slots, err
 }
 
-// mayUse adds -on to the verdict of a dry run.
+// mayUse reports whether a dry run accepted w, and -on allows it.
 func (s *session) mayUse(w api.DryRunWorker) bool {
 	names := s.options.Target.On
 	isNamed := func(name string) bool { return name == w.ID || tasks.NameMatches(name, w.Name) }
 	return w.Takes && (len(names) == 0 || slices.ContainsFunc(names, isNamed))
 }
 
-// watchSlots reports changes of the matching slots, until ctx ends. If no worker is left, it tells the caller why
-// the calls wait, and applies -give-up.
+// watchSlots tells the caller when the number of matching slots changes, until ctx ends. If no
+// worker is left, it explains why the calls are waiting, and applies -give-up.
 func (s *session) watchSlots(ctx context.Context, probe api.SubmitRequest, known int) {
 	probe.Wait = time.Nanosecond
 	lastHope := time.Now()
-	hasExplained := false // the present absence
+	hasExplained := false // the user has been told that no worker is left
 
 	for wake.Wait(ctx, time.After(countEvery)) {
 		if !s.ledger.hasOpenCalls() {
@@ -107,7 +107,8 @@ func (s *session) watchSlots(ctx context.Context, probe api.SubmitRequest, known
 	}
 }
 
-// abortUnlessRunning spares running calls. A worker that drains completes them, and the agent gives up on a silent one.
+// abortUnlessRunning aborts the session with cause, unless a call is still running. Such a call
+// will end anyway: a draining worker completes it, and the agent gives up on a silent worker.
 func (s *session) abortUnlessRunning(ctx context.Context, cause error) {
 	run, err := s.client.Run(ctx, s.batch.Run)
 	if err == nil && run.Running == 0 {

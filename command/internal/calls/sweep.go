@@ -13,11 +13,11 @@ import (
 
 // sweep is a list of calls that becomes a detached job.
 type sweep struct {
-	Inputs []string  `json:"inputs"` // as in a request, but only for these calls
+	Inputs []string  `json:"inputs"` // like request.Inputs, but only for these calls
 	Calls  []request `json:"calls"`
 }
 
-// detach answers the request for a sweep with the id of its job.
+// detach submits the calls in r.Sweep as a detached job, and answers r with the job's ID.
 func (s *session) detach(ctx context.Context, r *request) {
 	job, err := s.handOver(ctx, r)
 	if err != nil {

@@ -39,7 +39,8 @@ func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 	return t, t.Validate()
 }
 
-// setOptions gives t options of its own, if a worker can meet them.
+// setOptions applies a call's own options to t. It returns an error if they ask for resources or
+// slots that no worker has.
 func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Options) error {
 	if own == nil {
 		return nil
@@ -60,7 +61,7 @@ func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Opt
 		return err
 	}
 
-	if all.Need == ofRun.Need && all.Slots == ofRun.Slots { // the session began with a search for these
+	if all.Need == ofRun.Need && all.Slots == ofRun.Slots { // checked when the session began
 		return nil
 	}
 
@@ -70,14 +71,14 @@ func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Opt
 	return s.findWorker(ctx, demand{all.Need, all.Slots}, probe)
 }
 
-// demand is what a call asks of a worker beyond the flags.
+// demand is the -need and -slots of a call that overrides those flags.
 type demand struct {
 	need  string
 	slots int
 }
 
-// search is the outcome of a search for a worker. A failure holds for countEvery. A success holds for good, so that calls
-// wait for a worker that is away.
+// search is the cached result of looking for a worker that meets a demand. A failure is cached for
+// countEvery. A success is cached forever, so that later calls wait if the worker goes away.
 type search struct {
 	at  time.Time
 	err error

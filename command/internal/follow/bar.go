@@ -9,21 +9,22 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 )
 
-// Bar is a line on a terminal that shows progress.
+// Bar is a progress bar on one line of a terminal.
 type Bar struct {
 	w        io.Writer
 	begin    time.Time
-	pausedAt time.Time // zero: the bar is not paused
+	pausedAt time.Time // zero unless the bar is paused
 	drawn    bool
 }
 
 // StartBar returns a bar that measures the rate of tasks from now on.
 func StartBar(w io.Writer) *Bar { return &Bar{w: w, begin: time.Now()} }
 
-// CountFrom lets the bar measure the rate of tasks from another time on.
+// CountFrom sets the time from which the bar measures the rate of tasks.
 func (b *Bar) CountFrom(begin time.Time) { b.begin = begin }
 
-// SetPaused stops or continues the measurement. A paused bar shows neither a rate nor the time left.
+// SetPaused pauses or resumes measuring the rate. A paused bar shows neither the rate nor the time
+// left.
 func (b *Bar) SetPaused(paused bool) {
 	wasPaused := !b.pausedAt.IsZero()
 	switch {
@@ -35,13 +36,13 @@ func (b *Bar) SetPaused(paused bool) {
 	}
 }
 
-// ShowProgress writes text, and returns the bar that clears it.
+// ShowProgress writes text, and returns a Bar whose Clear method erases it.
 func ShowProgress(w io.Writer, text string) *Bar {
 	io.WriteString(w, text)
 	return &Bar{w: w, drawn: true}
 }
 
-// Clear removes the bar, so that other output can take its line. A nil bar has none.
+// Clear erases the bar, so that other output can use its line. It is safe to call on a nil Bar.
 func (b *Bar) Clear() {
 	if b != nil && b.drawn {
 		io.WriteString(b.w, "\r\x1b[K")
@@ -49,17 +50,17 @@ func (b *Bar) Clear() {
 	}
 }
 
-// Counts are the tasks that a bar shows.
+// Counts are the numbers of tasks that a Bar displays.
 type Counts struct {
 	Ended     int
-	Failed    int // of Ended
-	Cancelled int // of Ended, and not of Failed
-	Total     int // the tasks so far, unless Known
+	Failed    int // included in Ended
+	Cancelled int // included in Ended, but not in Failed
+	Total     int // final if Known is set, otherwise the number so far
 	Known     bool
 }
 
-// Draw replaces the line by the counts of tasks. A remark follows as far as a line of the terminal has room for it.
-// Both go out in one write, so that the remark does not flicker.
+// Draw redraws the bar with the given counts, followed by as much of remark as fits in columns. It
+// uses a single write, so that the remark doesn't flicker.
 func (b *Bar) Draw(n Counts, remark string, columns int) {
 	var measured time.Duration
 	if b.pausedAt.IsZero() {
@@ -75,7 +76,8 @@ func (b *Bar) Draw(n Counts, remark string, columns int) {
 	b.drawn = true
 }
 
-// withRemark adds a remark to the text of a bar. If the line is too long, the drawing goes before any words.
+// withRemark appends remark to the text of a bar. If the line is too long, it drops the [###...]
+// part first, and only then truncates the text.
 func withRemark(bar, remark string, columns int) string {
 	line := bar + "; " + remark
 	if isTooLong := WithinLine(line, columns) != line; isTooLong && strings.HasPrefix(line, "[") {

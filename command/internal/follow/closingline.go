@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// ClosingLine sums up a project's job on a terminal, because the user sees neither where it ran nor
-// that local files have changed:
+// ClosingLine prints a summary of a -project job on a terminal. Without it, the user wouldn't see
+// where the job ran or that local files have changed:
 //
 //	scagent: finished on n2 in 3.2s, 4 files changed
 //
@@ -25,7 +25,7 @@ type ClosingLine struct {
 	failed   int
 	tasks    int
 
-	queued, finished time.Time // the earliest and the latest
+	queued, finished time.Time // when the first task was queued, and when the last one finished
 }
 
 // Add records a task that has ended.
@@ -77,7 +77,7 @@ func (c *ClosingLine) Print(e *cmdutil.Env, files delivery.Tally) {
 	e.Status("%s on %s in %s, %s changed", verb, where, roughly(c.finished.Sub(c.queued)), changed)
 }
 
-// roughly formats a duration with tenths of a second, or with whole seconds from a minute on.
+// roughly formats d to a tenth of a second, or to whole seconds if it is a minute or more.
 func roughly(d time.Duration) string {
 	if d < time.Minute {
 		return fmt.Sprintf("%.1fs", max(0, d).Seconds())

@@ -1,9 +1,9 @@
-// Package follow reads and prints the events of a run.
+// Package follow reads and prints the events of a job.
 //
-// A Job is the one loop over the events: it writes files, prints and counts. Its Source outlasts a restart of the agent.
-// That is a jobstream.Events, or a Feeder for a batch to which the command adds tasks.
+// [Job] is the event loop that all commands share: it downloads each task's files, prints its
+// output and counts its result. It reads from a [Source], which survives a restart of the agent.
+// The source is a jobstream.Events, or a [Feeder] if the command is still adding tasks to a batch.
 //
-// A Printer formats the output of
-// tasks and writes it to Streams, which keep standard output and standard error in order.
-// A Spool buffers output that must wait.
+// A [Printer] formats the output of tasks and writes it to [Streams], which keeps standard output
+// and standard error in order. A [Spool] buffers output that can't be printed yet.
 package follow

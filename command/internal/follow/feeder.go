@@ -15,10 +15,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Feeder adds tasks to a batch, and is the Source of its events. One goroutine calls Add and Seal, and another one Next.
-// An event with an Error is about a task that the agent has rejected. The results of the accepted tasks follow.
+// Feeder adds tasks to a batch, and is the Source of the batch's events. One goroutine may call Add
+// and Seal while another calls Next. An event with an Error means that the agent has rejected a
+// task. The results of the accepted tasks still follow.
 //
-// After a restart of the agent it rejoins the batch, and sends the tasks again that the agent has lost.
+// If the agent restarts, the Feeder rejoins the batch and resends the tasks that the agent has
+// lost.
 type Feeder struct {
 	*jobstream.Events
 	Run tasks.ID
@@ -27,19 +29,19 @@ type Feeder struct {
 	request    api.BatchRequest
 	newResumer func(tasks.ID) *jobstream.Resumer
 
-	// mu guards the fields below. It is not held over I/O.
+	// mu guards the fields below. It is not held during I/O.
 	mu       sync.Mutex
 	changed  sync.Cond
-	batch    *client.Batch    // nil while tasks are sent again
-	open     map[int]*fedTask // by index: those without a result
-	count    int              // of the tasks that the agent has, or is about to get
-	unsent   *api.BatchTask   // the last line for an input without a task
+	batch    *client.Batch    // nil while lost tasks are being resent
+	open     map[int]*fedTask // the tasks that have no result yet, by index
+	count    int              // how many tasks the agent has or is about to receive
+	unsent   *api.BatchTask   // the latest entry with Unsent set: an input that has no task
 	rejoins  int
 	isSealed bool
 	isOver   bool // the agent accepts no more tasks
 }
 
-// fedTask is a task with the number of those before it in the batch.
+// fedTask is a task that has been sent, with its zero-based position in the batch.
 type fedTask struct {
 	*api.BatchTask
 	position int
@@ -67,7 +69,8 @@ func OpenFeeder(ctx context.Context, c *client.Client, r api.BatchRequest, newRe
 // IsStored reports whether the batch outlasts a restart of the agent.
 func (f *Feeder) IsStored() bool { return f.newResumer != nil }
 
-// NewResumer returns what waits for a restart of the agent, or nil if the batch would not outlast that.
+// NewResumer returns a Resumer that waits for the agent to restart, or nil if the batch wouldn't
+// survive a restart.
 func (f *Feeder) NewResumer() *jobstream.Resumer {
 	if f.newResumer == nil {
 		return nil
@@ -75,7 +78,8 @@ func (f *Feeder) NewResumer() *jobstream.Resumer {
 	return f.newResumer(f.Run)
 }
 
-// Persist calls upload, and again while the agent restarts.
+// Persist calls upload, and retries it for as long as it fails because the agent is restarting. It
+// doesn't retry if the batch wouldn't survive a restart.
 func (f *Feeder) Persist(ctx context.Context, upload func() error) error {
 	err := upload()
 	if err == nil || f.newResumer == nil {
@@ -90,7 +94,8 @@ func (f *Feeder) Persist(ctx context.Context, upload func() error) error {
 	return err
 }
 
-// Add sends a task that has an index. It waits while the agent accepts none. The events explain an error.
+// Add sends a task, whose Index must be set. It blocks while the agent isn't accepting tasks. If it
+// fails, the batch's events give the reason.
 func (f *Feeder) Add(t *api.BatchTask) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -112,7 +117,7 @@ func (f *Feeder) Add(t *api.BatchTask) error {
 	if f.newResumer == nil {
 		return err
 	}
-	for err != nil && f.batch == b && !f.isOver { // rejoin sends it again
+	for err != nil && f.batch == b && !f.isOver { // rejoin will resend t
 		f.changed.Wait()
 	}
 	return nil
@@ -140,13 +145,13 @@ func (f *Feeder) Seal() {
 	}
 }
 
-// Close ends the stream, and so the batch unless it is detached.
+// Close closes the event stream. That also ends the batch, unless it is detached.
 func (f *Feeder) Close() {
 	f.Events.Close()
 	f.end()
 }
 
-// HasRejoined reports whether the stream has been opened again.
+// HasRejoined reports whether the Feeder has had to reconnect to the batch.
 func (f *Feeder) HasRejoined() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -162,7 +167,7 @@ func (f *Feeder) end() {
 	f.changed.Broadcast()
 }
 
-// rejoin opens the batch again.
+// rejoin reconnects to the batch, and starts resending the tasks that the agent has lost.
 func (f *Feeder) rejoin(ctx context.Context) (jobstream.Stream, error) {
 	f.mu.Lock()
 	f.batch = nil
@@ -197,11 +202,13 @@ func (f *Feeder) rejoin(ctx context.Context) (jobstream.Stream, error) {
 		}
 	}
 
-	go f.sendAgain(b, lost, f.rejoins) // the agent accepts them only while their results are read
+	go f.sendAgain(b, lost, f.rejoins) // the agent accepts tasks only while their results are being read
 	return fedStream{b, f}, nil
 }
 
-// sendAgain sends tasks after a rejoin with a number, and then lets Add continue. It ends at the latest with the stream.
+// sendAgain resends the lost tasks, and then unblocks Add. rejoin is the number of the reconnection
+// that started it: if there has been another since, Add stays blocked. It returns at the latest
+// when the stream ends.
 func (f *Feeder) sendAgain(b *client.Batch, lost []*api.BatchTask, rejoin int) {
 	for _, t := range lost {
 		if err := b.Add(t); err != nil {
@@ -222,7 +229,8 @@ func (f *Feeder) sendAgain(b *client.Batch, lost []*api.BatchTask, rejoin int) {
 	}
 }
 
-// fedStream has the events of one connection, without those of tasks that had ended before.
+// fedStream is the event stream of one connection to the batch. It skips the events of tasks whose
+// results were already received.
 type fedStream struct {
 	*client.Batch
 	f *Feeder
@@ -245,7 +253,8 @@ func (s fedStream) Next() (api.StreamEvent, error) {
 	}
 }
 
-// isComplete reports whether a batch that was rejoined has had all its tasks and results.
+// isComplete reports whether a rejoined batch has been sealed, and all its results have been
+// received.
 func (f *Feeder) isComplete() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -253,7 +262,8 @@ func (f *Feeder) isComplete() bool {
 	return f.rejoins > 0 && f.isSealed && !f.isOver && len(f.open) == 0
 }
 
-// accept reports whether the task of an event is open, and closes it at its result.
+// accept reports whether e belongs to a task that is still open. If e is the task's result, it
+// removes the task from f.open.
 func (f *Feeder) accept(e *api.StreamEvent) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// markSpacing is the divisor of an offset that gives the distance to the next mark. So a terabyte needs fewer than
-// 2,000 marks, and a difference shows at most 1/64 of its offset later, or at the end of the write that had it.
+// markSpacing sets the distance between the marks of a fingerprint: the next mark is about
+// offset/markSpacing further on. A terabyte therefore needs fewer than 2,000 marks. A difference is
+// detected at most 1/64 of its offset later, or at the end of the write that contained it.
 const markSpacing = 64
 
-// fingerprint recognizes a stream of bytes without storing it. The zero value is that of the empty stream.
+// fingerprint records enough about a stream of bytes to recognize it later, without storing it. The
+// zero value represents the empty stream.
 type fingerprint struct {
-	prefix        // all of the stream
+	prefix        // covers the whole stream
 	marks  []mark // in ascending order; the last one is at size
 }
 
-// mark has the hash of the bytes before an offset.
+// mark records the hash of all bytes before offset.
 type mark struct {
 	offset int64
 	sum    uint64
@@ -27,7 +29,7 @@ func (f *fingerprint) add(b []byte) {
 		return
 	}
 
-	// The mark at the former end stays only if it is far enough from the one before.
+	// Keep the previous last mark only if it is far enough from the one before it.
 	if n := len(f.marks); n >= 2 {
 		before := f.marks[n-2].offset
 		if f.size-before < before/markSpacing {
@@ -42,8 +44,8 @@ func (f *fingerprint) add(b []byte) {
 
 // comparison compares a stream with a fingerprint, which must not change meanwhile.
 type comparison struct {
-	prefix        // the bytes so far
-	ahead  []mark // those that the stream has not reached
+	prefix        // the bytes compared so far
+	ahead  []mark // the marks that the stream hasn't reached yet
 }
 
 // compare begins a comparison with f.
@@ -59,7 +61,8 @@ type prefix struct {
 	size int64
 }
 
-// compareAfter begins a comparison with f behind a prefix that has the seed of f. It returns nil if f has no more bytes.
+// compareAfter resumes a comparison with f after the prefix p, which must have been hashed with f's
+// seed. It returns nil if f doesn't extend beyond p.
 func (f *fingerprint) compareAfter(p prefix) *comparison {
 	next := slices.IndexFunc(f.marks, func(m mark) bool { return m.offset > p.size })
 	if next < 0 {
@@ -68,7 +71,8 @@ func (f *fingerprint) compareAfter(p prefix) *comparison {
 	return &comparison{prefix: p, ahead: f.marks[next:]}
 }
 
-// add compares the next bytes. It returns those behind the end of the fingerprint, and false if the streams differ.
+// add compares b with the next part of the fingerprint. rest is the part of b that lies beyond the
+// fingerprint's end, and same is false if a difference was found.
 func (c *comparison) add(b []byte) (rest []byte, same bool) {
 	for len(b) > 0 && !c.complete() {
 		next := c.ahead[0]

@@ -30,7 +30,8 @@ const (
 	changesGrace = 50 * time.Millisecond
 )
 
-// Source has the events of a job, each once. Next returns io.EOF after the last, and fails when its context ends.
+// Source delivers each event of a job exactly once. Next returns io.EOF after the last event, and
+// an error if its context ends.
 type Source interface {
 	Next(context.Context) (api.StreamEvent, error)
 	Close()
@@ -42,18 +43,21 @@ type Job struct {
 	Source Source
 	Out    *Streams
 
-	// Inspect sees each event first, and may change it. It returns false for one that needs no further step.
+	// Inspect is called first for each event, and may modify it. If it returns false, the event is
+	// skipped.
 	Inspect func(*api.StreamEvent) bool
 	Label   func(*api.StreamEvent) string
 
-	// Files writes the files of a result. It runs without Mu.
+	// Files downloads the files of a finished task. It is called without Mu held.
 	Files   func(context.Context, *api.StreamEvent) (notes []string, err error)
 	Printer Printer
 	Endings *outcome.Endings
 	Ended   func(Ending)
 	Reuses  bool // the job is known to have -reuse
 
-	// HasImage, HasPath, NeedsGPU and HowToKeep are as in notice.Context. NameOf returns its Name; the default is the label.
+	// HasImage, HasPath, NeedsGPU and HowToKeep describe the job for the notes about its tasks, and
+	// are copied to notice.Context. NameOf returns the name that those notes use for a task. The
+	// default is the task's label.
 	HasImage  bool
 	HasPath   bool
 	NeedsGPU  bool
@@ -63,32 +67,35 @@ type Job struct {
 	// Flushed is called when the printed output has been written.
 	Flushed func() error
 
-	// Cancel stops the job if its output cannot be written. nil: the job goes on.
+	// Cancel is called to stop the job if its output can't be written. If it is nil, the job keeps
+	// running.
 	Cancel func(context.Context) error
 
-	// Leaves is called repeatedly once the agent only has to store the changes of cancelled tasks. If it returns true,
-	// Run returns without the results of those tasks. nil: Run waits for them.
+	// Leaves is polled once the only remaining work is for the agent to store the project changes
+	// of cancelled tasks. If it returns true, Run returns without waiting for those tasks' results.
+	// If it is nil, Run waits.
 	Leaves func() bool
 
-	// Mu is held while the functions and the printer run.
+	// Mu is held while the printer and the callbacks above run, except for Files, Cancel and
+	// Leaves.
 	Mu sync.Locker
 
 	// Run sets these fields.
-	Broken    error // why the events have ended early
-	Unwritten error // why the files of some task were not written
-	Results   int   // that it has handled
-	Gaps      int   // tasks whose output lacks bytes
+	Broken    error // the error that ended the event stream early
+	Unwritten error // the latest error from Files
+	Results   int   // how many results were handled
+	Gaps      int   // how many tasks have incomplete output
 
-	// Closing sums up the results that say they come from a project.
+	// Closing summarizes the results of tasks that ran in a project.
 	Closing ClosingLine
 
 	hasGap          map[tasks.ID]bool
-	onlyChangesLeft bool // see tasks.ProgressChanges
+	onlyChangesLeft bool // the agent has sent tasks.ProgressChanges
 	reuse           reuseCount
 	programs        programWatch
 }
 
-// Ending is the result of a task with the outcome of Job.Files.
+// Ending describes a finished task: its result event, its label, and what Job.Files returned.
 type Ending struct {
 	*api.StreamEvent
 	Label string
@@ -120,7 +127,8 @@ func (j *Job) Run(ctx context.Context) error {
 	return err
 }
 
-// Step handles one event and writes its output. A caller that reads the events itself uses it in place of Run and Source.
+// Step handles one event and flushes its output. It is for callers that read the events themselves,
+// and so use neither Run nor Source.
 func (j *Job) Step(ctx context.Context, e *api.StreamEvent) error {
 	j.prepare()
 	j.handle(ctx, e)
@@ -136,7 +144,8 @@ func (j *Job) prepare() {
 	}
 }
 
-// runWithoutOutput reads no event ahead, so Files may use the source too.
+// runWithoutOutput is the event loop for a Job without a Printer. It doesn't read ahead, so Files
+// may use the source too.
 func (j *Job) runWithoutOutput(ctx context.Context) error {
 	for e := range j.read(ctx) {
 		if err := j.Step(ctx, &e); err != nil {
@@ -148,7 +157,7 @@ func (j *Job) runWithoutOutput(ctx context.Context) error {
 	return nil
 }
 
-// Finish follows the last Step.
+// Finish prints any pending notes about the tasks. Call it after the last Step.
 func (j *Job) Finish() {
 	j.prepare()
 	j.Mu.Lock()
@@ -183,7 +192,8 @@ func (j *Job) readAhead(ctx context.Context) <-chan api.StreamEvent {
 	return events
 }
 
-// printAll writes the output of events that arrive together in one piece.
+// printAll handles all events, and then prints the closing notes. Events that arrive together are
+// flushed in a single write.
 func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error {
 	unflushed := 0
 	for e, ok := j.next(events); ok; e, ok = j.next(events) {
@@ -209,7 +219,8 @@ func (j *Job) printAll(ctx context.Context, events <-chan api.StreamEvent) error
 	return j.flush()
 }
 
-// next returns the next event. It returns false after the last one, and if Leaves says so.
+// next returns the next event. It returns false after the last event, or if Leaves reports that the
+// command should stop waiting.
 func (j *Job) next(events <-chan api.StreamEvent) (api.StreamEvent, bool) {
 	for j.onlyChangesLeft && j.Leaves != nil {
 		select {
@@ -284,20 +295,20 @@ func (j *Job) showNotices(end Ending) {
 	known := notice.Context{Name: end.Label, HasImage: j.HasImage, HasPath: j.HasPath, NeedsGPU: j.NeedsGPU}
 	known.HowToKeep = j.HowToKeep
 	known.OmitsFailures = j.Out.Quiet
-	if j.NameOf != nil && end.Result.Notice != "" { // only such a remark has a name
+	if j.NameOf != nil && end.Result.Notice != "" { // the name is needed only for the task's own notice
 		known.Name = j.NameOf(end.StreamEvent)
 	}
 	j.Out.Notices.Show(end.Result, known)
 }
 
-// writeFiles calls Files without Mu.
+// writeFiles calls Files, releasing Mu for the duration of the call.
 func (j *Job) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []string, err error) {
 	j.Mu.Unlock()
 	defer j.Mu.Lock()
 	return j.Files(ctx, e)
 }
 
-// countGap counts a task if the output of its last attempt lacks bytes.
+// countGap increments Gaps when a task ends, if part of its last attempt's output is missing.
 func (j *Job) countGap(e *api.StreamEvent) {
 	switch {
 	case e.CutBytes > 0:
@@ -310,7 +321,7 @@ func (j *Job) countGap(e *api.StreamEvent) {
 	}
 }
 
-// GapError returns an error if Gaps is not 0.
+// GapError returns an error if the output of any task was incomplete.
 func (j *Job) GapError() error {
 	if j.Gaps == 0 {
 		return nil

@@ -18,20 +18,20 @@ import (
 // JoblogHead is the first line of a joblog, with the columns of GNU parallel.
 const JoblogHead = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
 
-// Joblog is a printer that adds a row to a joblog for each task that it has printed. The file gets a row only when the output
-// is written, so that -resume skips no task whose output is missing.
+// Joblog wraps a Printer, and adds a row to the -joblog file for each task that it prints. A row is
+// written only after the task's output, so that -resume never skips a task whose output is missing.
 type Joblog struct {
 	Printer
 	File io.Writer
 
-	rows     map[int]JoblogRow // by index
-	received map[int]int64     // likewise: bytes of output
+	rows     map[int]JoblogRow // by task index
+	received map[int]int64     // bytes of output received, by task index
 	lines    bytes.Buffer
 
 	syncer *rowSyncer // nil without SyncResults
 }
 
-// JoblogRow has the columns that a result lacks.
+// JoblogRow holds the joblog columns that can't be derived from a task's result.
 type JoblogRow struct {
 	Seq     int
 	Command string
@@ -52,10 +52,11 @@ func (l *Joblog) SyncResults(stdout io.Writer, files Results) {
 	l.syncer = &rowSyncer{file: l.File, stdout: regularFile(stdout), results: files}
 }
 
-// Expect is called for a task whose files are here, before its result is printed. Other tasks get no row.
+// Expect registers the row for a task. Call it after the task's files are downloaded, and before
+// its result is printed. A task without this call gets no row.
 func (l *Joblog) Expect(index int, row JoblogRow) { l.rows[index] = row }
 
-// WriteString adds whole lines.
+// WriteString queues complete lines for the joblog. Flush writes them.
 func (l *Joblog) WriteString(lines string) { l.lines.WriteString(lines) }
 
 func (l *Joblog) Event(label string, e *api.StreamEvent) {
@@ -83,7 +84,8 @@ func keptBytes(e *api.StreamEvent) (n int64) {
 	return n
 }
 
-// Line returns the line of a task that ended. received is how many bytes the task wrote.
+// Line formats the joblog row for a finished task. received is how many bytes of output the task
+// wrote.
 func (row JoblogRow) Line(t *api.TaskStatus, received int64) string {
 	start, took := 0.0, 0.0
 	if t.StartedAt != nil {
@@ -104,7 +106,8 @@ func (row JoblogRow) Line(t *api.TaskStatus, received int64) string {
 	return fmt.Sprintf("%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", row.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(row.Command, "\n", "\x00"))
 }
 
-// Flush writes the rows so far, or queues them after SyncResults. It is for Job.Flushed.
+// Flush writes the pending rows, or hands them to the background writer if SyncResults is in
+// effect. It is meant to be used as Job.Flushed.
 func (l *Joblog) Flush() error {
 	if l.syncer == nil || l.lines.Len() == 0 {
 		_, err := l.lines.WriteTo(l.File)
@@ -116,7 +119,7 @@ func (l *Joblog) Flush() error {
 	return cmdutil.WriteError("-joblog: ", err)
 }
 
-// Wait returns when the file has all flushed rows.
+// Wait blocks until all flushed rows have been written to the file.
 func (l *Joblog) Wait() error {
 	if l.syncer == nil {
 		return nil

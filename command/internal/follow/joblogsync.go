@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Results has the files of tasks. A delivery.Receiver implements it.
+// Results syncs the downloaded files of tasks to disk. A delivery.Receiver implements it.
 type Results interface {
 	Sync() error
 	IsSynced() bool
@@ -23,11 +23,11 @@ type rowSyncer struct {
 	results Results
 	writer  sync.WaitGroup
 
-	// mu guards the fields below. It is not held over I/O.
+	// mu guards the fields below. It is not held during I/O.
 	mu        sync.Mutex
 	next      []byte
-	isWriting bool  // the goroutine of writeGroups exists
-	err       error // no rows are written after it, because a second sync would not report the loss again
+	isWriting bool  // writeGroups is running
+	err       error // stops all further rows, because a second sync wouldn't report the loss again
 }
 
 // regularFile returns w if it is a regular file, and otherwise nil.
@@ -39,7 +39,8 @@ func regularFile(w io.Writer) *os.File {
 	return f
 }
 
-// add queues rows. It returns the error of an earlier group.
+// add writes rows at once if nothing needs syncing, and otherwise queues them. It also returns any
+// error from writing earlier rows.
 func (s *rowSyncer) add(rows []byte) error {
 	s.mu.Lock()
 	err := s.err

@@ -2,20 +2,24 @@ package follow
 
 import "github.com/scagent/scagent/agent/api"
 
-// A task can have several open attempts, and its events show one at a time. When they return to an attempt, its output
-// comes again from the beginning. The agent has not kept the middle of that output, so a printer must use what it has had.
+// A task can have several attempts running at once, but its events follow only one at a time. When
+// they switch back to an earlier attempt, its output is sent again from the beginning. The agent
+// hasn't kept the middle of that output, so a printer must rely on what it received before.
 
 const (
-	// storedHeadBytes is how much of a stream the agent stores before the bytes that it cuts.
+	// storedHeadBytes is how much of the start of a stream the agent keeps. If it has to drop
+	// output, the gap begins at this offset.
 	storedHeadBytes = 64 << 10
-	// maxLeft is how many attempts of a task a printer remembers for their return. No more can be open.
+	// maxLeft is how many earlier attempts of a task a printer remembers, in case the events switch
+	// back to one. A task can't have more attempts than that open.
 	maxLeft = 4
 )
 
-// overlap recognizes the bytes of a stream that come again. Its offsets include the bytes that were cut.
+// overlap detects which bytes of a restarted stream have been received before. Its offsets include
+// the bytes that the agent dropped.
 type overlap struct {
-	had     int64 // the end of the bytes that came before the last rewind
-	arrived int64 // the end of those that came since
+	had     int64 // the furthest offset reached before the last rewind
+	arrived int64 // the offset reached since then
 }
 
 // rewind is called when the stream begins again.
@@ -24,7 +28,8 @@ func (o *overlap) rewind() {
 	o.arrived = 0
 }
 
-// trim returns the next event of the stream without the bytes that came before, and without the cut ones among them.
+// trim returns a copy of the stream's next event, minus the part that was received before. That
+// part is removed from both the data and CutBytes.
 func (o *overlap) trim(e *api.StreamEvent) api.StreamEvent {
 	begin := o.arrived
 	o.arrived += e.CutBytes + int64(len(e.DataBase64))

@@ -8,11 +8,13 @@ import (
 // defaultColumns is the width of a terminal that does not report one.
 const defaultColumns = 80
 
-// longPreparation is how long workers prepare tasks before NotePreparation says so.
+// longPreparation is how long workers may spend preparing tasks before NotePreparation tells the
+// user.
 const longPreparation = 10 * time.Second
 
-// NotePreparation takes each progress of a preparation if no line of a terminal shows it. It writes one message when a
-// preparation has lasted long, so that the command does not seem to hang.
+// NotePreparation tracks the progress of workers that are preparing tasks, for use when no terminal
+// line displays it. If a preparation takes long, it prints one message so that the command doesn't
+// seem to hang. An empty progress means that the preparation is over.
 func (s *Streams) NotePreparation(progress string) {
 	switch {
 	case progress == "":
@@ -25,7 +27,8 @@ func (s *Streams) NotePreparation(progress string) {
 	}
 }
 
-// WithinLine cuts a text to one line of a terminal, because only that line can be erased.
+// WithinLine truncates text to fit on one line of a terminal, because a line that wraps can't be
+// erased.
 func WithinLine(text string, columns int) string {
 	room := max(1, cmp.Or(columns, defaultColumns)-1)
 	if runes := []rune(text); len(runes) > room {

@@ -35,10 +35,11 @@ type Format struct {
 	Retries    bool // a task can have several attempts
 	NoPrefix   bool // lines do not begin with the name of their worker
 	Color      bool
-	Group      bool // print the output of a task at its end, and only that of the attempt that counts
+	Group      bool // print a task's output when it ends, and only its final attempt's
 	Continues  bool // a new attempt continues from a checkpoint, so its output is expected to differ
 
-	// Advice ends the warning that a new attempt has printed other output than the one before. It may be empty.
+	// Advice is appended to the warning that a new attempt's output differs from the previous
+	// attempt's. It may be empty.
 	Advice string
 }
 
@@ -48,7 +49,8 @@ func (f *Format) buffersOutput() bool {
 	return f.Group || f.Several && needsWholeTasks
 }
 
-// NewPrinter returns the printer for a format. It also says when a task starts again.
+// NewPrinter returns the printer for a format. The printer also tells the user when a task
+// restarts.
 func NewPrinter(f Format, s *Streams) Printer {
 	if f.JSON || f.JSONStream {
 		return againNotes{Printer: NewJSONPrinter(s, f.JSONStream), s: s, buffers: !f.JSONStream, newest: newestAttempts{}}
@@ -83,7 +85,8 @@ func NewLinePrinter(s *Streams, prefix, color bool) *LinePrinter {
 	return &LinePrinter{s: s, prefix: prefix, color: color, tasks: map[int]*partials{}}
 }
 
-// returnedValue returns the result of a function as a line; nil for tasks of other kinds.
+// returnedValue returns the value that a function task returned, followed by a newline. It returns
+// nil for other kinds of task, and for a task that didn't succeed.
 func returnedValue(t *api.TaskStatus) []byte {
 	if t.State != tasks.StateDone || !t.Kind.ReturnsValue() || opaque.IsAnswer(t.Kind, t.Result) {
 		return nil
@@ -94,17 +97,19 @@ func returnedValue(t *api.TaskStatus) []byte {
 	return append(slices.Clip(t.Result), '\n')
 }
 
-// valueLine keeps the result of a Python or Node task apart from a last line of output that has no end.
+// valueLine makes sure that the return value of a Python or Node.js task starts on a new line, even
+// if the task's output doesn't end with a newline.
 type valueLine struct{ unfinished bool }
 
-// see notes an event with output.
+// see records whether the task's standard output so far ends in the middle of a line.
 func (l *valueLine) see(e *api.StreamEvent) {
 	if n := len(e.DataBase64); n > 0 && e.Stream == Stdout {
 		l.unfinished = e.DataBase64[n-1] != '\n'
 	}
 }
 
-// end is returnedValue for the task whose output l has seen.
+// end returns the task's return value as a line, preceded by a newline if one is needed. It resets
+// l for the next task.
 func (l *valueLine) end(t *api.TaskStatus) []byte {
 	needsBreak := l.unfinished && t.Kind.HasCallee()
 	l.unfinished = false
@@ -142,7 +147,7 @@ type jsonPrinter struct {
 }
 
 func (p *jsonPrinter) Event(label string, e *api.StreamEvent) {
-	// A write error shows when the stream is flushed.
+	// Write errors are reported when the stream is flushed.
 	switch {
 	case e.Type == api.StreamResult && !p.events:
 		p.enc.Encode(WithoutFiles(e.Result))
@@ -158,8 +163,9 @@ func (p *jsonPrinter) Event(label string, e *api.StreamEvent) {
 
 func (p *jsonPrinter) End() {}
 
-// WithoutFiles returns the task without the contents of its files, which are written to -out-dir. It also omits the
-// missed paths, which nearly each task of -image mine has, and of which a notice names those that matter.
+// WithoutFiles returns a copy of t for printing as JSON. It omits the contents of the output files,
+// which are written to -out-dir instead. It also omits Cause.MissedPaths: nearly every -image mine
+// task has some, and a warning reports the ones that matter.
 func WithoutFiles(t *api.TaskStatus) *api.TaskStatus {
 	c := *t
 	c.Outputs = slices.Clone(t.Outputs)
@@ -216,7 +222,8 @@ func (p *LinePrinter) End() {
 	}
 }
 
-// dropPartials drops the unfinished last line of a stream of an earlier attempt, or of both if stream is empty.
+// dropPartials discards the unfinished line that an earlier attempt left in the given stream, or in
+// both streams if stream is empty.
 func (p *LinePrinter) dropPartials(index int, stream string) {
 	if t := p.tasks[index]; t != nil && stream != "" {
 		t.rest[StreamIndex(stream)] = nil
@@ -253,7 +260,7 @@ func (p *LinePrinter) printOutput(label string, index int, stream string, data [
 	}
 }
 
-// PrintLine prints a line, and ends it if it has no line end. It prints nothing if the line is empty.
+// PrintLine prints line, adding a newline if it is missing. It prints nothing if line is empty.
 func (p *LinePrinter) PrintLine(label string, index int, stream string, line []byte) {
 	if len(line) == 0 {
 		return
@@ -284,7 +291,7 @@ func (p *LinePrinter) name(label string, index int, stream string) string {
 	return label + ": "
 }
 
-// lineStarts matches where a terminal begins to write a line.
+// lineStarts matches the first character of a line, and the first after each carriage return.
 var lineStarts = text.MustCompile(`(^|\r)([^\r\n])`)
 
 // prefixLine returns a line with a name before it and after each of its carriage returns, because a

@@ -9,11 +9,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// repeatFilter precedes a printer that prints output as it arrives. After the loss or the move of an attempt, it leaves
-// out the bytes that the next attempt repeats.
+// repeatFilter wraps a printer that prints output as it is received. When a task restarts because
+// its attempt was lost or moved, the filter suppresses the output that the new attempt repeats.
 //
-// It compares standard output and standard error separately, and buffers the new bytes of a stream until they have
-// reached the end of the printed ones. If they differ, it warns, and prints the new stream from its beginning.
+// It compares standard output and standard error separately. The new attempt's bytes are buffered
+// until they catch up with what was already printed. If they differ, it warns, and prints the new
+// stream from its beginning.
 type repeatFilter struct {
 	inner  Printer
 	s      *Streams
@@ -22,32 +23,33 @@ type repeatFilter struct {
 	newest newestAttempts
 }
 
-// printedTask is what the user has seen of a task.
+// printedTask tracks the output of a task that has been printed so far.
 type printedTask struct {
-	attempt uint32           // of the last output, or the one that the last event "again" has named
+	attempt uint32           // the attempt of the latest output or StreamAgain event
 	streams [2]printedStream // by StreamIndex
 }
 
-// printedStream is what the user has seen of one stream of a task.
+// printedStream tracks what has been printed of a task's standard output or standard error.
 type printedStream struct {
 	printed     fingerprint
-	overlap     overlap     // of the present attempt
-	repeat      *comparison // with printed; nil: new bytes are printed at once
-	buffered    Spool       // the bytes that have arrived for repeat
-	bufferedCut int64       // the bytes that are missing in buffered
+	overlap     overlap     // for the current attempt
+	repeat      *comparison // compares new bytes with printed; if nil, they are printed at once
+	buffered    Spool       // the bytes held back during that comparison
+	bufferedCut int64       // how many bytes are missing from buffered
 	left        []leftStream
 }
 
-// leftStream says how far an attempt had come when the events turned to another one. It applies as long as the printed
-// stream only grows.
+// leftStream records how far an attempt's output had got when the events switched to another
+// attempt. It is valid only until the printed stream is started over.
 type leftStream struct {
 	attempt  uint32
 	overlap  overlap
 	compared prefix
 }
 
-// NewRepeatFilter returns a printer that gives each byte to inner only once, if a task starts again after a loss or a
-// move and repeats its output. It uses Advice and Continues of the format.
+// NewRepeatFilter returns a printer that passes output on to inner, but skips what a task repeats
+// when it restarts after being lost or moved. It uses the Advice, Continues and Several fields of
+// f.
 func NewRepeatFilter(inner Printer, s *Streams, f Format) Printer {
 	return &repeatFilter{inner: inner, s: s, format: f, tasks: map[int]*printedTask{}, newest: newestAttempts{}}
 }
@@ -86,7 +88,7 @@ func (p *repeatFilter) End() {
 	p.inner.End()
 }
 
-// expectRepeat begins to compare the output of a new attempt with the printed one.
+// expectRepeat announces a new attempt, and starts comparing its output with what has been printed.
 func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
 	if p.continues(e) {
 		p.noteCheckpoint(label, e)
@@ -97,7 +99,8 @@ func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
 	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
 }
 
-// continues reports whether the attempt of an event carries on the work of the one before. An older attempt that returns does not.
+// continues reports whether e's attempt resumes from the previous attempt's checkpoint. That isn't
+// the case when the events switch back to an older attempt.
 func (p *repeatFilter) continues(e *api.StreamEvent) bool {
 	return p.format.Continues && e.Attempt >= p.newest[e.Index]
 }
@@ -106,7 +109,7 @@ func (p *repeatFilter) noteCheckpoint(label string, e *api.StreamEvent) {
 	p.s.Note("%s, from its last checkpoint if one was saved", p.newest.turnText(label, e))
 }
 
-// turnTo prepares t for the output of an attempt from its beginning.
+// turnTo switches t to the given attempt, whose output will be received from its beginning.
 func (t *printedTask) turnTo(attempt uint32) {
 	for i := range t.streams {
 		stream := &t.streams[i]
@@ -118,7 +121,7 @@ func (t *printedTask) turnTo(attempt uint32) {
 	t.attempt = attempt
 }
 
-// leave remembers how far the present attempt has come.
+// leave records how far the current attempt has got, in case the events switch back to it.
 func (s *printedStream) leave(attempt uint32) {
 	left := leftStream{attempt: attempt, overlap: s.overlap, compared: s.printed.prefix}
 	if s.repeat != nil {
@@ -130,7 +133,8 @@ func (s *printedStream) leave(attempt uint32) {
 	}
 }
 
-// enter begins the comparison for an attempt, or continues it if the attempt was left before.
+// enter starts comparing an attempt's output with the printed output. If the attempt was seen
+// before, it resumes the comparison where leave recorded it.
 func (s *printedStream) enter(attempt uint32) {
 	s.stopComparing()
 	s.overlap = overlap{}
@@ -147,10 +151,10 @@ func (s *printedStream) enter(attempt uint32) {
 	}
 }
 
-// output prints the bytes of an event that are new.
+// output prints the part of an output event that hasn't been printed before.
 func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 	t := lists.Entry(p.tasks, e.Index)
-	if e.Attempt != t.attempt { // no event "again" follows an attempt without output
+	if e.Attempt != t.attempt { // no StreamAgain event follows an attempt without output
 		t.turnTo(e.Attempt)
 	}
 
@@ -176,13 +180,14 @@ func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 	default:
 		stream.buffered.Add(e.Stream, e.DataBase64)
 		stream.bufferedCut += e.CutBytes
-		if stream.buffered.full { // it would grow in memory
+		if stream.buffered.full { // otherwise the buffer would grow in memory
 			p.printAgain(label, stream, e, "the temporary directory has no space to compare the outputs")
 		}
 	}
 }
 
-// settle handles the streams that are shorter than the printed ones when an attempt has ended by itself.
+// settle is called when an attempt has ended on its own. If the attempt's output is shorter than
+// what was printed, it differs, so settle warns and prints it again.
 func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 	t := p.tasks[end.Index]
 	if t == nil {
@@ -191,7 +196,7 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 
 	for i, name := range streamNames {
 		stream := &t.streams[i]
-		isSilentStderr := name == Stderr && stream.buffered.Count == 0 // a stopped attempt often complains there
+		isSilentStderr := name == Stderr && stream.buffered.Count == 0 // a stopped attempt often prints errors that the next won't repeat
 		if stream.repeat == nil || isSilentStderr {
 			continue
 		}
@@ -201,8 +206,8 @@ func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
 	}
 }
 
-// printAgain warns that the printed bytes of a stream do not count, and prints the buffered ones. like is an event of this
-// stream.
+// printAgain tells the user to ignore what was printed of a stream, and prints the new attempt's
+// buffered bytes. like is any event of that stream, and serves as a template.
 func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api.StreamEvent, why string) {
 	if p.format.Advice != "" {
 		why += "; hint: " + p.format.Advice
@@ -252,11 +257,11 @@ func (s *printedStream) stopComparing() {
 	s.bufferedCut = 0
 }
 
-// againNotes precedes a printer without a repeatFilter, and says when a task starts again.
+// againNotes wraps a printer that has no repeatFilter, and tells the user when a task restarts.
 type againNotes struct {
 	Printer
 	s       *Streams
-	buffers bool // the printer prints only the attempt that counts
+	buffers bool // the printer prints only a task's final attempt
 	newest  newestAttempts
 }
 

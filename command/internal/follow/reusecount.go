@@ -19,7 +19,8 @@ func (c *reuseCount) add(t *api.TaskStatus) {
 	}
 }
 
-// report prints the counts if any task shows that the job has -reuse, or always.
+// report prints the counts if the results show that the job uses -reuse. With always, it prints
+// them as long as any task has run.
 func (c *reuseCount) report(out *Streams, always bool) {
 	if c.Reused > 0 || c.Ran > 0 && (always || c.HasReasons()) {
 		out.Status("%s", &c.Tally)

@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// CutShort is the error of a stream that broke before the tasks of a job had ended. job is its ID,
-// which must be the full one if the job may have been submitted on another host.
+// CutShort returns the error to report when a job's event stream breaks before its tasks have
+// ended. job is the job's ID. Pass the full ID if the job may have been submitted on another host.
 func CutShort(broken error, job string) error {
 	if broken == nil || errors.Is(broken, io.EOF) {
 		broken = errors.New("lost the connection to the agent")
@@ -28,12 +28,12 @@ const (
 	// RestartPatience is how long the agent of this host, or the agent that owns the tasks,
 	// may take to restart.
 	RestartPatience = jobstream.RestartPatience
-	// SayAfter is when a message says that the command waits for the agent.
+	// SayAfter is how long the command waits for the agent before it tells the user.
 	SayAfter = jobstream.SayAfter
 )
 
-// NoteWaiting says that the command waits for an answer about a job, which it names by its ShownID.
-// failure is that of the last request.
+// NoteWaiting warns the user that the command is waiting for the agent that has a job. job is the
+// ID to display (its ShownID), and failure is the error from the last request.
 func NoteWaiting(e *cmdutil.Env, job tasks.ID, failure error) {
 	switch {
 	case api.IsAboutKeepers(failure):
@@ -45,10 +45,11 @@ func NoteWaiting(e *cmdutil.Env, job tasks.ID, failure error) {
 	}
 }
 
-// SubmitterPatience is how long the command that has submitted a job waits for its agent.
+// SubmitterPatience is how long the command that submitted a job waits for its agent to return.
 const SubmitterPatience = 30 * time.Second
 
-// NewResumer returns a Resumer that says when it waits for the agent of a job. job is its ShownID.
+// NewResumer returns a Resumer that warns the user when it has to wait for a job's agent. job is
+// the ID to display (its ShownID).
 func NewResumer(e *cmdutil.Env, job tasks.ID, patience time.Duration) *jobstream.Resumer {
 	return &jobstream.Resumer{Patience: cmp.Or(e.Patience, patience), Waiting: func(err error) { NoteWaiting(e, job, err) }}
 }
@@ -56,7 +57,8 @@ func NewResumer(e *cmdutil.Env, job tasks.ID, patience time.Duration) *jobstream
 // Opener opens the events of a run or a task, as client.Client.FollowRun does.
 type Opener func(context.Context, tasks.ID) (*client.Stream, error)
 
-// Resumed continues a stream of id after each break, with open.
+// Resumed wraps the event stream of a job or task, so that it is reopened with open whenever the
+// connection breaks.
 func Resumed(e *cmdutil.Env, stream *client.Stream, id tasks.ID, open Opener) *jobstream.Events {
 	submitted := stream.Submitted()
 	return &jobstream.Events{
@@ -67,7 +69,8 @@ func Resumed(e *cmdutil.Env, stream *client.Stream, id tasks.ID, open Opener) *j
 	}
 }
 
-// Explain returns the error for Job.Broken, which may be nil.
+// Explain turns Job.Broken into an error for the user. If the connection to the agent was lost, it
+// adds a hint that the job may still be running. It returns nil if broken is nil.
 func Explain(broken error, run tasks.ID) error {
 	if broken == nil || !jobstream.Restarting(broken) || cmdutil.HasCode(broken, api.CodeOwnerAway) {
 		return broken

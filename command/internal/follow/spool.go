@@ -11,8 +11,9 @@ import (
 	"sync/atomic"
 )
 
-// maxSpoolBytes is how much of each spool stays in memory. A spool of up to maxUnspilledBytes, such as the output for a block
-// of -pipe, needs no file while all of these have less than maxSharedBytes.
+// A spool normally moves its records to a file once they exceed maxSpoolBytes. To avoid a file for
+// medium-sized output, such as that of one -pipe block, it may first borrow a shared buffer of
+// maxUnspilledBytes. The borrowed buffers of all spools are limited to maxSharedBytes.
 const (
 	maxSpoolBytes     = 256 << 10
 	maxUnspilledBytes = 2 << 20
@@ -24,19 +25,20 @@ var (
 	sharedBuffers = sync.Pool{New: func() any { return new([maxUnspilledBytes]byte) }}
 )
 
-// Spool stores records in order: the output of a task, or the values of a source. The last records are in memory, earlier
-// ones in a temporary file. If no file can be written, all stay in memory. The zero spool is empty.
+// Spool stores a sequence of records, such as the output of a task or the values of an input
+// source. The latest records are kept in memory, and earlier ones in a temporary file. If the file
+// can't be written, all records stay in memory. The zero value is an empty spool.
 type Spool struct {
-	Count int      // of the records
-	mem   []byte   // records: twice the length, plus 1 for standard error, and the bytes
-	file  *os.File // nil: all are in memory
-	size  int64    // of the records in the file
-	full  bool     // no file could be made or written
+	Count int      // the number of records
+	mem   []byte   // each record is a uvarint (2*length, +1 for stderr), then the data
+	file  *os.File // nil while all records are in memory
+	size  int64    // bytes written to file
+	full  bool     // the file couldn't be created or written
 
-	shared *[maxUnspilledBytes]byte // has mem, or is nil
+	shared *[maxUnspilledBytes]byte // the borrowed buffer that backs mem, or nil
 }
 
-// Add appends output to stdout or stderr.
+// Add appends a record. stream is Stdout or Stderr.
 func (s *Spool) Add(stream string, data []byte) {
 	s.Count++
 	s.mem = binary.AppendUvarint(s.mem, uint64(2*len(data)+StreamIndex(stream)))
@@ -46,7 +48,8 @@ func (s *Spool) Add(stream string, data []byte) {
 	}
 }
 
-// fitsSharedBuffer moves the records to such a buffer if there is one, and reports whether that has room for more.
+// fitsSharedBuffer reports whether the records can stay in memory in a shared buffer. If so, it
+// borrows one and moves them there, unless it has already done that.
 func (s *Spool) fitsSharedBuffer() bool {
 	if len(s.mem) > maxUnspilledBytes-maxSpoolBytes {
 		return false
@@ -68,7 +71,7 @@ func (s *Spool) spill() error {
 			return err
 		}
 		s.file = f
-		os.Remove(f.Name()) // Windows removes it in close only
+		os.Remove(f.Name()) // fails on Windows, where Close removes the file
 	}
 
 	if _, err := s.file.WriteAt(s.mem, s.size); err != nil {
@@ -87,7 +90,8 @@ func (s *Spool) replay(f func(stream string, data []byte)) {
 	}
 }
 
-// Reader returns the records for NextRecord. No record may be added before it has reached its end.
+// Reader returns a reader of all records, for use with NextRecord. Don't add records until it has
+// been read to the end.
 func (s *Spool) Reader() *bufio.Reader {
 	return bufio.NewReader(io.MultiReader(io.NewSectionReader(s.file, 0, s.size), bytes.NewReader(s.mem)))
 }

@@ -26,8 +26,8 @@ func StreamIndex(stream string) int { return max(0, slices.Index(streamNames, st
 
 var streamNames = []string{Stdout, Stderr}
 
-// Streams are standard output and standard error, both buffered. Text comes out in the order
-// in which it was written, also if it alternates between the two.
+// Streams buffers standard output and standard error. Text comes out in the order in which it was
+// written, even if it alternates between the two.
 type Streams struct {
 	Out, Err *bufio.Writer
 	last     *bufio.Writer // the one that was written to last
@@ -37,13 +37,15 @@ type Streams struct {
 	Bar *Bar
 	// Printer prints messages in their place among the output of tasks.
 	message.Printer
-	// Notices shows the notices of results. nil: another part of the program does.
+	// Notices prints the notes and warnings about task results. Set it to nil if they are printed
+	// elsewhere.
 	Notices *notice.Printer
-	// leftTemp reports whether the note about files that stay on workers was written.
+	// leftTemp is set once the note about files left on workers has been printed.
 	leftTemp bool
 	// earlierRoundNoted reports whether the note about the output of an earlier round was written.
 	earlierRoundNoted bool
-	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
+	// preparingSince is when workers were first reported to be preparing tasks. It is zero if they
+	// aren't.
 	preparingSince time.Time
 	// preparationNoted reports whether the message about a long preparation was written.
 	preparationNoted bool
@@ -71,7 +73,8 @@ func (s *Streams) showNotice(n notice.Notice) {
 	}
 }
 
-// shown erases the bar, and records whether the last line on a terminal has ended.
+// shown is the writer behind Streams.Out and Streams.Err. It erases the progress bar before each
+// write, and records whether the terminal's last line is unfinished.
 type shown struct {
 	w        io.Writer
 	streams  *Streams
@@ -87,7 +90,8 @@ func (s *shown) Write(b []byte) (int, error) {
 	return s.w.Write(b)
 }
 
-// WriterOf returns the writer of a task's stream. Write errors show in Flush.
+// WriterOf returns the writer for stream, which is Stdout or Stderr. Write errors are reported by
+// Flush.
 func (s *Streams) WriterOf(stream string) *bufio.Writer {
 	w := s.Out
 	if stream == Stderr {
@@ -107,7 +111,7 @@ func (s *Streams) Flush() error {
 	return cmdutil.WriteError("write standard output: ", s.Out.Flush())
 }
 
-// NoteTemp says once that the files of a job stay on their workers.
+// NoteTemp tells the user, at most once, that a job's temporary files were left on the workers.
 func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 	if len(t.Temp) > 0 && !s.leftTemp {
 		s.leftTemp = true
@@ -115,12 +119,14 @@ func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 	}
 }
 
-// noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.
+// noteTurn warns that a task has switched to another attempt, so its earlier output should be
+// ignored. turn is the result of turnText.
 func (s *Streams) noteTurn(turn string) {
 	s.Advise(message.Warning, "%s, so ignore its earlier output", turn)
 }
 
-// noteEarlierRound says once that output is not from the retry whose result follows.
+// noteEarlierRound tells the user, at most once, when a task's output is from an earlier round
+// because its retry didn't run.
 func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 	isInherited := e.Type == api.StreamOutput && !e.Retry.IsZero() && e.Attempt == 0
 	if isInherited && !s.earlierRoundNoted {
@@ -129,14 +135,15 @@ func (s *Streams) noteEarlierRound(e *api.StreamEvent) {
 	}
 }
 
-// noteCut says how many bytes are missing in the output of an event, if any, even with -q.
+// noteCut warns if bytes are missing from the output in e. The warning is printed even with -q.
 func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 	if e.CutBytes > 0 {
 		s.Warn("%s: %d bytes are missing from the middle of %s", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
 	}
 }
 
-// LevelOfNotice returns the level for a notice from the agent. The reason for a wait gets no label.
+// LevelOfNotice returns the message level for a notice from the agent. A notice that explains a
+// wait is a status, which is printed without a label.
 func LevelOfNotice(text string) message.Level {
 	if strings.HasPrefix(text, "waiting") {
 		return message.Status

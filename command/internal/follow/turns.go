@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// newestAttempts has, by index, the highest attempt in the events of each task that has had several and has not ended.
+// newestAttempts maps a task's index to the highest attempt number seen in its events. It contains
+// only unfinished tasks that have had more than one attempt.
 type newestAttempts map[int]uint32
 
 // record updates n after an event.
@@ -21,8 +22,8 @@ func (n newestAttempts) record(e *api.StreamEvent) {
 	}
 }
 
-// turnText says that the output turns to the attempt of an event. An older attempt does not start again: it has run
-// all the time.
+// turnText returns the message for when a task's output switches to e's attempt. For an older
+// attempt it says "switched back" rather than "restarted", because that attempt never stopped.
 func (n newestAttempts) turnText(label string, e *api.StreamEvent) string {
 	where := render.Prefixed(" on ", printable.Text(e.Worker))
 	if e.Attempt < n[e.Index] {
@@ -31,8 +32,9 @@ func (n newestAttempts) turnText(label string, e *api.StreamEvent) string {
 	return fmt.Sprintf("%sthe task restarted%s (attempt %d)", turnPrefix(label, e), where, e.Attempt)
 }
 
-// turnPrefix returns the start of a message about a new attempt: the label, unless that is the
-// attempt's worker, which would seem to have failed.
+// turnPrefix returns the prefix for a message about a new attempt, which is the task's label. It
+// returns "" if the label is the name of the new worker, because that worker would then seem to
+// have failed.
 func turnPrefix(label string, e *api.StreamEvent) string {
 	return render.If(label != printable.Text(e.Worker), label+": ")
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 )
 
-// WholePrinter buffers the output of a task until the task ends, and then gives the output
-// of the attempt that counts to the inner printer. With keep, tasks are printed in their Order, which
-// begins at 0. Those behind a gap are printed at the end.
+// WholePrinter buffers each task's output until the task ends, and then passes the output of its
+// final attempt to the inner printer. With keep, tasks are printed in the sequence given by Order,
+// starting at 0. If a position never gets a result, the tasks after it are printed by End.
 type WholePrinter struct {
 	inner Printer
 	keep  bool
-	tasks map[int]*wholeTask // by index: those that have not ended
-	ready map[int]*wholeTask // by order: those that wait for their turn
+	tasks map[int]*wholeTask // unfinished tasks, by index
+	ready map[int]*wholeTask // finished tasks that wait for their turn, by Order
 
-	// Order returns the place of a result. Default: its index.
+	// Order returns a result's position in the output. The default is the task's index.
 	Order func(*api.StreamEvent) int
-	Next  int // with keep: the place that is printed next
+	Next  int // with keep, the position to print next
 }
 
 // wholeTask is a task that is not printed yet.
 type wholeTask struct {
 	shown  bufferedAttempt
-	left   []bufferedAttempt // earlier ones, which may return
+	left   []bufferedAttempt // earlier attempts, to which the events may switch back
 	label  string
-	result *api.StreamEvent // nil: the task has not ended
+	result *api.StreamEvent // nil until the task has ended
 }
 
 // bufferedAttempt is the output of an attempt.
@@ -35,7 +35,7 @@ type bufferedAttempt struct {
 	number   uint32
 	spool    Spool
 	overlaps [2]overlap // by StreamIndex
-	cut      [2]int64   // the bytes that are missing in spool
+	cut      [2]int64   // how many bytes of each stream are missing from spool
 }
 
 func NewWholePrinter(inner Printer, keep bool) *WholePrinter {
@@ -47,7 +47,7 @@ func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
 	t := lists.Entry(p.tasks, e.Index)
 	switch e.Type {
 	case api.StreamOutput:
-		if e.Attempt != t.shown.number { // no event "again" follows an attempt without output
+		if e.Attempt != t.shown.number { // no StreamAgain event follows an attempt without output
 			t.turnTo(e.Attempt, true)
 		}
 		t.shown.add(e)
@@ -78,7 +78,8 @@ func (p *WholePrinter) print(t *wholeTask) {
 	t.shown.spool.Close()
 }
 
-// Preview gives another printer what the inner one will get for a result. It precedes Event for that result.
+// Preview sends a finished task's buffered output and result to another printer, without consuming
+// them. Call it before passing the result to Event.
 func (p *WholePrinter) Preview(to Printer, label string, result *api.StreamEvent) {
 	lists.Entry(p.tasks, result.Index).shown.printTo(to, label, result)
 }
@@ -113,7 +114,8 @@ func (p *WholePrinter) End() {
 	p.inner.End()
 }
 
-// turnTo prepares t for the output of an attempt from its beginning. mayReturn says that the present one may still be open.
+// turnTo switches t to the given attempt, whose output will be received from its beginning. If
+// mayReturn is set, the current attempt may still be running, so its output is kept.
 func (t *wholeTask) turnTo(attempt uint32, mayReturn bool) {
 	present := t.shown
 	t.shown = bufferedAttempt{number: attempt}
@@ -138,7 +140,7 @@ func (t *wholeTask) turnTo(attempt uint32, mayReturn bool) {
 	}
 }
 
-// dropLeft drops the output of the attempts that are not shown.
+// dropLeft discards the buffered output of all attempts except the current one.
 func (t *wholeTask) dropLeft() {
 	for i := range t.left {
 		t.left[i].spool.Close()
@@ -146,7 +148,7 @@ func (t *wholeTask) dropLeft() {
 	t.left = nil
 }
 
-// add appends the bytes of an event that a does not have.
+// add appends the output in e, skipping any bytes that were received before.
 func (a *bufferedAttempt) add(e *api.StreamEvent) {
 	i := StreamIndex(e.Stream)
 	fresh := a.overlaps[i].trim(e)

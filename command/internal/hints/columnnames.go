@@ -17,15 +17,16 @@ import (
 const maxColumnListBytes = 2000
 
 var (
-	// plainName matches words that a blank, a dot or a dash joins, unlike {a,b}, {a..z} and {n++}.
+	// plainName matches words joined by a space, dot or dash. It doesn't match the contents of
+	// {a,b}, {a..z} or {n++}.
 	plainName = text.MustCompile(`^[\pL\pM\pN_]+(?:[ .-][\pL\pM\pN_]+)*$`)
 
 	// awkAction matches the statements of awk that can look like a name.
 	awkAction = text.MustCompile(`^\s*(?:print|printf|next|nextfile|exit|getline|break|continue|return|delete)(?:\s|$)`)
 )
 
-// WarnOfUnknownColumns prints a warning for each name in braces that the parser lacks. Code in braces gets none, as in
-// awk '{print}'.
+// WarnOfUnknownColumns warns about each {name} in texts that isn't one of the table's columns. It
+// ignores braces that contain code, as in awk '{print}'.
 func WarnOfUnknownColumns(parser *replacement.Parser, texts []string, warn func(string)) {
 	if len(parser.Names) == 0 {
 		return
@@ -75,7 +76,8 @@ func similarName(name string, candidates []string) string {
 	return candidates[slices.Index(folded, name)]
 }
 
-// FoldName removes the differences between spellings such as "Sample ID" and sample_id.
+// FoldName normalizes a column name, so that spellings such as "Sample ID" and sample_id compare
+// equal.
 func FoldName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" \u00a0\n_-\"", r) {

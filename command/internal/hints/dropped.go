@@ -9,21 +9,23 @@ import (
 	"github.com/scagent/scagent/command/internal/jobflags"
 )
 
-// HowToKeep returns follow.Job.HowToKeep for the job of this command.
+// HowToKeep returns a function that advises the user how to download a file that a task created. It
+// is meant for follow.Job.HowToKeep.
 func HowToKeep(e *cmdutil.Env, o *jobflags.Job) func(name string) string {
 	return func(name string) string {
 		switch {
 		case o.WorksAsProject():
 			return "name the results with -out, or download all changes with: " + e.LineWith("-project")
-		case o.IsList: // the other tasks may make other names
+		case o.IsList: // other tasks may create files with other names
 			return "to download files, name them with -out, as in: " + e.LineWith("-out", "*")
 		}
 		return "download it with: " + e.LineWith("-out", jobflags.PatternQuoter.Replace(name))
 	}
 }
 
-// HasUnreadInput reports whether a file or a pipe on standard input has data. It reads nothing. A file of which a part was read
-// belongs to another program, such as a loop of the shell.
+// HasUnreadInput reports whether standard input is a file or pipe with data in it, without reading
+// any. It returns false for a partly read file, which belongs to another program, such as a shell
+// loop.
 func HasUnreadInput(e *cmdutil.Env) bool {
 	f, isFile := e.Stdin.(*os.File)
 	if !isFile {

@@ -17,17 +17,20 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// The hints of MissingFiles follow the failure of a task. Nobody watches a job of -at or -every fail, so its hints come with
-// the submission. They rest on the command line alone, and so the job is accepted all the same.
+// MissingFiles gives its hints after a task has failed. Nobody is watching when an -at or -every
+// job fails, so the hints in this file are given at submission. They are guesses from the command
+// line alone, so the job is still accepted.
 
-// CommandWords is a command as hints examine it. The fields are as the arguments of MissingFiles.Say.
+// CommandWords describes a command for Early to examine. Words, Typed and How have the same meaning
+// as the arguments of MissingFiles.Say.
 type CommandWords struct {
 	Words, Typed []string
 	How          func(i int) string
-	Outputs      []string // patterns of the files that the command makes
+	Outputs      []string // patterns for the files that the command creates
 }
 
-// ComesEarly reports whether the job is a command or a file that starts at a later time.
+// ComesEarly reports whether hints should be given at submission, which is the case for a command
+// or script that is scheduled with -at or -every.
 func ComesEarly(o *jobflags.Job) bool {
 	timed := o.At != "" || o.Every != ""
 	return timed && !o.CallsFunction() && o.Git == ""
@@ -65,7 +68,8 @@ func hasProgram(o *jobflags.Job) bool {
 	return err == nil && (filename.IsAbsSomewhere(program) || o.Setup.Line != "" || sends(o, program))
 }
 
-// staysHere reports whether a word is the relative path of a local file that the work directory of the task will lack.
+// staysHere reports whether word is the relative path of a local file that won't be in the task's
+// work directory.
 func staysHere(o *jobflags.Job, word string) bool {
 	mayBeThere := filename.IsAbsSomewhere(word) || o.Dir != "" || o.Setup.Line != "" || len(o.JobInputs) > 0 || sends(o, word)
 	name := path.Base(filepath.ToSlash(word))
@@ -82,13 +86,15 @@ func sends(o *jobflags.Job, file string) bool {
 	return o.HasProject() || slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
 }
 
-// covers reports whether in is a file, a directory above it, or a file below it.
+// covers reports whether the input in is file itself, one of its parent directories, or a path
+// below it.
 func covers(in transfer.InputFile, file string) bool {
 	name := path.Clean(filepath.ToSlash(file))
 	return in.Name == "." || in.Name == name || strings.HasPrefix(name, in.Name+"/") || strings.HasPrefix(in.Name, name+"/")
 }
 
-// isWritten reports whether a word names a result. A local file of that name stems from an earlier run.
+// isWritten reports whether word i is a file that the command writes. A local file with that name
+// is left over from an earlier run, and isn't an input.
 func (c *CommandWords) isWritten(i int) bool {
 	if i > 0 && strings.HasSuffix(c.Words[i-1], ">") {
 		return true

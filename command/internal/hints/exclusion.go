@@ -11,32 +11,34 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 )
 
-// These keep a suggested line short.
+// These limits keep the suggested command short.
 const (
 	maxExclusions = 5
 	maxResent     = 3 // for each exclusion
 )
 
-// exclusion is a value of -exclude, with the entries of a project that it matches.
+// exclusion is a candidate -exclude pattern, with a summary of the project entries that it matches.
 type exclusion struct {
 	pattern    string
 	isDir      bool
 	inputBytes int64
-	resent     []string // other files in the directory, which -in must then send to all tasks
-	isUnfit    bool     // tasks would lack more than inputs
+	resent     []string // matched files that aren't inputs, which -in must then send to all tasks
+	isUnfit    bool     // it would remove something other than inputs that tasks may need
 }
 
-// ProjectInputs are the entries of a project that only the task of an input needs.
+// ProjectInputs describes the files and directories in a project that are inputs of a map, so that
+// each is needed by only one task. It is used to suggest -exclude flags.
 type ProjectInputs struct {
 	listing *projectdir.Listing
-	names   map[string]bool // of files and directories
-	above   map[string]bool // the directories above them
+	names   map[string]bool // the input files and directories
+	above   map[string]bool // their parent directories, at all levels
 	hasDirs bool
 
 	exclusions map[string]*exclusion // by pattern
 }
 
-// NewProjectInputs returns the inputs with the given names in a project. It keeps and changes the map.
+// NewProjectInputs returns the ProjectInputs for the given names in a project. It takes ownership
+// of the map, and modifies it.
 func NewProjectInputs(listing *projectdir.Listing, names map[string]bool) *ProjectInputs {
 	p := &ProjectInputs{listing: listing, names: names, above: map[string]bool{}, exclusions: map[string]*exclusion{}}
 
@@ -55,7 +57,7 @@ func NewProjectInputs(listing *projectdir.Listing, names map[string]bool) *Proje
 	return p
 }
 
-// dirsAbove returns the directories on the way to a name, from the top down.
+// dirsAbove returns the parent directories of name, outermost first.
 func dirsAbove(name string) (dirs []string) {
 	for i := range len(name) {
 		if name[i] == '/' {
@@ -65,7 +67,7 @@ func dirsAbove(name string) (dirs []string) {
 	return dirs
 }
 
-// inputOf returns the input that is an entry or contains it, or "".
+// inputOf returns the name of the input that e is or belongs to, or "" if there is none.
 func (p *ProjectInputs) inputOf(e projectdir.Entry) string {
 	if e.InRepository || e.Target != "" {
 		return ""
@@ -89,8 +91,10 @@ func (p *ProjectInputs) Bytes() (total int64) {
 	return total
 }
 
-// ExcludeFlags returns flags that leave most of the inputs out of the project, and nothing else. It returns nil if a few
-// flags cannot do that. flagsToSend returns those that send another file of a directory that is left out.
+// ExcludeFlags suggests flags that exclude most of the inputs' bytes from the project, without
+// losing any other file. It returns nil if that would take more than a few flags. If an excluded
+// directory also contains other files, flagsToSend is called for the flags that upload each of
+// them.
 func (p *ProjectInputs) ExcludeFlags(flagsToSend func(name string) []string) (flags []string) {
 	for e := range p.listing.Entries {
 		p.count(e)
@@ -122,7 +126,7 @@ func (p *ProjectInputs) ExcludeFlags(flagsToSend func(name string) []string) (fl
 	return flags
 }
 
-// exclusionsOf returns the exclusions that match an entry, the plainest first.
+// exclusionsOf returns the candidate exclusions that match e, simplest first.
 func (p *ProjectInputs) exclusionsOf(e projectdir.Entry) (all []*exclusion) {
 	add := func(pattern string, isDir bool) {
 		if p.exclusions[pattern] == nil {
@@ -154,7 +158,7 @@ func (p *ProjectInputs) exclusionsOf(e projectdir.Entry) (all []*exclusion) {
 	return all
 }
 
-// patternOf returns the value of -exclude for one entry of a project.
+// patternOf returns the -exclude pattern that matches exactly the named project entry.
 func patternOf(name string) string { return "/" + omit.PatternQuoter.Replace(name) }
 
 // count adds an entry to the exclusions that match it.
@@ -167,7 +171,7 @@ func (p *ProjectInputs) count(e projectdir.Entry) {
 			x.isUnfit = true
 		case input != "":
 			x.inputBytes += e.Bytes
-		case x.isDir && p.above[e.Name]: // -in makes this directory again
+		case x.isDir && p.above[e.Name]: // -in recreates this directory
 		case x.isDir && canResend(e) && len(x.resent) < maxResent:
 			x.resent = append(x.resent, e.Name)
 		default:
@@ -176,7 +180,8 @@ func (p *ProjectInputs) count(e projectdir.Entry) {
 	}
 }
 
-// cutsInput reports whether an exclusion would apply to an entry even when -in sends the directory of its input.
+// cutsInput reports whether x would still exclude the entry name when -in uploads the input
+// directory that contains it.
 func cutsInput(x *exclusion, input, name string) bool {
 	if name == input {
 		return false
@@ -186,13 +191,15 @@ func cutsInput(x *exclusion, input, name string) bool {
 	return isWithin || x.pattern == patternOf(strings.TrimPrefix(name, input+"/"))
 }
 
-// canResend reports whether an entry is a file whose name has no meaning for -in.
+// canResend reports whether e is a regular file whose name contains no characters that are special
+// to -in.
 func canResend(e projectdir.Entry) bool {
 	isFile := !e.IsDir && e.Target == "" && !e.InRepository
 	return isFile && !strings.ContainsAny(e.Name, `:{}*?[\`)
 }
 
-// widestExclusion returns the exclusion of an input's file that leaves out the most bytes. It returns nil for other entries.
+// widestExclusion returns the usable exclusion that matches e and saves the most bytes. It returns
+// nil if there is none, or if e isn't a file of an input.
 func (p *ProjectInputs) widestExclusion(e projectdir.Entry) (widest *exclusion) {
 	if e.IsDir || p.inputOf(e) == "" {
 		return nil
@@ -218,7 +225,8 @@ func (x *exclusion) isBetterThan(other *exclusion) bool {
 	return len(x.resent) < len(other.resent)
 }
 
-// shortForm returns the pattern of a directory at the top without its slash, if no deeper entry has that name.
+// shortForm returns x's pattern for display. For a top-level directory it drops the leading slash,
+// unless a deeper entry has the same name.
 func (p *ProjectInputs) shortForm(x *exclusion) string {
 	name := x.pattern[1:]
 	if !x.isDir || strings.ContainsAny(name, `/\`) {

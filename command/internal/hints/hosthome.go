@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// ForHome returns advice for a command that runs on chosen hosts and uses ~ or $HOME, or "". A task that brings no files
-// of its own starts with an empty home, so the user almost certainly means the real one.
+// ForHome returns advice if a command for specific hosts uses ~ or $HOME, and "" otherwise. A task
+// that uploads no files starts with an empty home directory, so the user almost certainly means the
+// real one.
 func ForHome(t *tasks.Task, line string) string {
 	_, setsHome := t.Env["HOME"]
 	choseHome := t.HostHome || t.OwnHome || setsHome

@@ -52,7 +52,8 @@ func warnOfInputInScript(parser *replacement.Parser, command []string, note func
 	}
 }
 
-// markInputs returns a text with shell.Placeholder for each replacement string. {#} and {%} are numbers, and get no mark.
+// markInputs returns text with each replacement string changed to shell.Placeholder. {#} and {%}
+// are always numbers, so they become "1" instead.
 func markInputs(parser *replacement.Parser, text string) string {
 	mark := shell.Placeholder
 	in := &replacement.Input{Text: mark + "/" + mark}

@@ -17,10 +17,11 @@ import (
 // unstartedFile matches what shells and make say about a file whose interpreter is missing. Most blame the file itself.
 const unstartedFile = `(\S*/[^\s:]+): (?:not found|cannot execute: required file|\S+: bad interpreter)|make\S*: (\S*/[^\s:]+): No such file`
 
-// nameWithReturn matches what env says about a #! line that ends with CRLF.
+// nameWithReturn matches the error that env prints for a #! line that ends with CRLF.
 const nameWithReturn = `env: .*(\r|\\r)['’]?: (No such file|Permission denied)`
 
-// aboutInterpreter returns advice if a task could not start a file that it was sent. Otherwise it returns "".
+// aboutInterpreter returns advice if a task couldn't start an uploaded script because of its #!
+// line, and "" otherwise.
 func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile, t *api.TaskStatus) string {
 	if regexp.MustCompile(nameWithReturn).MatchString(stderr) {
 		return aboutLineEnds("a script")
@@ -41,9 +42,9 @@ func (h *MissingFiles) aboutInterpreter(stderr string, sent []transfer.InputFile
 	switch {
 	case strings.HasSuffix(interpreter, "\r"):
 		return aboutLineEnds(file)
-	case interpreter == "/bin/sh": // a worker that runs shell lines has that one
+	case interpreter == "/bin/sh": // any worker that runs shell commands has it
 		return ""
-	case interpreter == t.Cause.OrZero().MissingProgram: // package notice names it
+	case interpreter == t.Cause.OrZero().MissingProgram: // package notice already reports it
 		return ""
 	case h.o.ImageName() != "" || !canRun(interpreter):
 		return ""

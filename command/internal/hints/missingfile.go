@@ -21,8 +21,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MissingFiles detects tasks that failed because a file is missing on the worker: one that is here, or one
-// whose name only a shell would find. It reports only the first.
+// MissingFiles prints a hint when a task fails because a file is missing on the worker. It
+// recognizes local files that weren't uploaded, and patterns that only a shell would have expanded.
+// It prints at most one hint.
 type MissingFiles struct {
 	Said bool
 	// SystemOf returns the GOOS of a worker, or "" if that is unknown. It may be nil.
@@ -34,7 +35,7 @@ type MissingFiles struct {
 	tails   map[int][]byte      // the end of the standard error of tasks, by index
 }
 
-// NewMissingFiles returns the hints for a job. With -q there are none.
+// NewMissingFiles returns a MissingFiles for a job. With -q, it prints nothing.
 func NewMissingFiles(e *cmdutil.Env, o *jobflags.Job, project *projectdir.Listing) MissingFiles {
 	return MissingFiles{Said: e.Quiet, env: e, o: o, project: project, tails: map[int][]byte{}}
 }
@@ -45,7 +46,7 @@ const maxTail = 2 << 10
 // missingFile matches the error messages of programs about a missing file.
 var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
 
-// Event records the end of a task's standard error.
+// Event remembers the last maxTail bytes of each task's standard error.
 func (h *MissingFiles) Event(e *api.StreamEvent) {
 	if h.Said {
 		return
@@ -62,9 +63,10 @@ func (h *MissingFiles) Event(e *api.StreamEvent) {
 // forShell matches a word that a shell would replace by the names of files.
 var forShell = text.MustCompile(`[*?[]|^~(/|$)|\$\w`)
 
-// Say looks for the first word that is, according to the standard error of the task, missing on the worker, and that
-// is a local file or a pattern. It prints how to send it, for which how returns the flag, or how to use it as a
-// pattern. typed has the words of a command that no shell reads, as the user typed them.
+// Say prints a hint if the task in the result event e failed because a file was missing. It looks
+// for the first of words that the task's standard error reports as missing. For a local file, it
+// prints how(i), the advice on uploading words[i]. For a pattern, it explains how to have it
+// expanded. typed is the command as the user typed it, if it ran without a shell.
 func (h *MissingFiles) Say(out *follow.Streams, e *api.StreamEvent, words, typed []string, sent []transfer.InputFile, how func(i int) string) {
 	tail := h.tails[e.Index]
 	delete(h.tails, e.Index)
@@ -125,7 +127,7 @@ func isMissing(word string, program bool, t *api.TaskStatus, tail []byte) bool {
 	return missingFile.Match(tail) && strings.Contains(string(tail), path.Base(word))
 }
 
-// HowToSend returns the flag that sends a file under the name that the command uses.
+// HowToSend returns advice on uploading file with -in, so that the command finds it.
 func HowToSend(file string) string {
 	name := path.Clean(filepath.ToSlash(file))
 	if !jobflags.StaysInside(file) {
@@ -140,7 +142,8 @@ func HowToSend(file string) string {
 // expansions matches the parts of a word that a shell is meant to expand: variables, and the characters of patterns.
 var expansions = text.MustCompile(`\$\w+|\$\{[\w:=+/.%-]+\}|[]*?[~/{}]+`)
 
-// quoteExceptExpansions returns a word for a shell that expands its variables and patterns, and nothing else.
+// quoteExceptExpansions quotes word for a shell, but leaves its variables and wildcards unquoted so
+// that they are expanded.
 func quoteExceptExpansions(word string) string {
 	var quoted strings.Builder
 	addLiteral := func(literal string) {
@@ -159,26 +162,27 @@ func quoteExceptExpansions(word string) string {
 	return quoted.String()
 }
 
-// isOutputBelowBrackets reports whether a word is an output whose directory -relative has read as a pattern.
+// isOutputBelowBrackets reports whether word is an output with a "[" in its directory. -relative
+// takes such a directory for a pattern, and doesn't create it.
 func isOutputBelowBrackets(o *jobflags.Job, word string) bool {
 	_, unmade := transfer.SplitPattern(word)
 	return o.Relative && slices.Contains(o.Outputs, word) && strings.Contains(path.Dir(unmade), "[")
 }
 
-// howToEscape returns a message about an output whose brackets are part of its name.
+// howToEscape returns a hint on escaping the brackets in an output's name.
 func howToEscape(output string) string {
 	literal := tasks.QuoteWord(strings.ReplaceAll(output, "[", `\[`))
 	return fmt.Sprintf("-out treats %s as a pattern, so its directory wasn't created; hint: to match that exact name, use: -out %s",
 		printable.Text(output), printable.Text(literal))
 }
 
-// howToExpand returns a message about the pattern at a place in a command.
+// howToExpand returns a message that explains why words[at] wasn't expanded, and how to fix that.
 func howToExpand(words []string, at int) string {
 	return fmt.Sprintf("%s wasn't expanded, because the command didn't run in a shell; hint: %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
 }
 
-// asShellLine returns the advice to run a command in a shell that expands the pattern at a place. Other words may be
-// regular expressions, and stay quoted.
+// asShellLine suggests a -shell command in which words[at] is expanded. The other words stay
+// quoted, because they may be regular expressions.
 func asShellLine(words []string, at int) string {
 	line := make([]string, len(words))
 	for i, w := range words {
@@ -193,7 +197,8 @@ func asShellLine(words []string, at int) string {
 // plainBraces matches replacement strings that a shell leaves as they are.
 var plainBraces = text.MustCompile(`\{[\w/%]*\.?\}`)
 
-// QuoteFlag is tasks.QuoteWord for a text with replacement strings, whose braces need no quotes.
+// QuoteFlag quotes s for a shell like tasks.QuoteWord, but doesn't add quotes just for the braces
+// of replacement strings such as {}.
 func QuoteFlag(s string) string {
 	if bare := plainBraces.ReplaceAllString(s, "x"); tasks.QuoteWord(bare) == bare {
 		return s

@@ -18,15 +18,17 @@ import (
 )
 
 var (
-	// wrongFormat matches what workers, shells and loaders say about a binary of another system. Some shells read it as a script.
+	// wrongFormat matches the errors that workers, shells and loaders print for a binary built for
+	// another system. It includes syntax errors, because some shells read such a binary as a
+	// script.
 	wrongFormat = text.MustCompile(`(?i)exec format error|cannot execute binary|neither a program|invalid ELF header|file format not recognized|syntax error|: 1: .*not found`)
 
 	// unusableVenv matches the ways in which a virtual environment fails without its Python.
 	unusableVenv = text.MustCompile(`(?i)not found|no such (file|program)|bad interpreter|interpreter that it names|cannot execute|No module named|ImportError`)
 )
 
-// aboutMacFile returns advice if a task has failed on a binary or a virtual environment for macOS in its project, and its worker
-// has another system. Otherwise it returns "".
+// aboutMacFile returns advice if a task on a non-Mac worker failed because its project contains a
+// macOS binary or virtual environment. Otherwise it returns "".
 func (h *MissingFiles) aboutMacFile(stderr string, words []string, t *api.TaskStatus) string {
 	if h.project == nil || h.SystemOf == nil {
 		return ""
@@ -53,7 +55,8 @@ func (h *MissingFiles) aboutMacFile(stderr string, words []string, t *api.TaskSt
 		name, t.Worker, system, remedy))
 }
 
-// failedMacBinary returns the name of a binary for macOS in the project that a message about a format mentions, or "".
+// failedMacBinary returns the name of a macOS binary in the project that messages report as having
+// the wrong format, or "".
 func (h *MissingFiles) failedMacBinary(messages string) string {
 	for line := range strings.Lines(messages) {
 		if !wrongFormat.MatchString(line) {
@@ -69,7 +72,8 @@ func (h *MissingFiles) failedMacBinary(messages string) string {
 	return ""
 }
 
-// failedMacVenv returns the name of a virtual environment for macOS in the project that the task has failed to use, or "".
+// failedMacVenv returns the name of a macOS virtual environment in the project that the task failed
+// to use, or "".
 func (h *MissingFiles) failedMacVenv(messages string, words []string) string {
 	if !unusableVenv.MatchString(messages) && !wrongFormat.MatchString(messages) {
 		return ""
@@ -99,8 +103,9 @@ func (h *MissingFiles) failedMacVenv(messages string, words []string) string {
 // missingProgram matches a message about a program that could not start, and captures its name without a directory.
 var missingProgram = text.MustCompile(`([^\s:/'"‘’]+)['’]?: (?:(?:command )?not found|no such program|No such file)`)
 
-// blamesActiveVenv reports whether messages are about a module, or about a program in the project's part of the PATH.
-// The worker skips the broken link to the Python of an activated environment, and may find its own instead.
+// blamesActiveVenv reports whether messages complain about a missing Python module, or about a
+// program in one of the project's PATH directories. A module can go missing because the worker
+// skips an activated environment's broken python link, and may run its own Python instead.
 func blamesActiveVenv(messages string, p *tasks.Project) bool {
 	if strings.Contains(messages, "No module named") {
 		return true
@@ -119,10 +124,12 @@ func pathsIn(messages string) (paths []string) {
 	return paths
 }
 
-// macPython matches the directories in which a Mac has its Python: those of Homebrew, python.org, Xcode and the users.
+// macPython matches the directories in which Python is installed on a Mac: by Homebrew, python.org
+// or Xcode, or below a user's home.
 var macPython = text.MustCompile(`^/(opt/homebrew|usr/local/Cellar|Library|Applications|Users)/`)
 
-// isMacVenv also recognizes a virtual environment whose Python is not on this host, such as one that was copied from a Mac.
+// isMacVenv reports whether dir is a virtual environment for macOS. That includes one whose Python
+// isn't on this host, for example because it was copied from a Mac.
 func isMacVenv(dir string) bool {
 	if isMacBinary(filepath.Join(dir, "bin", "python")) {
 		return true
@@ -137,7 +144,8 @@ func isMacVenv(dir string) bool {
 	return false
 }
 
-// isMacBinary follows links, because the Python of a virtual environment is one.
+// isMacBinary reports whether file is a Mach-O binary. It follows symbolic links, because a virtual
+// environment's python is a link.
 func isMacBinary(file string) bool {
 	head, _ := shebang.ReadHead(file)
 	return shebang.IsMachO(head)

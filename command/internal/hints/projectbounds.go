@@ -17,7 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// searchedAbove has the entries that tools look for in the directories above, each with their complaints about its absence.
+// searchedAbove lists the files and directories that tools look for in parent directories, each
+// with the errors that the tools print if it is missing.
 var searchedAbove = []struct {
 	name      string
 	complaint string // a regular expression
@@ -34,7 +35,8 @@ var searchedAbove = []struct {
 
 var unfoundProgram = text.MustCompile(`([\w.+-]+): (?:command )?not found`)
 
-// aboutToolsAbove returns advice if a failure is about something that its tool would find above the project. Otherwise it returns "".
+// aboutToolsAbove returns advice if a task failed for lack of something that lies in a parent
+// directory of the project, such as go.mod. Otherwise it returns "".
 func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.TaskStatus) string {
 	var wanted []string
 	for _, s := range searchedAbove {
@@ -65,14 +67,15 @@ func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.Tas
 }
 
 func fromHere(dir string) string {
-	here, _ := tree.RealPath(".") // without it, Rel fails
+	here, _ := tree.RealPath(".") // on error, Rel fails too
 	if relative, err := filepath.Rel(here, dir); err == nil {
 		return relative
 	}
 	return dir
 }
 
-// aboutEmptiedDir returns advice if a failure names a program in a directory that was left out. Otherwise it returns "".
+// aboutEmptiedDir returns advice if a task failed to run a program in a directory that was excluded
+// from the project. Otherwise it returns "".
 func (h *MissingFiles) aboutEmptiedDir(stderr string, words []string) string {
 	if h.project == nil {
 		return ""

@@ -14,7 +14,8 @@ func ColsepFlag(separator string) string {
 	return "-colsep '" + strings.ReplaceAll(pattern, "'", `'\''`) + "'"
 }
 
-// FindUnsplit returns the first cell that a usual separator splits into parts that are wanted, or "".
+// FindUnsplit looks for a cell that should have been split into columns. It returns the first cell,
+// and the common separator, for which wanted accepts the parts. If there is none, both are "".
 func FindUnsplit(cells []string, wanted func(parts []string) bool) (cell, separator string) {
 	for _, cell := range cells {
 		for separator := range strings.SplitSeq(usualSeparators, "") {

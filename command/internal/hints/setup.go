@@ -15,7 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// setupHint returns advice if a setup has failed for lack of a local file that its line names; else it is empty.
+// setupHint returns advice if a setup failed because a local file in its command wasn't uploaded.
+// Otherwise it returns "".
 func setupHint(o *jobflags.Job, t *api.TaskStatus) string {
 	if !missingFile.MatchString(t.Error) {
 		return ""

@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// ForCommandLine returns advice if the user gave something else as the name of the program, or a pattern of
-// -in without quotes, or has not sent a file that the setup needs; else it is empty.
+// ForCommandLine returns advice if a task's failure points to a mistake on the command line, and ""
+// otherwise. For example, the first word may not be a program, an -in pattern may lack quotes, or a
+// file that the setup needs may not have been uploaded.
 func ForCommandLine(o *jobflags.Job, t *api.TaskStatus) string {
 	if t.Reason == tasks.SetupFailed {
 		return setupHint(o, t)
@@ -62,7 +63,8 @@ const assignment = `^[A-Za-z_]\w*=`
 
 var shellBuiltins = []string{".", "cd", "eval", "exec", "export", "set", "source", "ulimit", "umask"}
 
-// aboutFirstWord returns advice if the word that a worker has not found is no program in the PATH of this host either.
+// aboutFirstWord returns advice if the program that a worker couldn't find is really a variable
+// assignment, a shell builtin or a file in the current directory. Otherwise it returns "".
 func aboutFirstWord(word string) string {
 	shown := printable.Text(tasks.QuoteWord(word))
 	switch {

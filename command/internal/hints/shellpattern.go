@@ -12,11 +12,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxSpelledPaths is the number of paths that are shown one by one.
+// maxSpelledPaths is the most paths that are listed individually instead of as a pattern.
 const maxSpelledPaths = 3
 
-// AsShellWords returns words that a shell expands to the given ones. Many paths become a pattern again, where one matches
-// exactly these.
+// AsShellWords quotes words for a suggested shell command. It replaces a long run of paths with a
+// glob, if there is one that matches exactly those paths.
 func AsShellWords(words []string) []string {
 	sameKind := func(a, b string) bool { return path.Ext(a) == path.Ext(b) }
 	sameTop := func(a, b string) bool { return topOf(a) == topOf(b) }
@@ -30,7 +30,8 @@ func topOf(name string) string {
 	return top
 }
 
-// asPatterns looks for one pattern. Without one, it divides the words by the first of the rules, and tries each part.
+// asPatterns tries to replace all words with a single glob. If there is none, it splits them into
+// runs for which the first rule holds, and tries each run with the remaining rules.
 func asPatterns(words []string, rules ...func(a, b string) bool) (shown []string) {
 	if pattern, found := shellPatternOf(words); found {
 		return []string{pattern}
@@ -76,7 +77,8 @@ func shellPatternOf(paths []string) (pattern string, found bool) {
 	return strings.Join(forShell, "/"), slices.Equal(matches, cleaned)
 }
 
-// hasOrderOfShell reports whether paths are sorted by their bytes or, as in most locales, without regard to case and punctuation.
+// hasOrderOfShell reports whether paths are in an order that a shell's glob could produce: sorted
+// bytewise or, as in most locales, ignoring case and punctuation.
 func hasOrderOfShell(paths []string) bool {
 	collated := func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
@@ -90,7 +92,8 @@ func hasOrderOfShell(paths []string) bool {
 		slices.IsSorted(lists.Map(paths, func(p string) string { return strings.Map(collated, p) }))
 }
 
-// fixedParts returns the name if all are equal. Otherwise it returns the texts before and after a star.
+// fixedParts returns the literal parts of a glob for names. If all names are equal, that is just
+// the name. Otherwise it is the text before and after a *, such as "" and ".txt".
 func fixedParts(names []string) []string {
 	first := names[0]
 	if !slices.ContainsFunc(names, func(name string) bool { return name != first }) {
@@ -111,7 +114,8 @@ func quoteUnlessEmpty(text string) string {
 	return tasks.QuoteWord(text)
 }
 
-// expand returns the clean paths that the elements of a pattern match in a shell, where a star skips hidden names.
+// expand returns the cleaned paths that a glob matches, given its path elements. As in a shell, a
+// leading * doesn't match hidden files.
 func expand(elements []string) []string {
 	pattern := path.Clean(strings.Join(elements, "/"))
 	matches, _ := filepath.Glob(filepath.FromSlash(pattern)) // the pattern is valid

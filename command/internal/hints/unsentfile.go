@@ -25,11 +25,12 @@ var (
 	// inWorkDir matches the path of a work directory, which is named after its task and its attempt.
 	inWorkDir = text.MustCompile(`^/.*/[0-9A-Za-z]{20,}-\d+/(task/project/)?`)
 
-	// lacksMakefile matches a complaint that names no file.
+	// lacksMakefile matches errors from make that suggest a missing Makefile without naming it.
 	lacksMakefile = text.MustCompile(`no makefile found|No rule to make target`)
 )
 
-// namedPaths returns the texts in the complaints about missing files that may be their paths, from the last line on.
+// namedPaths returns the possible file paths in the "file not found" errors in stderr, starting
+// with the last line.
 func namedPaths(stderr string) (paths []string) {
 	for _, line := range slices.Backward(strings.Split(stderr, "\n")) {
 		if module := moduleText.FindStringSubmatch(line); module != nil {
@@ -54,7 +55,8 @@ func namedPaths(stderr string) (paths []string) {
 	return paths
 }
 
-// aboutUnsentFile returns advice if a failure names a file of this directory that the task has not got. Otherwise it returns "".
+// aboutUnsentFile returns advice if stderr mentions a missing file that exists locally but wasn't
+// uploaded. Otherwise it returns "".
 func (h *MissingFiles) aboutUnsentFile(stderr string, sent []transfer.InputFile) string {
 	for _, file := range namedPaths(stderr) {
 		if !jobflags.Exists(file) || !h.isUnsent(file, sent) {
@@ -74,7 +76,7 @@ func (h *MissingFiles) aboutUnsentFile(stderr string, sent []transfer.InputFile)
 	return ""
 }
 
-// isUnsent reports whether a local file could travel under its path, and does not.
+// isUnsent reports whether a local file could be uploaded under its relative path, but wasn't.
 func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 	name, isInside := path.Clean(file), jobflags.StaysInside(file)
 	if h.project != nil {
@@ -85,8 +87,9 @@ func (h *MissingFiles) isUnsent(file string, sent []transfer.InputFile) bool {
 	return isInside && name != "." && !slices.ContainsFunc(sent, func(in transfer.InputFile) bool { return covers(in, name) })
 }
 
-// unsentText returns the message about a file. how names the flag that sends it. in is the value of that flag, if it is the
-// only change that the line needs.
+// unsentText returns the message for a local file that wasn't uploaded. how is the advice on
+// uploading it. If adding one -in flag would fix the command, in is that flag's value. Otherwise it
+// is empty.
 func (h *MissingFiles) unsentText(file, how, in string) string {
 	kind := "file"
 	if transfer.IsDir(transfer.InputFile{Path: file}) {
@@ -104,7 +107,8 @@ func (h *MissingFiles) unsentText(file, how, in string) string {
 	return message + how
 }
 
-// aboutFileAbove returns advice if a failure in a project names a relative path that leaves it. Otherwise it returns "".
+// aboutFileAbove returns advice if stderr mentions a missing ../ path that exists locally, outside
+// the project. Otherwise it returns "".
 func (h *MissingFiles) aboutFileAbove(stderr string) string {
 	for _, file := range namedPaths(stderr) {
 		file = path.Clean(file)

@@ -61,7 +61,8 @@ func (o *Job) choosesPrograms(t *tasks.Task) bool {
 	return hasPath || o.SetsVariable("PATH") || inheritsPath || buildsEnvironment || inspectsHosts
 }
 
-// activatedEnvironments returns the environments that the variables of the user's shell announce.
+// activatedEnvironments returns the virtualenv, conda and nvm environments that are active in the
+// user's shell, according to its variables.
 func activatedEnvironments(getenv func(string) string) (list []activatedEnvironment) {
 	if dir := getenv("VIRTUAL_ENV"); dir != "" {
 		list = append(list, activatedEnvironment{dir: dir, title: "virtualenv " + tasks.QuoteWord(dir)})
@@ -101,8 +102,8 @@ func isInProject(p *tasks.Project, file string) bool {
 	return isInside
 }
 
-// programsFromPath returns the programs that the worker searches its PATH for, as far as the command
-// shows them. It can't see the programs that these start in turn.
+// programsFromPath returns the programs that the worker will look up in its PATH, as far as that
+// can be told from the command. It can't see the programs that these start in turn.
 func (o *Job) programsFromPath(t *tasks.Task, line string) []string {
 	var names []string
 	switch interpreter := strings.Fields(t.Interpreter); {
@@ -121,8 +122,8 @@ func (o *Job) programsFromPath(t *tasks.Task, line string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return filepath.Base(name) != name })
 }
 
-// interpreterOfScript returns the program that runs the script of -file, or "". Without a #! line, it
-// knows only the languages that have environments.
+// interpreterOfScript returns the program that runs the -file script, or "". If the script has no
+// #! line, it recognizes only Python and JavaScript, by the file extension.
 func interpreterOfScript(file string) string {
 	if name, _ := shebang.Read(file).Program(); name != "" {
 		return name

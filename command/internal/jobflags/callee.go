@@ -24,7 +24,7 @@ func (o *Program) HasCallee() bool { return o.python != "" || o.node != "" }
 // CallsFunction reports whether the operands are the arguments of a function.
 func (o *Program) CallsFunction() bool { return o.JS != "" || o.Function != "" || o.HasCallee() }
 
-// CalleeFlag returns the one of -py and -node that was given.
+// CalleeFlag returns "-py" or "-node", whichever was given.
 func (o *Program) CalleeFlag() string {
 	if o.python != "" {
 		return "-py"
@@ -32,7 +32,8 @@ func (o *Program) CalleeFlag() string {
 	return "-node"
 }
 
-// splitCallee returns the two parts of FILE[:FUNCTION]. A colon before a path, as that of a drive, belongs to FILE.
+// splitCallee splits the FILE[:FUNCTION] value of -py or -node. A colon that is followed by a path,
+// as in C:\fit.py, is part of FILE.
 func (o *Program) splitCallee() (file, function string) {
 	value := cmp.Or(o.python, o.node)
 	i := strings.LastIndexByte(value, ':')
@@ -42,7 +43,8 @@ func (o *Program) splitCallee() (file, function string) {
 	return value[:i], value[i+1:]
 }
 
-// notWithCallee are the flags that cannot work in a warm process, with the reasons.
+// notWithCallee lists the flags that can't be used with -py or -node, whose process is reused
+// between calls, and the reason for each.
 var notWithCallee = []struct{ flag, why string }{
 	{"dir", "the function's process has its own work directory; hint: upload files with -in"},
 	{"stdin", "one process handles many calls; hint: pass the data as an argument, or upload it with -in"},
@@ -51,7 +53,7 @@ var notWithCallee = []struct{ flag, why string }{
 	{"post", "one process handles many calls; hint: run a command instead"},
 }
 
-// CheckCallee checks the flags of CalleeFlags, and rejects those that contradict them.
+// CheckCallee validates -py, -node and -interpreter, and rejects flags that conflict with them.
 func (o *Job) CheckCallee() error {
 	if !o.HasCallee() {
 		if o.interpreter != "" && o.Script == "" && o.Shell == "" {
@@ -75,7 +77,8 @@ func (o *Job) CheckCallee() error {
 	return nil
 }
 
-// setCallee makes t a call of the function of -py or -node. The builder decides later where its file is.
+// setCallee makes t call the function given by -py or -node. The task builder decides later where
+// the function's file goes.
 func (o *Program) setCallee(t *tasks.Task, note func(string)) error {
 	if o.Git != "" {
 		if err := o.setRepository(t, note); err != nil {
@@ -93,7 +96,7 @@ func (o *Program) setCallee(t *tasks.Task, note func(string)) error {
 	t.Args = rawArgs(o.Operands)
 	t.Interpreter = o.interpreter
 	t.Callee = &tasks.Callee{File: filepath.Base(file)}
-	if o.Git != "" && filepath.IsLocal(file) { // its neighbours are in the repository
+	if o.Git != "" && filepath.IsLocal(file) { // the files next to it come from the repository
 		t.Callee.File = filepath.ToSlash(filepath.Clean(file))
 	}
 	return nil

@@ -38,7 +38,8 @@ func (o *Results) addCheckpoint(name string) error {
 	return tasks.CheckCheckpointPath(name)
 }
 
-// checkCheckpoint checks the flags of a checkpoint, and those that it excludes.
+// checkCheckpoint validates -checkpoint and -checkpoint-every, and rejects flags that conflict with
+// them.
 func (o *Job) checkCheckpoint() error {
 	if o.checkpoint.every < tasks.MinCheckpointEvery && o.Flags.IsSet("checkpoint-every") {
 		return fmt.Errorf("invalid -checkpoint-every %v: expected at least %v", o.checkpoint.every, tasks.MinCheckpointEvery)
@@ -60,8 +61,8 @@ func (o *Job) checkCheckpoint() error {
 	return nil
 }
 
-// setCheckpoint adds the flags to the checkpoint that t may have from the file of -task. map adds the paths that differ
-// between its inputs later.
+// setCheckpoint applies the checkpoint flags to t, on top of any checkpoint from a -task file.
+// Paths that differ for each input are added later by map.
 func (o *Job) setCheckpoint(t *tasks.Task) {
 	if len(o.Flags.Given("checkpoint", "checkpoint-every")) == 0 {
 		return

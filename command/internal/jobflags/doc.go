@@ -1,6 +1,7 @@
-// Package jobflags has the flags that submit, map, retry and calls share. Each command embeds Job, and defines the flags that it offers.
+// Package jobflags implements the flags that submit, map, retry and calls share. Each command
+// embeds [Job] in its options, and calls Job's methods to define the flags that it offers.
 //
-// The values are in groups:
+// The flag values are grouped into these structs:
 //
 //	Program      program.go, callee.go, repository.go
 //	Files        files.go, relative.go, packing.go
@@ -10,6 +11,7 @@
 //	Limits       limits.go
 //	Start        start.go
 //
-// shared.go turns them into a taskbuild.Shared, and joboptions.go into the options of a request. inputpath.go expands -in and -out
-// for one input of a list. optionsfile.go reads -options, and optionsoverride.go decides where the command line wins.
+// shared.go converts the values to a taskbuild.Shared, and joboptions.go to the options of a
+// request. inputpath.go expands -in and -out for one input of a map. optionsfile.go reads the
+// -options file, and optionsoverride.go decides which of its settings the command line overrides.
 package jobflags

@@ -41,7 +41,7 @@ func (o *Environment) inImageFlags(f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.addMount), "mount", "`DIR[:PATH]`: mount the worker's directory DIR read-only inside the image, at PATH if you give one; workers that lack DIR are skipped (repeatable)")
 }
 
-// addMount reads DIR[:PATH].
+// addMount parses a -mount value, DIR[:PATH].
 func (o *Environment) addMount(s string) error {
 	dir, path, _ := strings.Cut(s, ":")
 	if strings.Contains(path, ":") {
@@ -52,9 +52,10 @@ func (o *Environment) addMount(s string) error {
 	return tasks.CheckMounts(o.image.mounts)
 }
 
-// checkEnvironmentFlags rejects flags about a program, an image or a setup that the task does not have.
+// checkEnvironmentFlags rejects flags that make no sense for the kind of task, such as -mount
+// without an image or -setup-copy without a setup.
 func (o *Job) checkEnvironmentFlags() error {
-	if o.hasTaskFile() { // its file may have them
+	if o.hasTaskFile() { // the task file may supply the image or setup
 		return nil
 	}
 
@@ -89,7 +90,7 @@ func (o *Job) checkWithoutSetup() error {
 	return nil
 }
 
-// setEnvironment adds the flags to the values that t may have from the file of -task.
+// setEnvironment applies the environment flags to t, on top of any values from a -task file.
 func (o *Environment) setEnvironment(t *tasks.Task) {
 	t.SetVariables(o.Variables())
 	t.Dir = cmp.Or(o.Dir, t.Dir)

@@ -22,33 +22,34 @@ type Files struct {
 
 	Inputs      []transfer.InputFile
 	SetupInputs []transfer.InputFile
-	FilesFollow bool // map packs more files for each input
+	FilesFollow bool // map will upload further files for each input
 
 	Relative    bool
-	NamesFollow bool // retry learns only from the job whether it is Relative
+	NamesFollow bool // set by retry, which learns Relative only later, from the job
 
 	Exclude   []string
 	links     string
 	gitignore bool
-	omit      *omit.Filter // see filter
+	omit      *omit.Filter // cached by the filter method
 
-	inputNames map[listedName]string // the paths, see addInputTo
+	inputNames map[listedName]string // the local path behind each name, to detect duplicates
 }
 
-// AddInput reads FILE[:NAME]. The last colon separates the two, unless a file has the whole text
-// as its name. Without a NAME, or with an empty one, the file keeps its own. FILE is a pattern if
-// there is no file of that name.
+// AddInput parses an -in value, FILE[:NAME], and adds it to Inputs. It splits s at the last colon,
+// unless all of s is the name of an existing file. If NAME is missing or empty, the file keeps its
+// own name. FILE is treated as a glob if no file has that name.
 func (o *Files) AddInput(s string) error {
 	return o.addInputTo(&o.Inputs, s)
 }
 
-// listedName is the name of a file in one of the lists of Files.
+// listedName identifies an uploaded file by its name and its list, which is Files.Inputs or
+// Files.SetupInputs.
 type listedName struct {
 	list *[]transfer.InputFile
 	name string
 }
 
-// addInputTo is AddInput for any list of files.
+// addInputTo parses FILE[:NAME] as described at AddInput, and appends the file to list.
 func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 	in := transfer.InputFile{Path: s}
 	if i := strings.LastIndexByte(s, ':'); i >= len(filepath.VolumeName(s)) {
@@ -64,7 +65,7 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
 		in.Pattern = filepath.ToSlash(in.Path)
 	}
-	if o.HasProject() { // the builder knows where the project ends
+	if o.HasProject() { // the builder checks later that the name is inside the project
 		in.Name = cmp.Or(in.Name, pathAsName(&in))
 		*list = append(*list, in)
 		return nil
@@ -99,7 +100,8 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 	return nil
 }
 
-// ownName returns the last element of a path, and for .. the name of that directory.
+// ownName returns the last element of a path. If that is "..", it returns the directory's real
+// name.
 func ownName(file string) string {
 	if abs, err := filepath.Abs(file); err == nil && filepath.Base(file) == ".." {
 		file = abs
@@ -117,9 +119,10 @@ func IsSent(word string, sent []transfer.InputFile) bool {
 	return slices.ContainsFunc(sent, func(in transfer.InputFile) bool { return in.Name == path.Clean(word) })
 }
 
-// FileSources returns where the files of -in, -setup-in and -file are on this host. Files that keep their relative paths, as those of
-// -in {} do, are below the current directory. That directory also tells the jobs of one -name apart. Without
-// files or a name it returns nil.
+// FileSources returns the local paths of the -in, -setup-in and -file files. Files that keep their
+// relative paths, as with -in {}, are covered by a single entry for the current directory. That
+// entry also distinguishes jobs with the same -name. It returns nil if the job has neither files
+// nor a name.
 func (o *Job) FileSources() tasks.Sources {
 	if len(o.Flags.Given("in", "setup-in", "name")) == 0 && len(o.SentFiles()) == 0 && o.Script == "" {
 		return nil

@@ -21,10 +21,10 @@ import (
 type imageOption struct {
 	name    string
 	source  *image.Source // OpenImage sets it
-	fetched *tasks.Image  // empty from OpenImage until FetchImage; the tasks share it
+	fetched *tasks.Image  // created by OpenImage, filled in by FetchImage; shared by all tasks
 	line    *pullLine     // FetchImage sets it on a terminal
 
-	include, exclude []string // for the image mine
+	include, exclude []string // -image-in and -image-exclude, for -image mine
 
 	entrypoint bool
 	mounts     []tasks.Mount
@@ -39,10 +39,10 @@ func (o *Environment) ImageFlag(f *cmdflag.Set) {
 // ImageName returns the value of -image.
 func (o *Environment) ImageName() string { return o.image.name }
 
-// SendsPrograms reports whether the image has the programs of this host.
+// SendsPrograms reports whether the job uses -image mine, a snapshot of this host's programs.
 func (o *Environment) SendsPrograms() bool { return image.IsMine(o.image.name) }
 
-// CheckImage rejects flags that exclude -image.
+// CheckImage validates -image, and rejects flags that conflict with it.
 func (o *Job) CheckImage() error {
 	if err := o.checkMine(); err != nil || !o.Flags.IsSet("image") {
 		return err
@@ -61,7 +61,8 @@ func (o *Job) CheckImage() error {
 	return nil
 }
 
-// OpenImage checks the name of -image, and returns the image that FetchImage fills in. Without the flag it returns nil.
+// OpenImage parses the value of -image, and returns an empty image that FetchImage fills in later.
+// It returns nil if the flag wasn't given.
 func (o *Environment) OpenImage() (_ *tasks.Image, err error) {
 	if o.image.name == "" {
 		return nil, nil
@@ -81,7 +82,8 @@ func (o *Environment) setImage(t *tasks.Task) error {
 	return err
 }
 
-// FetchImage resolves the image of OpenImage for the workers that match, and gives the agent its layers unless this is a dry run.
+// FetchImage fills in the image that OpenImage returned, for the platforms of the matching workers.
+// Unless this is a dry run, it also uploads the layers to the agent.
 func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) error {
 	source := o.image.source
 	if source == nil {
@@ -131,7 +133,7 @@ const pullEvery = 100 * time.Millisecond
 // pullLine shows the progress of -image on a terminal.
 type pullLine struct {
 	to    io.Writer
-	drawn time.Time // of the last update
+	drawn time.Time // when the line was last updated
 }
 
 func (l *pullLine) update(p image.Progress) {
@@ -143,7 +145,7 @@ func (l *pullLine) update(p image.Progress) {
 	l.draw(fmt.Sprintf("scagent: fetching the image: %d of %d layers, %s of %s", p.LayersDone, p.Layers, humanize.Bytes(uint64(p.BytesDone)), humanize.Bytes(uint64(p.Bytes))))
 }
 
-// clear removes the line, or the bar of a freeze in its place. l may be nil.
+// clear erases the line, or the snapshot's progress bar if that has replaced it. l may be nil.
 func (l *pullLine) clear() {
 	if l != nil {
 		l.draw("")

@@ -18,17 +18,20 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// InputPath is a file or directory of an input that goes to the worker or comes back.
+// InputPath is an -in or -out path that contains replacement strings, so that each input of a map
+// has its own file or directory to upload or download.
 type InputPath struct {
 	Flag     string
-	From, To replacement.Word // To is the path on the other host; empty: the same path
-	Grouped  bool             // From names a file for each of the inputs that -N gives a task
-	Mode     outputs.Mode     // of a result
+	From, To replacement.Word // To is the path at the destination; if empty, it is From
+	Grouped  bool             // From expands to one file for each input that -N gives a task
+	Mode     outputs.Mode     // only for an output
 
-	// InProject allows names above the current directory. The builder knows where the project ends.
+	// InProject allows paths above the current directory. The task builder checks later that they
+	// are inside the project.
 	InProject bool
 
-	// MayBeJoined makes a Grouped path one name if a file here has the name with all values, such as "a b.txt".
+	// MayBeJoined treats a Grouped path as a single file if a local file is named after all the
+	// values together, such as "a b.txt".
 	MayBeJoined bool
 }
 
@@ -71,18 +74,19 @@ func lastSeparator(goos, text string, isFirstPart bool) int {
 	return at
 }
 
-// IsPattern reports whether From has a * or the like outside of its replacement strings.
+// IsPattern reports whether From contains a glob character outside its replacement strings.
 func (f InputPath) IsPattern() bool {
 	return slices.ContainsFunc(f.From, func(p replacement.Part) bool { return strings.ContainsAny(p.Text, `*?[\`) })
 }
 
-// IsFileWord reports whether a value of -in, with -N, is one of replacement.Syntax.FileWords.
+// IsFileWord reports whether f is an -in value such as {}.idx, which with -N expands to a separate
+// file for each of a task's inputs. Such values are listed in replacement.Syntax.FileWords.
 func (f InputPath) IsFileWord() bool {
 	hasAllValues := len(f.From.Split(replacement.InputOf([]string{"a", "b"}, 1))) > 1
 	return hasAllValues && !f.From.IsReplacement() && !f.IsPattern() && len(f.To) == 0
 }
 
-// Inputs returns an input for each file that the path names for a task.
+// Inputs splits a task's input into one input for each file that f expands to.
 func (f InputPath) Inputs(in *replacement.Input) []*replacement.Input {
 	switch {
 	case f.MayBeJoined && Exists(f.From.Fill(in, replacement.AsIs)):
@@ -95,7 +99,8 @@ func (f InputPath) Inputs(in *replacement.Input) []*replacement.Input {
 	return []*replacement.Input{in}
 }
 
-// EachFile yields each of the paths with the input of each file that it names for a task.
+// EachFile iterates over the files that paths expand to for a task. For each file, it yields the
+// path and the input to fill it with.
 func EachFile(paths []InputPath, in *replacement.Input) iter.Seq2[InputPath, *replacement.Input] {
 	return func(yield func(InputPath, *replacement.Input) bool) {
 		for _, f := range paths {
@@ -108,7 +113,7 @@ func EachFile(paths []InputPath, in *replacement.Input) iter.Seq2[InputPath, *re
 	}
 }
 
-// FilesOf returns the files of -in for an input.
+// FilesOf expands the -in paths for one task's input, and returns the files to upload.
 func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFile, _ error) {
 	for f, in := range EachFile(paths, in) {
 		file := transfer.InputFile{Path: f.From.Fill(in, replacement.AsIs)}
@@ -139,7 +144,7 @@ func FilesOf(paths []InputPath, in *replacement.Input) (files []transfer.InputFi
 	return files, nil
 }
 
-// OutsideError is the error of a file whose name would be outside of the work directory.
+// OutsideError reports a file whose name would be outside the work directory.
 type OutsideError struct{ Name string }
 
 func (e OutsideError) Error() string {

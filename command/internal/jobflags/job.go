@@ -15,8 +15,9 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// Job has the values of the shared flags. Parsing opens only the file of -options, and asks no agent.
-// A method of Job needs several groups, or must know which flags were given.
+// Job holds the values of the shared flags. Parsing them doesn't contact an agent, and opens no
+// file except the -options file. Methods are defined on Job, rather than on one of its groups, if
+// they need several groups or must know which flags were given.
 type Job struct {
 	cmdutil.Common
 
@@ -28,17 +29,18 @@ type Job struct {
 	Limits
 	Start
 
-	IsList     bool // each task goes to one worker of the target
+	IsList     bool // the job is a list of tasks, as with map, each for one worker
 	DryRun     bool
 	JSONStream bool
 
-	// Notify receives the notices about the preparation of the job in place of standard error. It may be nil.
+	// Notify, if set, receives the messages about preparing the job, which otherwise go to standard
+	// error.
 	Notify func(text string)
 
 	preset optionsFile
 }
 
-// Defaults sets the values that hold without flags.
+// Defaults sets the default values of the flags.
 func (o *Job) Defaults() {
 	o.RunOptions = tasks.DefaultOptions()
 	o.RunOptions.GiveUp = tasks.DefaultGiveUp
@@ -48,8 +50,8 @@ func (o *Job) Defaults() {
 	o.env = map[string]string{}
 }
 
-// WithFlags defines the flags for a task's files, variables and directory. each says where the
-// files of several tasks go.
+// WithFlags defines the flags for a task's files, variables and directory. each completes the help
+// for -out-dir, by saying where the files of several tasks go.
 func (o *Job) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.AddInput), "in", "`FILE|GLOB[:NAME]`: upload these files or directories to the task's work directory; put a GLOB in quotes. If there are several files, NAME is the directory to put them in (repeatable)")
 	f.Bool(&o.Relative, "relative", "upload -in and -setup-in files under their relative paths, unless you give a NAME. Also create the parent directories of each -out on the worker")
@@ -70,12 +72,13 @@ func (o *Job) WithFlags(f *cmdflag.Set, each string) {
 	o.checkpointFlags(f)
 }
 
-// valueOf returns the value of a flag that is named with its dash.
+// valueOf returns the value of a flag, whose name must include the dash.
 func (o *Job) valueOf(flag string) string {
 	return o.Flags.Std.Lookup(flag[1:]).Value.String()
 }
 
-// hasTaskFile reports whether the file of -task may have what a flag needs.
+// hasTaskFile reports whether -task was given. The task file may supply settings that other flags
+// depend on.
 func (o *Job) hasTaskFile() bool { return o.Flags.IsSet("task") }
 
 // CheckRest checks the flags other than those of Program and Start.

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// SetOptions sets the options whose flags were given, after FindJobs. The others stay as the file of -task has them, or
-// absent: older agents reject fields that they do not know, and a retry keeps the options that it does not name.
+// SetOptions copies the flags that were given into s. Call it after FindJobs. The other options are
+// left as they are, either unset or set by a -task file, because older agents reject unknown
+// fields, and a retry keeps the job's value for any option that is unset.
 func (o *Job) SetOptions(s *api.OptionsSpec) {
 	flags := reflect.ValueOf(o.specOfFlags())
 	for _, i := range o.givenFields() {
 		value := flags.Field(i)
-		if value.Kind() == reflect.Pointer && value.IsNil() { // as for -grace 0, which is not the default
+		if value.Kind() == reflect.Pointer && value.IsNil() { // send an explicit zero, as for -grace 0
 			value = reflect.New(value.Type().Elem())
 		}
 		reflect.ValueOf(s).Elem().Field(i).Set(value)
@@ -32,7 +33,8 @@ func (o *Job) SetOptions(s *api.OptionsSpec) {
 	}
 }
 
-// specOfFlags returns the values of all flags for options, including their defaults.
+// specOfFlags returns the job options for all flags, whether they were given or have their
+// defaults.
 func (o *Job) specOfFlags() api.OptionsSpec {
 	all := o.RunOptions
 	all.Need = o.need.String()
@@ -40,7 +42,7 @@ func (o *Job) specOfFlags() api.OptionsSpec {
 	all.Pace = &tasks.Pace{Limit: o.AtOnce, Share: o.AtOnceShare, Pause: o.Pause, Halt: o.Halt}
 
 	s := schema.OptionsSpecOf(all)
-	s.At = o.At // the agent reads the text by its own clock
+	s.At = o.At // the agent interprets the time, using its own clock
 	s.Keep = o.keepAt
 	return s
 }
@@ -55,8 +57,9 @@ func (o *Job) givenFields() (indexes []int) {
 	return indexes
 }
 
-// AdoptOptions copies the options of a task file that no flag overrides, because this command acts on some of them too.
-// The agent rejects invalid values.
+// AdoptOptions copies the options from a -task file into o, except where a flag overrides them,
+// because the command itself acts on some of them. It ignores invalid values, which the agent will
+// reject.
 func (o *Job) AdoptOptions(file api.OptionsSpec) {
 	for _, i := range o.givenFields() {
 		reflect.ValueOf(&file).Elem().Field(i).SetZero()

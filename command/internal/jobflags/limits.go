@@ -12,13 +12,13 @@ import (
 
 // Limits says how long, how often and how many tasks may run.
 type Limits struct {
-	RunOptions tasks.Options // the options that flags set directly, also flags of other groups
+	RunOptions tasks.Options // the options that flags set directly, including other groups' flags
 	need       tasks.Resources
 
 	Halt        tasks.Halt
 	Pause       time.Duration
-	AtOnce      int // tasks that may run at the same time; 0: no limit
-	AtOnceShare int // the same in percent of the slots for map, and of the workers for submit; 0: not given
+	AtOnce      int // how many tasks may run at once; 0 means no limit
+	AtOnceShare int // that limit as a percentage of slots (map) or workers (submit); 0 if unset
 }
 
 // HowFlags defines the flags for retries, limits and priority.
@@ -49,7 +49,8 @@ func (o *Limits) setSlots(s string) error {
 	return nil
 }
 
-// PaceFlags defines -halt and -pause. what names the tasks.
+// PaceFlags defines -halt and -pause. what is the word for the tasks in the help text, such as
+// "calls".
 func (o *Limits) PaceFlags(f *cmdflag.Set, what string) {
 	setHalt := func(s string) (err error) {
 		o.Halt, err = tasks.ParseHalt(s)

@@ -26,7 +26,8 @@ func (o *Environment) mineFlags(f *cmdflag.Set) {
 	f.List(&o.image.exclude, "image-exclude", "exclude `PATH` from -image mine (repeatable)")
 }
 
-// checkMine rejects flags that need or exclude -image mine.
+// checkMine rejects flags that require -image mine if it is missing, and flags that conflict with
+// it if it is given.
 func (o *Job) checkMine() error {
 	if !o.SendsPrograms() {
 		if given := o.Flags.Given("image-in", "image-exclude"); len(given) > 0 {
@@ -57,7 +58,8 @@ func ifFileHidesMine(name string) string {
 	return ""
 }
 
-// checkAgentSendsPrograms spares the user a long wait before the refusal of an older agent.
+// checkAgentSendsPrograms returns an error if the agent is too old for -image mine. Checking first
+// saves the user from waiting for a snapshot that would be refused.
 func checkAgentSendsPrograms(ctx context.Context, c *client.Client) error {
 	_, err := c.KeepPack(ctx, strings.Repeat("0", 64), "")
 	if cmdutil.LacksRoute(err) {
@@ -98,7 +100,8 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 	return options
 }
 
-// freezeProgress shows the progress of a freeze. Before the first file is read, it says if no worker could use the result.
+// freezeProgress returns the progress callback for the -image mine snapshot. Before the first file
+// is read, the callback warns if no worker could use the snapshot.
 func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Client) func(mine.Progress) {
 	checkWorkers := sync.OnceFunc(func() { o.informOf(e, message.Warning, unableWorkersNotice(ctx, c, o.Target)) })
 	bar := &freezeBar{env: e}
@@ -109,7 +112,7 @@ func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	}
 }
 
-// calledPrograms returns the words of the line that may be names or paths of programs.
+// calledPrograms returns the words of the command that may be names or paths of programs.
 func (o *Job) calledPrograms(home string) []string {
 	words := strings.Fields(o.interpreter)
 	if o.Shell == "" && len(o.Operands) > 0 {
@@ -124,7 +127,8 @@ func (o *Job) calledPrograms(home string) []string {
 	return words
 }
 
-// ListPrograms writes the directories of -image mine for a dry run that asks no agent.
+// ListPrograms prints the directories that -image mine would include. It is for a dry run that
+// doesn't contact an agent.
 func (o *Job) ListPrograms(e *cmdutil.Env) error {
 	if !o.SendsPrograms() {
 		return nil

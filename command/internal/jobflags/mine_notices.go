@@ -19,7 +19,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// describeSnapshot writes the directories of a dry run. Standard output has the workers or the lines.
+// describeSnapshot lists the directories of -image mine for a dry run. It prints to standard error,
+// because the dry run's workers or commands go to standard output.
 func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 	var total int64
 	for _, p := range parts {
@@ -46,7 +47,7 @@ func printRow(e *cmdutil.Env, size, path string) {
 	fmt.Fprintf(e.Stderr, "scagent: %10s  %s\n", size, printable.Text(path))
 }
 
-// describeWithheld continues describeSnapshot.
+// describeWithheld lists, for a dry run, the private paths that -image mine skips.
 func describeWithheld(e *cmdutil.Env, paths []string) {
 	const maxLines = 50
 
@@ -71,7 +72,8 @@ func unsettledNotice(paths []string) string {
 		strings.Join(abridged(paths, maxNames), ", ") + "; hint: submit again once they stop changing, or skip them with -image-exclude"
 }
 
-// unsentNotice returns "" if the line gives all variables.
+// unsentNotice returns a warning about environment variables that tasks won't get with -image mine,
+// or "" if the flags already pass them all.
 func (o *Job) unsentNotice(variables []mine.UnsentVariable) string {
 	var flags string
 	for _, v := range variables {
@@ -91,7 +93,7 @@ func (o *Job) unsentNotice(variables []mine.UnsentVariable) string {
 	return "results may differ, because -image mine omits some of your environment variables; hint: add" + flags
 }
 
-// abridged replaces the items beyond a limit with their number.
+// abridged returns the first limit items, followed by "and N more" if there are others.
 func abridged(items []string, limit int) []string {
 	if len(items) <= limit {
 		return items
@@ -99,14 +101,15 @@ func abridged(items []string, limit int) []string {
 	return append(items[:limit:limit], fmt.Sprintf("and %d more", len(items)-limit))
 }
 
-// unableWorkersNotice returns "" unless the pool has no workers, or the snapshot rules out all that match a target.
+// unableWorkersNotice returns a warning if the pool has no workers, or if none of the workers that
+// match target can run -image mine. Otherwise it returns "".
 func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Target) string {
 	const begin = "no worker can run -image mine yet: "
 
 	probe := api.SubmitRequest{Target: target, Wait: time.Nanosecond}
 	probe.Task.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
 	plain, err := c.DryRun(ctx, probe)
-	if err != nil { // the submission reports it
+	if err != nil { // submitting the job will report it
 		return ""
 	}
 	if len(plain.Workers) == 0 {

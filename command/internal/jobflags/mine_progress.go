@@ -11,16 +11,17 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// These apply where there is no bar.
+// These apply when standard error isn't a terminal, so progress is printed as lines instead of a
+// bar.
 const (
-	slowFreezeBytes = 500 << 20 // take long enough for a notice at the start
+	slowFreezeBytes = 500 << 20 // a snapshot this large is announced when it starts
 	freezeLineEvery = 15 * time.Second
 )
 
 // freezeBar shows the progress of a snapshot.
 type freezeBar struct {
 	env   *cmdutil.Env
-	shown time.Time // of the last bar or line
+	shown time.Time // when progress was last printed
 }
 
 func (b *freezeBar) update(p mine.Progress) {

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// warnOf shows a notice about the preparation of the job, even with -q.
+// warnOf prints a warning about preparing the job, even with -q.
 func (o *Job) warnOf(e *cmdutil.Env, text string) { o.show(e, message.Warning, text) }
 
 func (o *Job) show(e *cmdutil.Env, level message.Level, text string) {
@@ -24,7 +24,8 @@ func (o *Job) show(e *cmdutil.Env, level message.Level, text string) {
 	e.Messages().Print(level, "%s", printable.Text(text))
 }
 
-// informOf is warnOf for a notice that -q hides. The text may be empty.
+// informOf prints a message about preparing the job, unless text is empty or -q was given. If
+// Notify is set, it receives the message even with -q.
 func (o *Job) informOf(e *cmdutil.Env, level message.Level, text string) {
 	if text != "" && (o.Notify != nil || !e.Quiet) {
 		o.show(e, level, text)
@@ -36,8 +37,8 @@ func Warner(e *cmdutil.Env) func(text string) {
 	return func(text string) { e.Messages().Advise(message.Warning, "%s", printable.Text(text)) }
 }
 
-// WarnOfOpenPool warns that any host could get the project or the programs of this host. It stays silent if the user
-// has already been told that the pool is open.
+// WarnOfOpenPool warns that, in a pool without a secret, any host could get the files of -project
+// or -image mine. It stays silent if the user has already been told that the pool is open.
 func (o *Job) WarnOfOpenPool(ctx context.Context, e *cmdutil.Env, c *client.Client) {
 	var risks []string
 	if o.HasProject() {

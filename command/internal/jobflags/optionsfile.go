@@ -18,8 +18,8 @@ import (
 
 // optionsFile is the file of -options.
 type optionsFile struct {
-	path   string      // empty: there is none
-	values []FlagValue // that the command line has not replaced
+	path   string      // empty without -options
+	values []FlagValue // the file's values that the command line doesn't override
 	line   typedLine
 }
 
@@ -34,7 +34,7 @@ func (file *optionsFile) sets(flag string) bool {
 // isInConfigDir reports whether the file is in or below ~/.config/scagent, where only the user would
 // have put it. The file itself may be a symbolic link, as tools for dotfiles create them.
 func (file *optionsFile) isInConfigDir() bool {
-	home, _ := os.UserHomeDir() // without it, the path is relative
+	home, _ := os.UserHomeDir() // on error, configs is a relative path and is rejected below
 	configs := cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config"))
 	if !filepath.IsAbs(configs) {
 		return false
@@ -61,7 +61,7 @@ func (file *optionsFile) load(f *cmdflag.Set, args []string) error {
 	line, isValid := scanLine(f, args)
 	paths := line.values["options"]
 	switch {
-	case !isValid || len(paths) == 0: // Parse explains an invalid line
+	case !isValid || len(paths) == 0: // Parse will report an invalid command line
 		return nil
 	case len(paths) > 1:
 		return errors.New("-options can be given only once")
@@ -78,7 +78,7 @@ func (file *optionsFile) load(f *cmdflag.Set, args []string) error {
 	check := f.Finish
 	f.Finish = func(operands []string) error {
 		forgetSwitchedOff(f)
-		if err := check(operands); err != nil { // it may name a flag that the user has not typed
+		if err := check(operands); err != nil { // the error may be about a flag from the file
 			return fmt.Errorf("with -options %s: %w", paths[0], err)
 		}
 		return nil
@@ -138,13 +138,15 @@ func (file *optionsFile) applySetting(f *cmdflag.Set, s flagfile.Setting) error 
 	return nil
 }
 
-// choosesPool reports whether a flag decides who gets the job. A file from a repository must not send it to strangers.
+// choosesPool reports whether a flag selects the agent or the pool. An options file may not set
+// such flags, because a file from a cloned repository could otherwise send the job to strangers.
 func choosesPool(name string) bool {
 	local := cmdflag.New((*agentcmd.LocalOptions).Define, &agentcmd.LocalOptions{})
 	return name == "addr" || local.Std.Lookup(name) != nil
 }
 
-// forgetSwitchedOff keeps switches that are false from excluding other flags.
+// forgetSwitchedOff marks boolean flags that are false as not given, so that they don't conflict
+// with other flags.
 func forgetSwitchedOff(f *cmdflag.Set) {
 	for _, name := range f.Names() {
 		isOn, isSwitch := f.Std.Lookup(name).Value.(*cmdflag.BoolValue)

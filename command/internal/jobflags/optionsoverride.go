@@ -9,14 +9,16 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 )
 
-// repeatableFlags are the flags of submit and map for which the command line adds to the file of -options.
+// repeatableFlags are the flags of submit and map whose values on the command line are added to
+// those in the -options file, instead of replacing them.
 var repeatableFlags = []string{
 	"a", "after", "after-any", "checkpoint", "discard", "env", "except", "exclude", "image-exclude", "image-in", "in", "limit", "mount", "need",
 	"on", "out", "out-always", "out-temp", "post", "pre", "secret-env", "setup-in",
 }
 
-// alternatives are groups of flags that answer the same question. One of them on the command line replaces the others in the file.
-// Other contradictions stay errors, because a task must not silently lose a part such as its image.
+// alternatives are groups of mutually exclusive flags. Giving one on the command line overrides the
+// others of its group in the -options file. Other conflicts remain errors, because a task must not
+// silently lose something like its image.
 var alternatives = [][]string{
 	// What to run. -git goes with -py and -node.
 	{"shell", "file", "js", "func", "task", "py", "node"},
@@ -37,15 +39,16 @@ var alternatives = [][]string{
 	{"json-stream", "group"},
 }
 
-// typedLine is a command line whose flags are not set yet.
+// typedLine summarizes the command line, which is scanned before any flags are set.
 type typedLine struct {
-	values     map[string][]string // by flag
-	chosen     map[string]bool     // the same flags, without switches that are false
+	values     map[string][]string // by flag name
+	chosen     map[string]bool     // true for each flag given, except a boolean flag set to false
 	hasCommand bool
 	hasInputs  bool // after ::: or ::::
 }
 
-// scanLine reads args without setting a flag. A line that asks for help is not valid.
+// scanLine parses args without setting any flags. isValid is false if args contain an error or ask
+// for help.
 func scanLine(f *cmdflag.Set, args []string) (line typedLine, isValid bool) {
 	line = typedLine{values: map[string][]string{}, chosen: map[string]bool{}}
 	hasUnknown := false
@@ -69,7 +72,8 @@ func scanLine(f *cmdflag.Set, args []string) (line typedLine, isValid bool) {
 	return line, err == nil && !hasUnknown
 }
 
-// overrides reports whether the line replaces a value that the file has for a flag.
+// overrides reports whether the command line overrides the value that the -options file gives the
+// named flag.
 func (l typedLine) overrides(name, value string) bool {
 	if l.hasAlternativeTo(name) {
 		return true
@@ -80,7 +84,7 @@ func (l typedLine) overrides(name, value string) bool {
 		return l.setsVariable(variableOf(value)) || l.matchesVariable(variableOf(value))
 	case "secret-env": // a pattern must not turn a secret into a plain variable
 		return l.setsVariable(variableOf(value))
-	case "a", "pre", "post": // an equal value counts twice
+	case "a", "pre", "post": // repeating the same value has an effect
 		return false
 	}
 
@@ -108,7 +112,8 @@ func (l typedLine) setsVariable(name string) bool {
 	return slices.ContainsFunc(typed, func(value string) bool { return variableOf(value) == name })
 }
 
-// matchesVariable reports whether a pattern of -env on the line passes on a variable.
+// matchesVariable reports whether an -env pattern on the command line matches the named environment
+// variable.
 func (l typedLine) matchesVariable(name string) bool {
 	return slices.ContainsFunc(l.values["env"], func(value string) bool {
 		_, matches := variablesMatching(value)[name]

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// localUse is what the value of a flag names on this host.
+// localUse says what a flag's value refers to on this host, such as a file to upload or to write.
 type localUse int
 
 const (
@@ -22,7 +22,8 @@ const (
 	results                 // GLOB, or for map FILE:PATH
 )
 
-// localUses has each flag of submit and map that can name a path or a variable of this host.
+// localUses lists every flag of submit and map whose value can refer to a path or an environment
+// variable on this host.
 var localUses = map[string]localUse{
 	"a":             sentFile,
 	"file":          sentFile,
@@ -62,7 +63,8 @@ func expandHome(flag, value string) (string, error) {
 	return before + strings.TrimSuffix(filepath.ToSlash(home), "/") + "/" + after, nil
 }
 
-// hasPathAfter reports whether a local path follows the beginning of a value.
+// hasPathAfter reports whether, in a flag value that starts with beginning, the rest of the value
+// is a local path.
 func (u localUse) hasPathAfter(beginning string) bool {
 	switch u {
 	case notLocal, sentVariable:

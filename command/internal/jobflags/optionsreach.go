@@ -17,11 +17,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// Reach collects what the file of -options uses outside the current directory. The file may come from a stranger.
+// Reach collects the paths outside the current directory, and the environment variables, that an
+// -options file makes a job use. The user is warned about them, because the file may come from a
+// stranger.
 type Reach struct {
 	Sent, Written *outside.Paths
 
-	// TaskDirs is a pattern for the directories in -out-dir that separate the results of tasks; empty: there are none.
+	// TaskDirs is a glob for the per-task subdirectories of -out-dir. It is empty if there are
+	// none.
 	TaskDirs string
 
 	o         *Job
@@ -37,7 +40,8 @@ func (o *Job) NewReach() *Reach {
 	return &Reach{o: o, finder: o.Finder(), Sent: outside.NewPaths(), Written: outside.NewPaths()}
 }
 
-// Values returns the values of the file, and those of the command line whose paths the file can change.
+// Values returns the flag values to examine. These are all values from the -options file, plus any
+// from the command line whose paths the file can change, for example by setting -out-dir.
 func (r *Reach) Values() []FlagValue {
 	file := &r.o.preset
 
@@ -67,7 +71,8 @@ func (r *Reach) namesFilesOfJob(v FlagValue) bool {
 	return found && localUses[v.Flag] == sentFiles && r.o.waitsFor(job)
 }
 
-// Add adds a value without replacement strings.
+// Add records the paths and variables that a flag value uses. The value must not contain
+// replacement strings.
 func (r *Reach) Add(v FlagValue) {
 	copiesLinks := v.Flag == "links" && v.Text == "copy"
 	if copiesLinks && r.o.HasProject() {
@@ -79,7 +84,7 @@ func (r *Reach) Add(v FlagValue) {
 		r.nameSent(v.Text)
 	case sentFiles:
 		var parsed Files
-		parsed.AddInput(v.Text) // the flag has accepted it
+		parsed.AddInput(v.Text) // can't fail: the flag has already accepted this value
 		r.nameInputs(parsed.Inputs)
 	case sentCallee:
 		file, _ := r.o.splitCallee()
@@ -89,7 +94,7 @@ func (r *Reach) Add(v FlagValue) {
 			r.nameSent(file)
 		}
 	case sentRepository:
-		repository, _ := absoluteRepository(v.Text) // after an error, no task runs
+		repository, _ := absoluteRepository(v.Text) // if this fails, no task runs
 		r.nameSent(localRepository(repository))
 	case sentVariable:
 		r.addVariables(v.Text)
@@ -131,7 +136,8 @@ func (r *Reach) nameInputs(inputs []transfer.InputFile) {
 	}
 }
 
-// AddInput adds the files for which in stands, and those that -links copy sends with them.
+// AddInput records the files that an input matches and, with -links copy, the targets of their
+// symbolic links.
 func (r *Reach) AddInput(in transfer.InputFile) {
 	for _, file := range r.finder.Matches(in) {
 		r.Sent.Add(file.Path)
@@ -141,7 +147,8 @@ func (r *Reach) AddInput(in transfer.InputFile) {
 	}
 }
 
-// AddTaskFile adds the paths that the file of -task has given to t, if -options has named that file.
+// AddTaskFile records the paths that t got from the -task file, if it was the -options file that
+// set -task.
 func (r *Reach) AddTaskFile(t *tasks.Task, script string) {
 	if !r.o.preset.sets("task") {
 		return
@@ -158,7 +165,8 @@ func (r *Reach) AddTaskFile(t *tasks.Task, script string) {
 	}
 }
 
-// Report prints one line, even with -q, if anything was added since the last call.
+// Report prints a one-line warning about everything recorded since the last call, if anything. It
+// prints even with -q.
 func (r *Reach) Report(e *cmdutil.Env) {
 	var parts []string
 	if list := r.Sent.Take(); list != "" {

@@ -19,8 +19,9 @@ func (o *Files) filter() *omit.Filter {
 	return o.omit
 }
 
-// PackLike makes a retry name and pack its files as the job did. Its own -exclude adds patterns. The values of -in and
-// -setup-in replace the earlier ones.
+// PackLike makes a retry select and name its files the way the original job did. The retry's own
+// -exclude patterns are added to the job's. in and setupIn are the values of -in and -setup-in, and
+// replace any that o had parsed before.
 func (o *Files) PackLike(job omit.Record, hasProject bool, in, setupIn []string) error {
 	*o = Files{Relative: job.Relative, Exclude: o.Exclude, omit: omit.New(o.Exclude, job)}
 	o.project = hasProject
@@ -47,12 +48,14 @@ func (o *Files) addAllInputs(in, setupIn []string) error {
 	return nil
 }
 
-// Packing returns the record of how a job is packed. shared has the files that all its tasks get.
+// Packing returns a record of how the job's files were selected and named. shared lists the files
+// that all its tasks get.
 func (o *Files) Packing(shared []transfer.InputFile) omit.Record {
 	return o.filter().Record(transfer.DirsOf(shared))
 }
 
-// PackingText returns what submit and map store for a retry. It is empty without an option for files.
+// PackingText returns the result of Packing as text, which submit and map store with the job for a
+// later retry. It is empty if no flag about files was given.
 func (o *Job) PackingText() string {
 	if len(o.Flags.Given("in", "setup-in", "file", "exclude", "gitignore", "links", "relative", "project", "project-root")) == 0 {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 )
 
-// PatternQuoter makes a pattern that matches only the text itself.
+// PatternQuoter escapes the glob characters in a text, so that it matches only itself.
 var PatternQuoter = omit.PatternQuoter
 
 // IsAbsolute reports whether a path is absolute here, or begins with a slash.
@@ -20,8 +20,8 @@ func StaysInside(name string) bool {
 	return !IsAbsolute(name) && filepath.IsLocal(filepath.FromSlash(path.Clean(filepath.ToSlash(name))))
 }
 
-// WithBaseNames changes the value of a flag so that it stands for the names of files instead of their paths: it
-// replaces {} by {/}, and {.} by {/.}.
+// WithBaseNames rewrites a flag's value to refer to base names instead of paths. It replaces {}
+// with {/} and {.} with {/.}, and drops {//}/ and any :NAME suffix.
 func WithBaseNames(flag string) string {
 	file, _, _ := strings.Cut(flag, ":")
 	return strings.NewReplacer("{//}/", "", "{}", "{/}", "{.}", "{/.}").Replace(file)

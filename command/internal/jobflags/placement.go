@@ -28,7 +28,7 @@ func (o *Job) ChooseFlags(f *cmdflag.Set) {
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "if no worker matches a new task, wait up to `DURATION` for one")
 }
 
-// NeedsMembers reports whether ResolveHosts has to know all members.
+// NeedsMembers reports whether ResolveHosts needs the pool's complete member list.
 func (o *Job) NeedsMembers() bool { return o.hostUse(nil).NeedsMembers(&o.Target) }
 
 // ResolveHosts interprets -on and -except, and warns of names that match no member.

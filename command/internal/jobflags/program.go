@@ -16,7 +16,7 @@ import (
 
 // Program says what a task runs.
 type Program struct {
-	// At most one of these is set. A command has only operands.
+	// At most one of these is set. For a plain command, none is, and Operands holds the command.
 	Shell, Script, JS, Function string
 	python, node                string
 
@@ -35,14 +35,15 @@ func (o *Program) FileFlag(f *cmdflag.Set) {
 	f.ScriptFlag = "file"
 }
 
-// ErrNothingToRun is the error of KindOf for a job without a command.
+// ErrNothingToRun is the error that KindOf wraps if the job has no command.
 var ErrNothingToRun = errors.New("nothing to run")
 
-// KindOf returns which of the flags was given, with its dash; empty for a command. want lists the
-// flags in an error.
+// KindOf returns which of the given flags says what to run, including its dash, or "" for a plain
+// command. It returns an error if there are several, or if there is nothing to run. want lists the
+// flags for that last error.
 func (o *Job) KindOf(want string, flags ...string) (string, error) {
 	given := o.Flags.Given(flags...)
-	if o.HasCallee() && o.Git != "" { // the repository only says where the function runs
+	if o.HasCallee() && o.Git != "" { // here -git only says where the function's code is
 		given = slices.DeleteFunc(given, func(flag string) bool { return flag == "-git" })
 	}
 
@@ -124,7 +125,8 @@ func readSource(s string) (string, error) {
 	return string(b), err
 }
 
-// ProgramFile returns the file of -file or of -js @FILE, or "". That of -py or -node is among SentFiles.
+// ProgramFile returns the path given to -file or -js @FILE, or "". The file of -py or -node is
+// listed by SentFiles instead.
 func (o *Program) ProgramFile() string {
 	if path, isFile := strings.CutPrefix(o.JS, "@"); isFile {
 		return path

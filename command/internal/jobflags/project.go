@@ -20,7 +20,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// ProjectOptions say whether the current directory travels. Only Files has them.
+// ProjectOptions holds the values of -project and its related flags. It is only used as part of
+// Files.
 type ProjectOptions struct {
 	project     bool
 	projectRoot string
@@ -28,12 +29,13 @@ type ProjectOptions struct {
 	always      bool
 	discard     []string
 
-	located    *tasks.Project // see LocateProject
+	located    *tasks.Project // set by LocateProject
 	ownOutputs []fs.FileInfo
 	warn       func(string)
 }
 
-// ProjectFlags defines the flags with which a line runs as it does here.
+// ProjectFlags defines -project, which runs tasks in a copy of the current directory, its related
+// flags, and -local.
 func (o *Job) ProjectFlags(f *cmdflag.Set) {
 	f.StartGroup("Your directory")
 	f.Bool(&o.project, "project", "run each task in a copy of the current directory, and apply its changes to your directory if it succeeds. Implies -trusted")
@@ -74,7 +76,8 @@ func (o *Job) checkProject() error {
 	return o.whyNoProject()
 }
 
-// whyNoProject applies the rules of the agent to a sketch of the job, so that no file is read in vain.
+// whyNoProject returns an error if the agent would refuse to run this job as a project. It checks a
+// skeleton of the job, so that no files are read in vain.
 func (o *Job) whyNoProject() error {
 	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Project: &tasks.Project{}, URL: o.Git}}
 	s.Options = tasks.Options{Reuse: o.RunOptions.Reuse, Start: &tasks.Start{Every: o.Every}}
@@ -111,7 +114,8 @@ func (o *Job) checkLocal() error {
 	return o.Local.CheckPrivate(o.Flags)
 }
 
-// LocateProject finds the directory of -project, if that was given. It precedes SharedPart. joblog may be empty.
+// LocateProject finds the project's directory, if -project was given. Call it before SharedPart.
+// joblog is the path of the -joblog file, and may be empty.
 func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 	if !o.HasProject() {
 		return nil
@@ -125,7 +129,7 @@ func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 		p.Programs = projectdir.ProgramsIn(p, e.Getenv("PATH"))
 	}
 	if joblog != "" {
-		dir, _ := tree.RealPath(filepath.Dir(joblog)) // opening the file reports an error
+		dir, _ := tree.RealPath(filepath.Dir(joblog)) // any error is reported when the file is opened
 		p.Joblog = filepath.Join(dir, filepath.Base(joblog))
 	}
 
@@ -135,7 +139,8 @@ func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 	return nil
 }
 
-// OutputFiles returns the regular files to which the streams of a command are redirected.
+// OutputFiles returns the regular files to which the command's standard output and standard error
+// are redirected.
 func OutputFiles(e *cmdutil.Env) (files []fs.FileInfo) {
 	for _, stream := range []io.Writer{e.Stdout, e.Stderr} {
 		f, isFile := stream.(*os.File)
@@ -163,7 +168,8 @@ func (o *Job) setProject(s *taskbuild.Shared) {
 	}
 }
 
-// ExplainSize adds the remedy to the error about a project that is too large. It returns other errors as they are.
+// ExplainSize adds hints to the error for a project that is too large. It returns other errors
+// unchanged.
 func ExplainSize(e *cmdutil.Env, err error) error {
 	var large *projectdir.TooLargeError
 	if !errors.As(err, &large) {
@@ -186,7 +192,8 @@ func ExplainSize(e *cmdutil.Env, err error) error {
 	return fmt.Errorf("%w; hint: %s", err, strings.Join(remedies, "; hint: "))
 }
 
-// WorksAsProject reports whether the job could have -project, and would find its files under the same names.
+// WorksAsProject reports whether -project could be added to the job, with the tasks still finding
+// their files under the same names. It is false if the job already has -project.
 func (o *Job) WorksAsProject() bool {
 	if o.HasProject() || o.hasTaskFile() || o.whyNoProject() != nil {
 		return false

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// keepPath gives an input its path as its name. A pattern gets the directory of its matches.
+// keepPath names an input after its relative path, as -relative asks. A glob is named after the
+// directory that contains its matches.
 func keepPath(in *transfer.InputFile) error {
 	if !StaysInside(in.Path) {
 		return fmt.Errorf("-relative needs a relative path inside the current directory; hint: run from a directory above the file, or name it with %s",

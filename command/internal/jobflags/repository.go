@@ -22,8 +22,8 @@ import (
 	"github.com/scagent/scagent/tasks/runner/git"
 )
 
-// gitTimeout bounds each question to git on this host. The answers are optional, so a host that cannot reach
-// a repository must not delay the job for long.
+// gitTimeout limits each git command that runs on this host. Their results are optional, so a host
+// that can't reach a repository must not delay the job for long.
 const gitTimeout = 10 * time.Second
 
 // GitFlags defines -git and the flags that go with it.
@@ -46,7 +46,8 @@ func (o *Job) CheckGit() error {
 	return nil
 }
 
-// setRepository makes t a task in the repository of -git. note gets a warning about changes that are not committed.
+// setRepository makes t run in the -git repository. note receives a warning if a local repository
+// has uncommitted changes.
 func (o *Program) setRepository(t *tasks.Task, note func(string)) error {
 	repository, err := absoluteRepository(o.Git)
 	if err != nil {
@@ -65,8 +66,8 @@ func (o *Program) setRepository(t *tasks.Task, note func(string)) error {
 	return nil
 }
 
-// absoluteRepository converts a path that begins with . or .. to an absolute one. Other values stay, because
-// a/b is a repository of GitHub.
+// absoluteRepository converts a path that begins with . or .. to an absolute one. Other values are
+// returned unchanged, because a/b means a GitHub repository.
 func absoluteRepository(s string) (string, error) {
 	first, _, _ := strings.Cut(filepath.ToSlash(s), "/")
 	if first != "." && first != ".." {
@@ -108,9 +109,10 @@ func warnOfChanges(dir string, note func(string)) {
 	note(fmt.Sprintf("tasks won't see the uncommitted changes in %s: %s; hint: commit them, or upload the directory with -in instead of -git", dir, changed))
 }
 
-// PinCommit replaces the ref of a git task by the commit that it names now, so that all tasks of a run get
-// that commit. If this host cannot read the repository, the ref stays, and note says so. A schedule keeps its ref too, because
-// its runs follow the branch. It is an error if the repository has no such ref.
+// PinCommit resolves the ref of a git task to its current commit, so that all tasks of the job get
+// the same commit. If this host can't read the repository, it keeps the ref and warns through note.
+// A schedule also keeps its ref, so that its runs follow the branch. It returns an error if the
+// repository has no such ref.
 func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 	if t.URL == "" {
 		return nil
@@ -138,7 +140,7 @@ func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 		if o.RunOptions.Reuse {
 			reuse.SetTags(t, refs.digestOfTags(commit))
 		}
-	case isCommit, git.MayBeID(t.Ref): // only a worker's mirror can complete it, and it does not move
+	case isCommit, git.MayBeID(t.Ref): // a commit ID can't move; only a worker's mirror can expand a short one
 	case err != nil:
 		note(fmt.Sprintf("can't read %s from this host, so tasks may get different commits if %s moves; hint: to pin one, pass a full commit ID to -ref",
 			repository, cmp.Or(t.Ref, "HEAD")))
@@ -150,7 +152,8 @@ func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 	return nil
 }
 
-// pin gives a task a commit in place of its ref, and asks the workers for current branches and tags all the same.
+// pin replaces t's ref with commit. It also records digest, so that workers still bring their
+// branches and tags up to date.
 func pin(t *tasks.Task, commit, digest string) {
 	t.Ref = commit
 
@@ -159,10 +162,11 @@ func pin(t *tasks.Task, commit, digest string) {
 	t.Metadata = metadata
 }
 
-// remoteRefs has the ids of the branches and tags of a repository, by their full names.
+// remoteRefs maps the full names of a repository's branches and tags to their object IDs.
 type remoteRefs map[string]string
 
-// listRefs asks a repository. digest changes with any branch or tag.
+// listRefs lists a repository's refs with git ls-remote. digest changes whenever any branch or tag
+// does.
 func listRefs(repository string) (_ remoteRefs, digest string, _ error) {
 	list, err := askGit("ls-remote", "--", repository, "HEAD", "refs/heads/*", "refs/tags/*")
 	if err != nil {
@@ -184,7 +188,7 @@ func shortDigest(text string) string {
 
 // commitOf returns the commit of the first of the names that exists, or "".
 func (refs remoteRefs) commitOf(names []string) string {
-	const peeled = "^{}" // the ending of the name for the commit of an annotated tag
+	const peeled = "^{}" // marks the entry for the commit behind an annotated tag
 
 	for _, name := range names {
 		if id := cmp.Or(refs[name+peeled], refs[name]); id != "" {

@@ -14,19 +14,20 @@ import (
 type Results struct {
 	Outputs  []string     // of -out and -out-always
 	Temp     []string     // of -out-temp
-	Patterns outputs.List // of these three flags; after SharedPart, those of the task
+	Patterns outputs.List // of all three flags; SharedPart replaces them with the task's
 	OutDir   string
 
 	checkpoint checkpointOptions
-	outsideErr error // of a pattern that leaves the current directory
+	outsideErr error // an output is outside the current directory, which needs a project
 }
 
-// ErrOutDirAlone is the error of a job with -out-dir and no outputs.
+// ErrOutDirAlone is returned if -out-dir is given for a job that has no outputs.
 var ErrOutDirAlone = errors.New("-out-dir needs -out, which selects the files to download")
 
 var outputFlags = [...]string{outputs.Plain: "out", outputs.Always: "out-always", outputs.Temp: "out-temp"}
 
-// outputAdder returns the function that reads a value of the flag for a mode.
+// outputAdder returns the function that parses a value of -out, -out-always or -out-temp, depending
+// on mode.
 func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 	return func(value string) error {
 		glob := asPattern(value)
@@ -38,7 +39,7 @@ func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 			o.Outputs = append(o.Outputs, glob)
 		}
 
-		// A later flag may name a project in which the path lies.
+		// Postpone the error, because a later flag may select a project that contains the path.
 		err := tasks.CheckRemotePath(value)
 		if err != nil && !StaysInside(value) {
 			o.outsideErr = cmdflag.InvalidValue("-"+outputFlags[mode], value, err)
@@ -48,7 +49,8 @@ func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 	}
 }
 
-// asPattern returns the pattern for an output. A text that is no valid pattern, such as "Talk [-a].mp4", is a name.
+// asPattern returns the glob for an output. A value that isn't a valid glob, such as "Talk
+// [-a].mp4", is escaped so that it matches literally.
 func asPattern(output string) string {
 	if _, err := path.Match(output, ""); err != nil {
 		return PatternQuoter.Replace(output)
@@ -66,6 +68,6 @@ func (o *Results) setOutputs(t *tasks.Task) {
 	}
 
 	outputs.Add(t, slices.DeleteFunc(o.Patterns, isOverridden))
-	o.Patterns = outputs.Of(t) // with those of a task file
+	o.Patterns = outputs.Of(t) // includes any patterns from a -task file
 	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
 }

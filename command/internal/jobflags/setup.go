@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// SetupOptions are the values of the flags of a setup, apart from its files.
+// SetupOptions holds the values of -setup, -setup-timeout and -setup-copy.
 type SetupOptions struct {
 	Line    string
 	Timeout time.Duration
@@ -33,7 +33,8 @@ func (o *Job) setupFlags(f *cmdflag.Set) {
 	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup's directory instead of an overlay mount; this is slower, but lets ssh, set-id programs and docker run -v work")
 }
 
-// AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.
+// AddSetupInput parses a -setup-in value, which is either a local file or ID:PATTERN for the files
+// of an earlier job. -after must have been parsed already.
 func (o *Job) AddSetupInput(s string) error {
 	if o.AddJobInput(s, PlainWord) {
 		o.JobInputs[len(o.JobInputs)-1].ForSetup = true

@@ -5,7 +5,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SharedPart returns the part of the job that the flags describe. It reads no input file. note gets warnings.
+// SharedPart returns what all tasks of the job have in common, as given by the flags. It doesn't
+// read the input files. note receives warnings.
 func (o *Job) SharedPart(note func(string)) (taskbuild.Shared, error) {
 	var t tasks.Task
 	if err := o.setProgram(&t, note); err != nil {
@@ -14,7 +15,8 @@ func (o *Job) SharedPart(note func(string)) (taskbuild.Shared, error) {
 	return o.SharedWith(t, note)
 }
 
-// SharedWith is SharedPart for a task that has its program, and may have other fields from the file of -task.
+// SharedWith is like SharedPart, but starts from t, whose program is already set. t may have other
+// fields from a -task file.
 func (o *Job) SharedWith(t tasks.Task, note func(string)) (none taskbuild.Shared, _ error) {
 	if o.outsideErr != nil && !o.HasProject() { // with -colsep, map reads these flags after CheckRest
 		return none, o.outsideErr
@@ -42,7 +44,8 @@ func (o *Job) SharedWith(t tasks.Task, note func(string)) (none taskbuild.Shared
 	return s, nil
 }
 
-// PackingRules returns a job without a task and without files, which selects and names files as the flags say.
+// PackingRules returns a taskbuild.Shared that has no task or files yet, only the flags' rules for
+// selecting and naming files.
 func (o *Job) PackingRules(note func(string)) taskbuild.Shared {
 	s := taskbuild.Shared{Filter: o.filter(), Relative: o.Relative, Script: o.Script, Note: note}
 
@@ -55,10 +58,12 @@ func (o *Job) PackingRules(note func(string)) taskbuild.Shared {
 	return s
 }
 
-// Finder returns a builder that only looks for files. Its searches cause no hints about -exclude.
+// Finder returns a builder that is only for finding files. Its searches don't affect the hints
+// about -exclude.
 func (o *Job) Finder() *taskbuild.Builder { return taskbuild.New(o.PackingRules(nil)).Clone() }
 
-// Read reads the shared files of a job. From then on the flags have the files that their patterns match.
+// Read reads the files that all tasks share, and returns the builder for the tasks. Afterwards,
+// Inputs and SetupInputs list the matching files instead of the globs.
 func (o *Job) Read(s taskbuild.Shared) (*taskbuild.Builder, error) {
 	b := taskbuild.New(s)
 	if err := b.Read(); err != nil {

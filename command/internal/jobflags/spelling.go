@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/outputs"
 )
 
-// Speller gives arguments and inputs that name a file of the project the spelling on the disk, see projectdir.Spellings.
-// It is safe for concurrent use. A nil Speller changes nothing.
+// Speller corrects arguments and inputs that refer to a project file, but encode the accents in its
+// name differently from the name on disk (see projectdir.Spellings). It is safe for concurrent use.
+// A nil Speller changes nothing.
 type Speller struct {
 	spellings *projectdir.Spellings
 	note      func(string)
@@ -27,7 +28,8 @@ func NewSpeller(listing *projectdir.Listing, note func(string)) *Speller {
 	return &Speller{spellings: listing.Spellings(), note: note}
 }
 
-// Word returns a whole argument or input as the task should get it.
+// Word returns word as it is spelled on disk, if the whole word is the name of a project file.
+// Otherwise it returns word unchanged.
 func (s *Speller) Word(word string) string {
 	if s == nil {
 		return word
@@ -42,8 +44,8 @@ func (s *Speller) Word(word string) string {
 	return onDisk
 }
 
-// Command returns a copy of the arguments of a command, with Word applied to each. A command that has both spellings of a name
-// tells them apart, as one that renames the file does, so it keeps both.
+// Command returns a copy of argv with Word applied to each argument. If argv contains both
+// spellings of a name, as when it renames the file, both are left unchanged.
 func (s *Speller) Command(argv []string) []string {
 	spelled := slices.Clone(argv)
 	for i, word := range argv {
@@ -80,7 +82,7 @@ func (s *Speller) Task(t *tasks.Task) {
 	}
 }
 
-// jsonValue is Word for a JSON string. It returns other values as they are.
+// jsonValue applies Word to a JSON string. It returns other JSON values unchanged.
 func (s *Speller) jsonValue(value json.RawMessage) json.RawMessage {
 	var word string
 	if err := json.Unmarshal(value, &word); err != nil {

@@ -27,21 +27,22 @@ type Start struct {
 	Detach bool
 	keepAt string // api.KeepHere, or empty
 
-	after, afterAny []string // ids, or their ends
+	after, afterAny []string // job IDs as typed, possibly abbreviated
 	At, Every       string
 	JobInputs       []JobInput
-	jobs            map[string]tasks.ID // by their text, see FindJobs
-	awaited         map[string]bool     // after and afterAny, see waitsFor
+	jobs            map[string]tasks.ID // the full ID for each of those; set by FindJobs
+	awaited         map[string]bool     // after and afterAny as a set; cached by waitsFor
 }
 
-// JobInput is -in ID:PATTERN.
+// JobInput is a value of the form -in ID:PATTERN, which takes files from an earlier job.
 type JobInput struct {
 	Job      string
 	Pattern  replacement.Word
 	ForSetup bool
 }
 
-// LastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
+// LastingFlag returns a flag that needs an agent that outlives this command, or "" if none was
+// given. If there are several, it prefers one that detaches the job.
 func (o *Job) LastingFlag() string {
 	flags := o.Flags.Given("at", "every")
 	if isImplied := len(o.Flags.Given("key", "limit")) > 0 && !o.Flags.IsSet("detach"); o.Detach && !isImplied {
@@ -72,7 +73,7 @@ func (o *Job) StartFlags(f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.addLimits), "limit", "`NAME=N[/DURATION]`: share a limit between all jobs that use this NAME. A task starts only if fewer than N of their tasks are running, as in api=5. With DURATION, as in mail=10/1s, count the tasks that started within that time instead. Unless the pool has keepers, each host counts only the jobs submitted on it. To change N later, use scagent change -limit (repeatable)")
 }
 
-// addLimits reads one -limit.
+// addLimits parses one -limit value.
 func (o *Job) addLimits(text string) error {
 	if strings.Contains(text, "{") && strings.Contains(text, "}") {
 		return errors.New("a limit's name can't contain placeholders; hint: submit a separate job for each name")
@@ -112,7 +113,8 @@ func (o *Job) CheckStart() error {
 	return nil
 }
 
-// WarnOfUnknownZone prints a warning if the times of a job are in a substitute for the zone of this host.
+// WarnOfUnknownZone warns if a job's -at or -every uses a fallback time zone, because this host's
+// zone couldn't be determined.
 func WarnOfUnknownZone(e *cmdutil.Env, job *api.OptionsSpec) {
 	if !calendar.DependsOnZone(job.At, job.Every) {
 		return
@@ -124,7 +126,9 @@ func WarnOfUnknownZone(e *cmdutil.Env, job *api.OptionsSpec) {
 	}
 }
 
-// AddJobInput takes a value of -in if it names files of an earlier job. parse reads replacement strings.
+// AddJobInput adds an -in value of the form ID:PATTERN, where ID is one of the jobs in -after or
+// -after-any. It returns false for any other value. parse parses the replacement strings in
+// PATTERN.
 func (o *Start) AddJobInput(value string, parse func(string) replacement.Word) (taken bool) {
 	job, pattern, found := strings.Cut(value, ":")
 	if !found || !o.waitsFor(job) {
@@ -134,7 +138,8 @@ func (o *Start) AddJobInput(value string, parse func(string) replacement.Word) (
 	return true
 }
 
-// IgnoresEarlierFiles returns a job that this one waits for, if it takes no files from any. Otherwise it returns "".
+// IgnoresEarlierFiles returns the first job in -after or -after-any, provided that no -in takes
+// files from any of them. Otherwise it returns "".
 func (o *Start) IgnoresEarlierFiles() string {
 	if len(o.JobInputs) > 0 {
 		return ""
@@ -142,7 +147,8 @@ func (o *Start) IgnoresEarlierFiles() string {
 	return cmp.Or(slices.Concat(o.after, o.afterAny)...)
 }
 
-// waitsFor reports whether -after or -after-any names a job. It is called when all flags are parsed.
+// waitsFor reports whether job is listed in -after or -after-any. It caches the list, so call it
+// only after all flags are parsed.
 func (o *Start) waitsFor(job string) bool {
 	if o.awaited == nil {
 		o.awaited = map[string]bool{}
@@ -153,7 +159,7 @@ func (o *Start) waitsFor(job string) bool {
 	return o.awaited[job]
 }
 
-// FindJobs finds the ids of -after and -after-any.
+// FindJobs resolves the jobs in -after and -after-any to their full IDs.
 func (o *Start) FindJobs(ctx context.Context, e *cmdutil.Env, c *client.Client) (err error) {
 	o.jobs = map[string]tasks.ID{}
 	for _, text := range slices.Concat(o.after, o.afterAny) {
@@ -171,12 +177,13 @@ func (o *Start) JobInputsOf(in *replacement.Input) []tasks.JobInput {
 	})
 }
 
-// IDsOf returns the ids of jobs, after FindJobs.
+// IDsOf returns the full IDs of the given jobs. FindJobs must have been called.
 func (o *Start) IDsOf(jobs []string) []tasks.ID {
 	return lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
 }
 
-// PatternsByJob returns patterns that cover the JobInputs of any input, after FindJobs.
+// PatternsByJob returns, for each earlier job, patterns that match every file that any task may
+// take from it. FindJobs must have been called.
 func (o *Start) PatternsByJob() map[tasks.ID][]string {
 	patterns := map[tasks.ID][]string{}
 	for _, j := range o.JobInputs {

@@ -11,15 +11,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// Unquoted returns advice if the command begins with a file that looks like one more for the last -in. Then
-// the shell has probably replaced a pattern by the names of several files, of which -in takes the first.
-// sure reports that the file is no program.
+// Unquoted returns advice if the user seems to have left an -in glob unquoted. The shell then
+// expands it, -in takes the first file, and the second file becomes the command. sure is true if
+// that file has the same extension as the first, and isn't executable.
 func (o *Job) Unquoted() (advice string, sure bool) {
 	isCommand := o.Script == "" && o.Git == "" && !o.CallsFunction()
 	if len(o.Inputs) == 0 || len(o.Operands) == 0 || !isCommand {
 		return "", false
 	}
-	if o.image.entrypoint { // the operands may be only arguments
+	if o.image.entrypoint { // the operands may all be arguments for the entrypoint
 		return "", false
 	}
 

@@ -37,7 +37,8 @@ func (o *Environment) addEnv(s string) error {
 	return nil
 }
 
-// CheckSecretEnv checks the names of -secret-env. Its errors quote no unknown name, which may be the secret itself.
+// CheckSecretEnv validates the names given to -secret-env. Its errors never quote an unknown name,
+// because the user may have passed the secret itself.
 func (o *Environment) CheckSecretEnv() error {
 	for i, name := range o.secretNames {
 		flag := "-secret-env"

@@ -40,19 +40,19 @@ type mapOptions struct {
 	resume       bool
 	resumeFailed bool
 
-	attaches   bool // the job of -key or -limit is stored as with -detach, and then followed
+	attaches   bool // with -key or -limit, the job is submitted detached and then followed
 	stdinFile  string
-	stdinAgain io.Reader // see secondReader
+	stdinAgain io.Reader // reads standard input a second time; from secondReader
 	raw        []rawFlag
 	each       perInput
-	fileWords  []string           // see replacement.Syntax
+	fileWords  []string           // the -in values that expand to one file per input with -N
 	builder    *taskbuild.Builder // readShared sets it
 	reuser     *sender.Reuser     // nil without -reuse
 
 	warn func(string) // prints even with -q
 }
 
-// parallelFlags are flags of GNU parallel that have another name here, for error messages.
+// parallelFlags maps flags of GNU parallel to their scagent equivalents, for error messages.
 var parallelFlags = map[string]string{
 	"arg-file": "-a", "null": "-0", "no-run-if-empty": "-r", "keep-order": "-k", "line-buffer": "-lb", "jobs": "-j", "P": "-j", "max-procs": "-j",
 	"retries": "-retry", "return": "-out", "trc": "-in and -out", "results": "-json", "tag": "-json", "link": ":::+", "transfer": "-in {}", "transferfile": "-in", "basefile": "-in",
@@ -141,10 +141,10 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	}
 }
 
-// followingFlags are flags of map for a command that follows its run.
+// followingFlags are the flags that need the job to run in the foreground.
 var followingFlags = []string{"lb", "json-stream", "joblog", "resume", "resume-failed"}
 
-// check separates the command from its inputs, and rejects contradictions.
+// check separates the command from its inputs, and rejects invalid combinations of flags.
 func (o *mapOptions) check(operands []string) (err error) {
 	if bad := o.Flags.Given(notOfMap...); len(bad) > 0 {
 		return fmt.Errorf("%s works only with submit, because map runs each input on one worker", bad[0])
@@ -168,7 +168,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 	if err := cmp.Or(o.checkTask(), o.CheckCallee(), o.CheckGit(), o.CheckStart(), o.checkInputs()); err != nil {
 		return err
 	}
-	if o.colsep == nil { // else open does it
+	if o.colsep == nil { // with -colsep, open does this once it knows the columns
 		if err := o.readRaw(); err != nil {
 			return err
 		}
@@ -194,7 +194,7 @@ func (o *mapOptions) checkTask() error {
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after -shell; hint: put ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
-	case kind == "-shell" || o.colsep != nil: // open checks them, when it knows the columns
+	case kind == "-shell" || o.colsep != nil: // with -colsep, open checks the arguments later
 		return nil
 	}
 	return o.checkArgs()
@@ -258,10 +258,12 @@ func (o *mapOptions) detachedError(flag string) error {
 		o.LastingFlag(), flag)
 }
 
-// limit returns how many tasks the agent may have open. Without -j, the command bounds them itself, see mapper.window.
+// limit returns how many unfinished tasks the agent may hold. Without -j it is the maximum, and the
+// command limits the tasks itself with mapper.window.
 func (o *mapOptions) limit() int { return cmp.Or(o.AtOnce, master.MaxBatchLimit) }
 
-// countSlots replaces a share of the slots by a number. t is a task like those that will run.
+// countSlots converts -j N% to a number of tasks, and stores it in AtOnce. t is a sample task, used
+// to find the matching workers.
 func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.Task) error {
 	if o.AtOnceShare == 0 || o.AtOnceShare >= 100 {
 		return nil // workers never run more tasks than they have slots
@@ -306,13 +308,15 @@ func (o *mapOptions) slotsFor(ctx context.Context, c *client.Client, t *tasks.Ta
 // keepsOutput reports whether the agent sends the output of a task with its result only.
 func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
 
-// sendsBeyondLimit reports whether the agent gets more tasks than -j, and paces them itself. It can record ahead only those that it has.
+// sendsBeyondLimit reports whether map sends more tasks than -j allows to run, and leaves it to the
+// agent to enforce -j. That lets the agent record attempts ahead of time, which it can do only for
+// tasks that it has already received.
 func (o *mapOptions) sendsBeyondLimit() bool {
-	wouldPrintThem := o.JSON && o.Halt.What != "" // as cancelled
+	wouldPrintThem := o.JSON && o.Halt.What != "" // -halt would cancel the extra tasks, and -json would print them
 	return o.AtOnce > 0 && !o.Detach && !o.pipe.on && !wouldPrintThem
 }
 
-// batch returns the request that opens the run.
+// batch returns the request that opens the job's batch.
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput(), InMemory: o.pipe.on}
 	o.SetOptions(&r.Options)
@@ -322,7 +326,7 @@ func (o *mapOptions) batch() api.BatchRequest {
 		r.Options.FilesOf = &ids
 	}
 
-	// The -j of map is the limit of the batch. Only a pause needs it as an option too.
+	// The batch's Limit enforces -j. The job option is needed in addition only for -pause.
 	r.Options.AtOncePercent = 0
 	if o.Pause == 0 {
 		r.Options.AtOnce = 0

@@ -11,18 +11,20 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// maxForeseenInputs is how many inputs are searched for outside paths before the first task.
+// maxForeseenInputs is how many inputs are checked, before the first task starts, for paths outside
+// the current directory.
 const maxForeseenInputs = 10_000
 
-// inputReach is a jobflags.Reach that knows replacement strings.
+// inputReach extends jobflags.Reach to flag values that contain replacement strings.
 type inputReach struct {
 	*jobflags.Reach
 	o    *mapOptions
-	each perInput // only the values of Reach
+	each perInput // the per-input paths among Reach.Values
 }
 
-// reportReach prints the line of jobflags.Reach. Inputs that cannot be read ahead get a further line if they lead elsewhere.
-// stdin is from secondReader.
+// reportReach warns if the -options file makes the job use paths outside the current directory.
+// Inputs that can't be checked in advance are checked as they are read, and may cause further
+// warnings. stdin comes from secondReader.
 func (o *mapOptions) reportReach(e *cmdutil.Env, stdin io.Reader) {
 	r := &inputReach{Reach: o.NewReach(), o: o}
 	if r.Reach == nil {
@@ -64,12 +66,13 @@ func (r *inputReach) addValue(v jobflags.FlagValue) {
 	case "out", "out-always", "out-temp":
 		r.each.results = append(r.each.results, f)
 		nameFixedDir(r.Written, r.o.OutDir, f.To)
-	default: // its braces are text
+	default: // other flags treat braces as plain text
 		r.Add(v)
 	}
 }
 
-// nameFixedDir adds the directory with which a path begins for all inputs. A relative path starts at base.
+// nameFixedDir records the directory at the start of w, which is the same for all inputs. A
+// relative path is resolved against base.
 func nameFixedDir(paths *outside.Paths, base string, w replacement.Word) {
 	if len(w) == 0 {
 		return
@@ -100,7 +103,7 @@ func (r *inputReach) readAhead(stdin io.Reader) (count int) {
 		return 0
 	}
 
-	// The reader of the tasks prints all notes and errors.
+	// Discard notes and errors here. They are printed when the inputs are read again for the tasks.
 	table, err := newTable(r.o, stdin, func(string) {})
 	defer table.closeUnread()
 	if err != nil {
@@ -123,7 +126,7 @@ func (r *inputReach) addPathsOf(in *replacement.Input) {
 		r.Sent.Add(r.each.stdin.Fill(in, asIs))
 	}
 
-	files, _ := r.each.filesOf(in) // after an error, none is sent
+	files, _ := r.each.filesOf(in) // on error, the task uploads no files
 	for _, file := range files {
 		r.AddInput(file)
 	}

@@ -18,7 +18,8 @@ func (o *mapOptions) syntax() replacement.Syntax {
 	return s
 }
 
-// syntaxText returns what the job stores for a retry.
+// syntaxText returns the rules for replacement strings as text, which is stored with the job for a
+// later retry.
 func (o *mapOptions) syntaxText() string {
 	s := o.syntax()
 	s.In = lists.Map(o.each.files, func(f jobflags.InputPath) string { return f.Flag })
@@ -28,12 +29,13 @@ func (o *mapOptions) syntaxText() string {
 
 func (o *mapOptions) parser() *replacement.Parser { return o.syntax().Parser() }
 
-// parseWord parses a text with the replacement strings of these options. With -colsep and -header they
-// are known after open.
+// parseWord parses a text that may contain replacement strings. With -colsep or -header, call it
+// only after open, which reads the columns.
 func (o *mapOptions) parseWord(s string) replacement.Word { return o.parser().Parse(s) }
 
-// findFileWords adds the values of -in that are replacement.Syntax.FileWords. A word within a longer argument is none,
-// because that argument may be a script.
+// findFileWords collects in o.fileWords the -in values that expand to one file per input with -N,
+// such as {}.txt. It skips a value that also occurs inside a longer argument, because that argument
+// may be a script.
 func (o *mapOptions) findFileWords(raw []rawFlag) {
 	if o.perTask < 2 {
 		return

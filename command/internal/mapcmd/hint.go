@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/outputs"
 )
 
-// sayEarlyHint prints the hint for a job of map, if there is one. first is its first input.
+// sayEarlyHint warns at submission about a likely mistake in an -at or -every job. first is the
+// job's first input.
 func (m *mapper) sayEarlyHint(first *openJob) {
 	if !hints.ComesEarly(&m.o.Job) {
 		return
@@ -34,7 +35,8 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 	}
 }
 
-// sayHint prints how to send a file that is missing on the worker of a map task.
+// sayHint prints a hint if a task failed because of a mistake in the command, such as a file that
+// wasn't uploaded.
 func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	if m.Hint.Said || m.template.name != "" {
 		return
@@ -47,9 +49,9 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	}
 
 	if m.template.common.Kind == tasks.Git {
-		return // the command names files of the repository
+		return // the command refers to files in the repository
 	}
-	if len(m.o.each.files) > 0 { // the task was sent the files that its line names
+	if len(m.o.each.files) > 0 { // assume that -in uploaded the files in the command
 		m.Hint.Say(m.Out, e, nil, nil, slices.Concat(m.o.SentFiles(), job.own), nil)
 		return
 	}
@@ -84,7 +86,8 @@ func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int)
 	}
 }
 
-// noteUnsentInput says that no task gets the data on standard input.
+// noteUnsentInput warns if there is data on standard input that neither map nor its tasks will
+// read.
 func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
 	mayReadIt := o.pipe.on || o.array == nil && slices.ContainsFunc(o.sources, source.isStdin)
 	if mayReadIt || o.Flags.IsSet("stdin") || o.CallsFunction() {

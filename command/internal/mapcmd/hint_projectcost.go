@@ -21,22 +21,25 @@ import (
 )
 
 const (
-	// minCostlyInputBytes is the size from which inputs in a project get a notice. It takes 7 s at 20 Mbit/s.
+	// minCostlyInputBytes is the total size at which the inputs inside a project are worth a note.
+	// Sending this much takes 7 s at 20 Mbit/s.
 	minCostlyInputBytes = 16 << 20
 
-	// maxCheckedInputs bounds the delay of the first task. A longer list gets no notice.
+	// maxCheckedInputs limits how long the check can delay the first task. A longer list gets no
+	// note.
 	maxCheckedInputs = 500_000
 )
 
-// fileColumn is a replacement string whose values are entries of the project, for all inputs.
+// fileColumn is a replacement string, such as {1}, that expands to a file or directory in the
+// project for every input.
 type fileColumn struct {
 	text  string
 	word  replacement.Word
 	names map[string]bool
 }
 
-// noteProjectCost prints a notice if the inputs are most of a large project, because each worker then receives all of
-// them. It precedes the upload. stdin is from secondReader.
+// noteProjectCost prints a note if the inputs make up most of a large project, because every worker
+// then receives all of them. Call it before the upload. stdin comes from secondReader.
 func (o *mapOptions) noteProjectCost(e *cmdutil.Env, stdin io.Reader) {
 	listing := o.builder.Listing
 	if listing == nil || listing.Size.Bytes < minCostlyInputBytes || o.Local.Private || e.Quiet {
@@ -55,13 +58,14 @@ func (o *mapOptions) noteProjectCost(e *cmdutil.Env, stdin io.Reader) {
 	e.Note("%s; hint: if each task reads only its own input, %s", cost, o.adviceOnInputs(e, inputs, columns))
 }
 
-// findFileColumns reads the inputs ahead. It returns nothing for a list that cannot be read twice.
+// findFileColumns reads the inputs in advance, and returns the columns whose values are all in the
+// project. It returns nil if the inputs can't be read twice.
 func (o *mapOptions) findFileColumns(stdin io.Reader) []*fileColumn {
 	if o.array != nil || !o.hasFiniteList() {
 		return nil
 	}
 
-	// The reader of the tasks prints all notes and errors.
+	// Discard notes and errors here. They are printed when the inputs are read again for the tasks.
 	table, err := newTable(o, stdin, func(string) {})
 	defer table.closeUnread()
 	if err != nil {
@@ -78,7 +82,8 @@ func (o *mapOptions) findFileColumns(stdin io.Reader) []*fileColumn {
 			return nil
 		}
 
-		// -in would fail the task of a value that is not a file.
+		// Drop a column as soon as one of its values isn't in the project, because -in would fail
+		// that task.
 		var left []*fileColumn
 		for _, c := range columns {
 			if areSent := c.add(&in, listing, here); areSent {
@@ -111,7 +116,8 @@ func (o *mapOptions) allColumns() (columns []*fileColumn) {
 
 func (o *mapOptions) wholeInput() string { return cmp.Or(o.standIn, "{}") }
 
-// add records the values of an input, and reports whether the project has all of them. Relative paths begin at here.
+// add records the column's values for one input, and reports whether they are all in the project.
+// Relative paths are resolved against here.
 func (c *fileColumn) add(in *replacement.Input, listing *projectdir.Listing, here string) (areSent bool) {
 	for _, value := range c.word.Arguments(in) {
 		file := value
@@ -128,7 +134,8 @@ func (c *fileColumn) add(in *replacement.Input, listing *projectdir.Listing, her
 	return true
 }
 
-// namesOfSingleTasks returns the entries of the columns, except those that the command names for all tasks.
+// namesOfSingleTasks returns the project files in the columns, except those that the command
+// mentions literally, which every task needs.
 func (o *mapOptions) namesOfSingleTasks(columns []*fileColumn) map[string]bool {
 	names := map[string]bool{}
 	for _, c := range columns {
@@ -145,7 +152,7 @@ func (o *mapOptions) namesOfSingleTasks(columns []*fileColumn) map[string]bool {
 	return names
 }
 
-// adviceOnInputs says how each task gets only its own input.
+// adviceOnInputs returns advice on how to upload each input only with its own task.
 func (o *mapOptions) adviceOnInputs(e *cmdutil.Env, inputs *hints.ProjectInputs, columns []*fileColumn) string {
 	if columns[0].text == o.wholeInput() { // it covers the others
 		columns = columns[:1]
@@ -159,7 +166,8 @@ func (o *mapOptions) adviceOnInputs(e *cmdutil.Env, inputs *hints.ProjectInputs,
 		}
 	}
 
-	// A further -in would make map append an input that only a flag has used so far.
+	// If only a flag uses the input so far, adding another -in would make map append the input to
+	// the command.
 	changesCommand := len(sendOwn) > 0 && o.each.passesInput(o.width())
 
 	exclude := inputs.ExcludeFlags(o.flagsToSend)
@@ -178,7 +186,8 @@ func (o *mapOptions) adviceOnInputs(e *cmdutil.Env, inputs *hints.ProjectInputs,
 func (o *mapOptions) flagsToSend(name string) []string {
 	project := o.builder.Listing.Project
 
-	// The script of -file travels by itself, and a worker refuses a second file of its name.
+	// The -file script is uploaded separately, and a worker refuses a second file with the same
+	// name.
 	if script, _ := projectdir.NameOf(project, o.Script); script == name {
 		return nil
 	}
@@ -188,7 +197,8 @@ func (o *mapOptions) flagsToSend(name string) []string {
 	return []string{"-in", file}
 }
 
-// lineWithInputs is Env.LineWith for a line whose inputs a shell may have expanded.
+// lineWithInputs returns the user's command line with flags added, like Env.LineWith. It also turns
+// long lists of inputs back into the globs that the shell may have expanded.
 func lineWithInputs(e *cmdutil.Env, flags []string) string {
 	isMark := func(word string) bool { return slices.Contains(sourceMarks, word) }
 	untilMark := func(words []string) int {

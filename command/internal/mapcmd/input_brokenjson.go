@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// brokenJSONWatch warns once if a function gets a string for an input that is probably meant as an object or an array.
+// brokenJSONWatch warns once about an input that looks like a JSON object or array but is invalid,
+// and so reaches the function as a string.
 type brokenJSONWatch struct {
 	warned bool
 }
@@ -40,7 +41,8 @@ func (b *brokenJSONWatch) check(p *taskTemplate, in *replacement.Input, warn fun
 	}
 }
 
-// faultOfJSON returns why a value that begins like an object or an array is not JSON. For other values it returns nil.
+// faultOfJSON returns the syntax error in a value that starts with { or [. It returns nil for valid
+// JSON and for any other value.
 func faultOfJSON(value string) *json.SyntaxError {
 	text := strings.TrimSpace(value)
 	if !strings.HasPrefix(text, "{") && !strings.HasPrefix(text, "[") {

@@ -29,10 +29,10 @@ type inputTable struct {
 	o      *mapOptions
 	note   func(string) // receives messages about the lists
 	lists  []*valueList
-	groups [][]*valueList // the same lists; those of a group are linked
-	names  []string       // of the columns; nil: they have none
-	total  int            // tasks; -1: not known
-	format *rowFormat     // nil: there are no columns
+	groups [][]*valueList // the same lists, grouped by those that :::+ links
+	names  []string       // the column names, or nil
+	total  int            // the number of tasks, or -1 if unknown
+	format *rowFormat     // nil unless inputs are split into columns
 	stray  bool           // the message about quotes that are plain text was printed
 	ragged bool           // the message about rows longer than the first was printed
 	padded bool           // the message about short rows without a header was printed
@@ -42,7 +42,8 @@ type inputTable struct {
 
 	inspect func(replacement.Input) // gets each input before its task is made; may be nil
 
-	// claimed says that inputs or closeUnread closes the lists. They may run in different goroutines.
+	// claimed is set by whichever of inputs and closeUnread runs first, which then closes the
+	// lists. They may run in different goroutines.
 	claimed atomic.Bool
 }
 
@@ -106,7 +107,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 				return fmt.Errorf("%s is empty, but -header expects column names in its first input", l.name)
 			}
 			t.names = append(t.names, columns...)
-			l.kept.Close() // the header is no value
+			l.kept.Close() // the header isn't an input
 			l.size = max(-1, l.size-1)
 		}
 	}
@@ -153,7 +154,7 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 	return columns
 }
 
-// inputs yields the inputs, one after the other; an error is the last.
+// inputs yields each input in turn. It stops after yielding an error.
 func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
 	t.read(func(in replacement.Input, err error) bool {
 		if err == nil && t.inspect != nil {
@@ -163,7 +164,7 @@ func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
 	})
 }
 
-// read is inputs without inspect.
+// read yields the inputs without calling inspect, and closes the lists at the end.
 func (t *inputTable) read(yield func(replacement.Input, error) bool) {
 	if wasClosed := t.claimed.Swap(true); wasClosed {
 		return
@@ -175,7 +176,7 @@ func (t *inputTable) read(yield func(replacement.Input, error) bool) {
 		return
 	}
 
-	var in, full replacement.Input // full has an empty value for each cell that a short row lacks
+	var in, full replacement.Input // full is in, with short rows padded with empty cells
 	rows, seq := 0, 0
 	give := func() bool {
 		done := in
@@ -240,8 +241,9 @@ func (t *inputTable) addRow(in *replacement.Input, row [][]string) {
 	}
 }
 
-// combine yields row followed by every combination of the groups: the columns of a value of each list. The last group
-// varies fastest. A row is valid until the next one. more is false if no further rows are wanted or possible.
+// combine yields row extended by each combination of values from groups, with every value split
+// into its columns. The last group varies fastest. A yielded row is valid only until the next one.
+// more is false if no further rows are wanted or possible.
 func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([][]string) bool) (more bool, err error) {
 	if len(groups) == 0 {
 		return yield(row), nil
@@ -283,10 +285,10 @@ func (t *inputTable) close() {
 	}
 }
 
-// shape describes how inputs are made of the values of the sources.
+// shape holds the options that say how the values from the sources are combined into inputs.
 type shape struct {
 	sources  []source       // at least one
-	colsep   *regexp.Regexp // nil: there are no columns
+	colsep   *regexp.Regexp // nil unless inputs are split into columns
 	header   bool
 	noQuotes bool
 	grouped  bool // -N was given
@@ -298,8 +300,8 @@ type shape struct {
 	speller *jobflags.Speller // nil without -project
 }
 
-// tabs is the separator of columns for -header without -colsep. Blanks around such columns are
-// part of them.
+// tabs is the column separator for -header without -colsep. Spaces around these columns aren't
+// trimmed.
 var tabs = regexp.MustCompile(`\t`)
 
 func (o *shape) define(f *cmdflag.Set) {
@@ -330,11 +332,12 @@ func (o *shape) setStandIn(s string) error {
 	return nil
 }
 
-// numbered reports whether the values of an input have numbers, such as {1}.
+// numbered reports whether an input consists of numbered values, which the command can use as {1},
+// {2} and so on.
 func (o *shape) numbered() bool { return len(o.sources) > 1 || o.colsep != nil || o.grouped }
 
-// appends reports whether the input is appended to a command without replacement strings. It is not if
-// the task gets the input in another way.
+// appends reports whether map should append the input to a command that has no replacement strings.
+// It shouldn't if the task receives the input in another way.
 func (o *mapOptions) appends() bool {
 	switch {
 	case o.takesNoInput():
@@ -367,8 +370,8 @@ func (o *mapOptions) checkShape() error {
 	return nil
 }
 
-// openSources opens the sources of inputs. After that the names and numbers of the columns are known, and
-// word can be called. The caller ends with o.table.closeUnread, even after an error.
+// openSources opens the input sources. Afterwards the names and number of the columns are known, so
+// parseWord can be called. The caller must call o.table.closeUnread, even after an error.
 func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error) {
 	if o.table, err = newTable(o, stdin, note); err != nil {
 		return err
@@ -379,7 +382,7 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 		return err
 	}
 	hints.WarnOfNumberedInput(o.parser(), o.commandTexts(), note)
-	if o.array == nil { // numbers are harmless
+	if o.array == nil { // -array's numbers can't inject code
 		hints.WarnOfInputAsCode(o.parser(), &o.Program, note)
 	}
 
@@ -397,7 +400,7 @@ func (o *mapOptions) commandTexts() []string {
 	return o.Operands
 }
 
-// width is how many numbered values the input of a task has.
+// width returns how many numbered values, {1} to {N}, each task's input has.
 func (o *shape) width() int {
 	if !o.numbered() {
 		return 0
@@ -414,7 +417,7 @@ func (o *shape) width() int {
 	return n
 }
 
-// array is the numbers of -array.
+// array is the range of numbers given to -array.
 type array struct{ from, to, step int }
 
 var arrayForm = text.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
@@ -426,7 +429,7 @@ func parseArray(s string) (array, error) {
 		return array{}, errors.New("expected A-B or A-B:STEP, in whole numbers")
 	}
 
-	from, _ := strconv.ParseInt(numbers[1], 10, 64) // the largest number if there are too many digits
+	from, _ := strconv.ParseInt(numbers[1], 10, 64) // saturates if there are too many digits
 	to, _ := strconv.ParseInt(numbers[2], 10, 64)
 	step, _ := strconv.ParseInt(cmp.Or(numbers[3], "1"), 10, 64)
 	switch {
@@ -440,7 +443,7 @@ func parseArray(s string) (array, error) {
 		return array{}, fmt.Errorf("expected at most %d numbers on a 32-bit system", math.MaxInt32)
 	}
 
-	if step > to-from { // it may not fit into an int
+	if step > to-from { // step may not fit in an int
 		return array{from: int(from), to: int(from), step: 1}, nil
 	}
 	return array{from: int(from), to: int(to), step: int(step)}, nil

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// nameLikeNumber matches the numbers that are more often a hash or a version, and that lose their spelling: 40213e5, 1e23456
-// and 3.10, but not 1e6, 1e-3 or 0.50.
+// nameLikeNumber matches valid JSON numbers that are more likely a hash or a version, and whose
+// spelling is lost when they are parsed. It matches 40213e5, 1e23456 and 3.10, but not 1e6, 1e-3 or
+// 0.50.
 var nameLikeNumber = text.MustCompile(`^(\d{2,}[eE]\d+|\d[eE]\d{3,}|[1-9]\d*\.[1-9]\d*0)$`)
 
 // conversionWatch warns once if a function gets a number, a boolean or null for an input that is probably meant as text.
@@ -20,10 +21,11 @@ type conversionWatch struct {
 	warned    bool
 }
 
-// argumentPlace is a word of the command line, and a column of its values.
+// argumentPlace identifies a function argument by the index of its word on the command line, and
+// its position among the values that the word expands to.
 type argumentPlace struct{ word, column int }
 
-// argumentKinds describes the values that an argument has had.
+// argumentKinds records which kinds of value an argument has received so far.
 type argumentKinds struct {
 	hadString bool
 	converted string // the first value that became a number, a boolean or null

@@ -2,8 +2,9 @@ package mapcmd
 
 import "fmt"
 
-// maxDetachedTasks is the most tasks that a range or a product of sources may give a detached run. The agent stores all
-// of them before the first starts, each with about 200 bytes. A run that map follows has no limit, and stores no longer list.
+// maxDetachedTasks is the most tasks that -array or a combination of lists may produce for a
+// detached job. The agent stores all of them, at about 200 bytes each, before the first one starts.
+// A foreground job may have more tasks, but its list is then not stored.
 const maxDetachedTasks = 10_000_000
 
 // checkDetachedSize rejects a range or product with more than maxDetachedTasks tasks, before any task is sent.
@@ -17,7 +18,7 @@ func (t *inputTable) checkDetachedSize() error {
 	rows := int64(1)
 	tooMany := false
 	for _, group := range t.groups {
-		// One row more than fits is enough to know that the product is too large.
+		// Counting one row beyond the limit is enough to know that the product is too large.
 		size, err := countRows(group, maxRows/rows+1)
 		if err != nil || size == 0 {
 			return err
@@ -41,7 +42,8 @@ func (t *inputTable) checkDetachedSize() error {
 		subject, maxDetachedTasks, t.o.LastingFlag())
 }
 
-// countRows returns the size of the shortest of linked lists, or most if that is less. Values that it reads are kept.
+// countRows returns the length of the shortest list in a linked group, counting no further than
+// most. Any values that it reads are kept for the tasks.
 func countRows(group []*valueList, most int64) (int64, error) {
 	for _, l := range group {
 		if l.size >= 0 {

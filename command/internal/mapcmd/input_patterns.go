@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// expandPatterns replaces the patterns after ::: by their files, which the shells of Windows leave to each program.
-// line is the result of unexpandedLine. If no files travel, a pattern is meant for the worker.
-// Inputs from a file or from standard input are never expanded.
+// expandPatterns expands the globs after :::, because Windows shells leave that to each program.
+// line is the result of unexpandedLine. If the job uploads no files, a glob is assumed to be meant
+// for the worker, and is left alone. Inputs from a file or standard input are never expanded.
 func (o *mapOptions) expandPatterns(line string) {
 	if line == "" || len(o.Flags.Given("project", "project-root", "in", "stdin")) == 0 {
 		return
@@ -23,7 +23,8 @@ func (o *mapOptions) expandPatterns(line string) {
 	}
 }
 
-// expandPattern returns the paths that a value matches, with slashes. As in sh, it stays if it is quoted or matches nothing.
+// expandPattern returns the paths that value matches, with forward slashes. As in sh, value is
+// returned unchanged if it was quoted or matches nothing.
 func expandPattern(value, line string) []string {
 	needsQuotes := strings.Contains(value, " ") // PowerShell adds them by itself
 	isQuoted := !needsQuotes && strings.Contains(line, `"`+value+`"`)
@@ -43,7 +44,8 @@ func expandPattern(value, line string) []string {
 	return matches
 }
 
-// isHiddenFrom reports whether a wildcard has matched the dot at the beginning of a name.
+// isHiddenFrom reports whether a wildcard in pattern matched the leading dot of a name in match,
+// which sh wouldn't allow.
 func isHiddenFrom(pattern, match string) bool {
 	if filepath.Dir(match) == match {
 		return false

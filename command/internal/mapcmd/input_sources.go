@@ -24,9 +24,9 @@ import (
 // source is a list of inputs, one of several that are combined.
 type source struct {
 	mark   string   // the word before it on the command line: :::, :::: or -a; empty if there is none
-	values []string // after :::; file is empty then
+	values []string // the values after :::; empty if file is set
 	file   string   // after :::: or -a; - is standard input
-	linked bool     // to the source before it, value by value
+	linked bool     // paired value by value with the previous source (:::+)
 }
 
 func (s source) isStdin() bool { return s.file == "-" }
@@ -34,8 +34,8 @@ func (s source) isStdin() bool { return s.file == "-" }
 // sourceMarks are the words that end the command.
 var sourceMarks = []string{":::", ":::+", "::::", "::::+"}
 
-// splitSources separates the command from the sources after it. As in GNU parallel, each file is
-// a source of its own, and those of -a are the first.
+// splitSources splits args into the command and the input sources that follow it. As in GNU
+// parallel, each file is a separate source, and the -a files come first.
 func splitSources(args, files []string) (command []string, sources []source, err error) {
 	sources = lists.Map(files, func(file string) source { return source{mark: "-a", file: file} })
 
@@ -82,13 +82,13 @@ func splitSources(args, files []string) (command []string, sources []source, err
 	return args[:first], sources, nil
 }
 
-// valueList is an open source. Its values are read when they are needed. Where several sources are
-// combined, it can be read again.
+// valueList is an open input source, whose values are read on demand. If several sources are
+// combined, it can keep its values so that it can be read repeatedly.
 type valueList struct {
 	name  string   // for messages
 	file  *os.File // nil: standard input, or the values were on the command line
-	size  int      // how many values it has; -1: not known
-	width int      // how many columns
+	size  int      // the number of values, or -1 if unknown
+	width int      // the number of columns
 	first []string // the cells of its first row, with -colsep or -header
 
 	pull  func() (string, error, bool) // returns the next value that was never read
@@ -102,7 +102,7 @@ type valueList struct {
 func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (*valueList, error) {
 	l := &valueList{name: "the command line", width: 1, size: -1, again: new(follow.Spool).Reader()}
 
-	var valueAt func(i int) string // of a source on the command line
+	var valueAt func(i int) string // for values given on the command line
 	all := func(yield func(string, error) bool) {
 		short := o.newShortRows()
 		for i := range l.size {
@@ -143,7 +143,8 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 	return l, nil
 }
 
-// next returns the next value, if there is one. To begin another pass over the kept values, set again to their reader.
+// next returns the next value, if there is one. To start over from the first kept value, set
+// l.again to l.kept.Reader().
 func (l *valueList) next() (value string, ok bool, err error) {
 	if _, kept, err := follow.NextRecord(l.again); err != io.EOF {
 		return string(kept), err == nil, err
@@ -167,7 +168,8 @@ func (l *valueList) readAll() error {
 	}
 }
 
-// lookAhead yields the values from the first on, and keeps them for the tasks. An error is the last.
+// lookAhead yields the values from the beginning without consuming them, so that the tasks still
+// get them. It stops after yielding an error.
 func (l *valueList) lookAhead(yield func(string, error) bool) {
 	defer func(keep bool, again *bufio.Reader) {
 		l.keep = keep
@@ -193,33 +195,33 @@ func (l *valueList) close() {
 	l.file.Close() // a nil file can be closed
 }
 
-// maxInputBytes is the longest input. It travels inside a task.
+// maxInputBytes is the maximum length of one input, which has to fit inside its task.
 const maxInputBytes = 512 << 10
 
-// inputList reads inputs from a file. With null, inputs end with a NUL and are not changed.
-// Otherwise each line is an input, without what editors and spreadsheets add: a byte-order mark,
-// CRLF line ends, empty lines at the end, quotes.
+// inputList reads inputs from a file. With -0, each input ends with a NUL and is passed on
+// unchanged. Otherwise each line is an input, minus what editors and spreadsheets add: a byte-order
+// mark, CRLF line endings, trailing empty lines and quotes.
 type inputList struct {
 	name string
 	r    io.Reader
 	o    *mapOptions
 	note func(string) // receives messages about lines that are changed or look like a mistake
 
-	rows     *rowJoiner // nil: each line is an input
+	rows     *rowJoiner // if nil, each line is one input
 	short    *shortRows
 	mark     text.Mark
-	line     int // of the file, from 1
-	seq      int // of the last input, from 1
-	emptyAt  int // the line of the first of the empty lines
-	empty    int // preceding empty lines that were not yielded yet
-	joined   int // rows of several lines that may hide other rows
+	line     int // the current line number, starting at 1
+	seq      int // how many inputs have been yielded
+	emptyAt  int // the line number of the first pending empty line
+	empty    int // how many empty lines are pending
+	joined   int // how many multi-line rows may really be several rows
 	sepLine  bool
 	crlf     bool
 	unquoted bool
 	said     map[string]bool // kinds of lines about which a message was printed
 }
 
-// readList yields the inputs of a file; an error is the last.
+// readList returns an iterator over the inputs in r. It stops after yielding an error.
 func (o *mapOptions) readList(name string, r io.Reader, note func(string)) iter.Seq2[string, error] {
 	l := &inputList{name: name, r: r, o: o, note: note, short: o.newShortRows(), said: map[string]bool{}}
 	if o.colsep != nil && !o.null {
@@ -233,7 +235,7 @@ func (o *mapOptions) readList(name string, r io.Reader, note func(string)) iter.
 	}
 }
 
-// scan yields the inputs, and returns why they end early.
+// scan yields the inputs, and returns any error that stops it.
 func (l *inputList) scan(yield func(string, error) bool) error {
 	r := l.r
 	if !l.o.null {
@@ -278,7 +280,8 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 	return nil
 }
 
-// addLine returns the rows that are complete with a line. A quoted cell may continue on the next line.
+// addLine processes one line of the file, and returns the rows that it completes. There may be
+// none, because a quoted cell can continue on the next line.
 func (l *inputList) addLine(line string) (rows []tableRow, err error) {
 	if !l.o.null {
 		if line, err = l.clean(line); err != nil {
@@ -300,7 +303,8 @@ func (l *inputList) addLine(line string) (rows []tableRow, err error) {
 	return l.rows.add(row)
 }
 
-// yieldRows yields the inputs of rows, and reports whether more are wanted. Empty rows wait for a row with text.
+// yieldRows yields the input for each row, and reports whether the consumer wants more. Empty rows
+// are held back until a non-empty row follows, so that trailing ones are dropped.
 func (l *inputList) yieldRows(rows []tableRow, yield func(string, error) bool) bool {
 	for _, row := range rows {
 		text := l.inputOf(row)
@@ -353,8 +357,9 @@ func (l *inputList) placeOf(row tableRow) string {
 	return fmt.Sprintf("line %d", row.line)
 }
 
-// peek rejects a NUL in the part of the file that has been read so far. The first lines of UTF-16
-// may have none, and must not run as tasks before a later line shows the encoding.
+// peek returns an error if the buffered start of the file contains a NUL. In a UTF-16 file, the
+// first lines may have no NUL, and they must not run as tasks before a later line reveals the
+// encoding.
 func (l *inputList) peek(b *bufio.Reader) error {
 	if l.mark == text.UTF16LE || l.mark == text.UTF16BE {
 		return nil
@@ -367,7 +372,7 @@ func (l *inputList) peek(b *bufio.Reader) error {
 	return nil
 }
 
-// errNUL continues a message that ends with the number of a line.
+// errNUL is worded to follow "line N" in an error message.
 var errNUL = errors.New("contains a NUL byte; hint: if inputs end with NUL, add -0; hint: if the file is UTF-16, save it as UTF-8")
 
 func (l *inputList) split(data []byte, last bool) (int, []byte, error) {
@@ -384,7 +389,7 @@ func (l *inputList) split(data []byte, last bool) (int, []byte, error) {
 	return 0, nil, nil
 }
 
-// yieldEmpty yields the empty lines before a line with text.
+// yieldEmpty yields the pending empty lines, once a non-empty line has followed them.
 func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 	n := l.empty
 	l.empty = 0
@@ -404,8 +409,8 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 	return true
 }
 
-// clean returns the input of a line. The error continues a message that ends with the number of the
-// line.
+// clean returns the input in a line, without a CRLF ending or spreadsheet quotes. Its errors are
+// worded to follow "line N".
 func (l *inputList) clean(content string) (string, error) {
 	line := strings.TrimRight(content, "\r")
 	l.crlf = l.crlf || line != content
@@ -459,7 +464,8 @@ func (l *inputList) noteOnce(kind, text string) {
 	}
 }
 
-// summary reports which parts of the file were no inputs.
+// summary tells the user what was removed from the file, such as a byte-order mark, and how many
+// rows span several lines.
 func (l *inputList) summary() {
 	if l.joined > 1 {
 		l.note(fmt.Sprintf("%s: quoted cells span several lines in %d rows", l.name, l.joined))

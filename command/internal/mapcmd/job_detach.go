@@ -29,7 +29,7 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 
 	view := &jobs.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
 	view.Common = o.Common
-	view.OutDir = "." // the job has its places
+	view.OutDir = "." // the job has already recorded where its files go
 
 	status, err := jobs.Attach(ctx, m.Env, m.Client, view, run.Run)
 	if m.Stop.Signalled() && !run.Duplicate {
@@ -39,10 +39,11 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 	return status, err
 }
 
-// idPatience is how long an interrupted map -key waits for the id of its job.
+// idPatience is how long an interrupted map -key or -limit waits for its job's ID, which it needs
+// to cancel the job.
 const idPatience = 5 * time.Second
 
-// handOver submits a detached run with a task for each input.
+// handOver submits a detached job with one task for each input.
 func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	e := m.Env
 	o := m.o
@@ -54,7 +55,8 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	}
 	jobflags.WarnOfUnknownZone(e, &req.Options)
 
-	// After the last input the job may run, so a signal needs the id in the answer to cancel it.
+	// Once the last input is sent, the job may start. After a signal, the request must then still
+	// return the job's ID, so that the job can be cancelled.
 	var awaitsID atomic.Bool
 	request, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer abort(nil)

@@ -38,20 +38,20 @@ import (
 type mapper struct {
 	*sender.Sender
 	taskMaker               // only feed calls its methods
-	template  *taskTemplate // constant; with -reuse, only that of the taskMaker gets the shared files
+	template  *taskTemplate // constant; with -reuse, only the taskMaker's template gets the shared files
 	reuse     *reuser       // nil without -reuse
 	batch     *follow.Feeder
 	log       *joblog
 	labels    *label.Workers
 	printer   follow.Printer
-	prefix    *prefixPrinter // inside printer; nil unless printsPrefix
-	saved     *savedOutput   // inside printer; nil without a project and a joblog
+	prefix    *prefixPrinter // wrapped by printer; nil unless printsPrefix is true
+	saved     *savedOutput   // wrapped by printer; nil unless there are both a project and a joblog
 	bar       *follow.Bar
 	files     *delivery.Receiver
 	closing   follow.ClosingLine
-	noticed   wake.Signal // see watchHolds
+	noticed   wake.Signal // wakes watchHolds after each notice
 
-	sample       *tasks.Task // like those that will run
+	sample       *tasks.Task // a sample task, used to find the matching workers
 	watchesSlots sync.Once
 
 	feeding     context.Context // ends when no more inputs are needed
@@ -60,32 +60,33 @@ type mapper struct {
 	outputFailed atomic.Bool // the output cannot be written, so the command cancels the run
 	brokeOff     atomic.Bool // the files of a block cannot be written, so the command sends no further blocks
 
-	// mu guards the fields below, and what run writes. The goroutine of run holds it while it handles an event.
+	// mu guards the fields below, and the output that run writes. run holds it while it handles an
+	// event.
 	mu             sync.Mutex
-	progress       sync.Cond // an event was handled, or no more inputs are needed
+	progress       sync.Cond // signalled when an event is handled or no more inputs are needed
 	tally          outcome.Tally
 	ended          int
 	neverStarted   int              // tasks that were cancelled before they started
 	summary        outcome.Summary  // of failed inputs
-	preparation    string           // see follow.Preparation
+	preparation    string           // the progress of workers preparing tasks, shown beside the bar
 	sealed         bool             // -halt or another client has stopped the run before its last input
-	tasksCancelled bool             // a client has cancelled tasks, and not for -halt
+	tasksCancelled bool             // a client has cancelled tasks, other than through -halt
 	cancelledBy    string           // the user of that client, if known
 	refused        error            // why the agent accepts no more tasks
 	failed         error            // why files could not be written
 	openJobs       map[int]*openJob // by the index of the task
-	current        *openJob         // of the event that is being handled
-	conflicts      int              // tasks
-	sameConflicts  int              // earlier tasks in a row with the conflict in failed
+	current        *openJob         // the input whose event is being handled
+	conflicts      int              // how many conflicts came before the one in failed
+	sameConflicts  int              // how many consecutive earlier tasks had the conflict in failed
 	fileWarnings   fileWarnings
-	saidNumbered   bool  // see noteNumberedDirs
-	sent           int   // tasks
-	matchingSlots  int   // 0 until the window was full
+	saidNumbered   bool  // noteNumberedDirs has printed its note
+	sent           int   // how many tasks were sent
+	matchingSlots  int   // 0 until the window first fills up
 	waitingBytes   int64 // bytes of files whose tasks have not started
-	skipped        int   // inputs
+	skipped        int   // how many inputs were skipped
 	unsent         int   // inputs that failed before they had a task
 	handsOver      bool  // the job is being detached, and needs all inputs now
-	listed         int   // tasks in the stored list; 0: the agent has none
+	listed         int   // how many tasks the agent's stored list has; 0 if there is no list
 	allRead        bool  // all inputs were read
 	inputErr       error // why the inputs could not be read or sent
 
@@ -97,14 +98,14 @@ type mapper struct {
 // openJob is an input whose task has not ended.
 type openJob struct {
 	replacement.Input
-	worker  string               // the label of its last event
-	order   int                  // among the sent tasks, from 0
-	files   int64                // bytes of its files that count as waiting
-	own     []transfer.InputFile // of -in
-	blobs   []string             // uploaded for it
-	outputs outputs.List         // of its task
-	sent    *tasks.Sent          // of its inputs
-	places  []delivery.Place     // of its results
+	worker  string               // the worker's label in its latest event
+	order   int                  // its position among the sent tasks, starting at 0
+	files   int64                // its share of mapper.waitingBytes
+	own     []transfer.InputFile // its own -in files
+	blobs   []string             // the blobs uploaded for it
+	outputs outputs.List         // its task's output patterns
+	sent    *tasks.Sent          // the record of the files sent with it
+	places  []delivery.Place     // where its result files go
 }
 
 func newMapper(s *sender.Sender, o *mapOptions, template *taskTemplate) *mapper {
@@ -138,12 +139,13 @@ func (m *mapper) request() api.BatchRequest {
 		r.Limit = min(o.AtOnce+minOrderedWindow, master.MaxBatchLimit)
 	}
 
-	r.Starts = !m.o.Detach && m.o.packsEach() && m.AgentHas(release.BatchStarts) // see isFull
+	r.Starts = !m.o.Detach && m.o.packsEach() && m.AgentHas(release.BatchStarts) // isFull needs to know when tasks start
 	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
 	return r
 }
 
-// run returns the exit status, or an error of scagent's own.
+// run sends the tasks and handles the job's events until it ends. It returns the exit status, or an
+// error if scagent itself failed.
 func (m *mapper) run(ctx context.Context) (int, error) {
 	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
 	job := &follow.Job{
@@ -198,7 +200,8 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	return m.close(ctx, job.Broken)
 }
 
-// wakingLock is the lock of a condition. Its release wakes the waiters.
+// wakingLock is a sync.Locker for a condition's lock. Unlock also wakes all goroutines that are
+// waiting on the condition.
 type wakingLock struct{ *sync.Cond }
 
 func (l wakingLock) Lock() { l.L.Lock() }
@@ -252,11 +255,12 @@ func (m *mapper) draw() (isDrawn bool) {
 	return true
 }
 
-// holdPollEvery is how often the bar asks whether its held job was released.
+// holdPollEvery is how often the agent is asked whether a held job has been released.
 const holdPollEvery = time.Second
 
-// watchHolds pauses the bar while the job is held. A hold causes a notice and a release does not, so it asks the agent
-// after each notice, and then until the release.
+// watchHolds pauses the progress bar while the job is on hold. The agent sends a notice for a hold
+// but not for a release, so this checks the job after every notice, and then polls until it is
+// released.
 func (m *mapper) watchHolds(ctx context.Context) {
 	for m.bar != nil && wake.Wait(ctx, m.noticed) {
 		for {
@@ -273,7 +277,8 @@ func (m *mapper) watchHolds(ctx context.Context) {
 	}
 }
 
-// notice prints a notice. The progress of setups appears beside the bar, or else once.
+// notice handles a notice event from the agent. The progress of setups is shown beside the bar, or
+// printed once if there is no bar.
 func (m *mapper) notice(e *api.StreamEvent) {
 	if e.Progress.Is(tasks.ProgressPreparation) {
 		progress := printable.Text(e.Progress.Detail)
@@ -304,7 +309,8 @@ func (m *mapper) notice(e *api.StreamEvent) {
 	m.noticed.Send()
 }
 
-// inspect finds the input of an event, and handles the events that are about no task.
+// inspect sets m.current to the input that an event belongs to. It handles notices and rejections
+// itself, and returns false for events that need no further processing.
 func (m *mapper) inspect(e *api.StreamEvent) bool {
 	if e.Type == api.StreamNotice {
 		m.notice(e)
@@ -327,7 +333,7 @@ func (m *mapper) inspect(e *api.StreamEvent) bool {
 	m.current = job
 	job.worker = m.labels.ForEvent(e)
 	if !m.o.JSONStream {
-		e.Index = job.order // by which WholePrinter orders the tasks
+		e.Index = job.order // WholePrinter orders the tasks by Index
 	}
 	if e.Result == nil {
 		m.Hint.Event(e)
@@ -335,7 +341,8 @@ func (m *mapper) inspect(e *api.StreamEvent) bool {
 	return true
 }
 
-// label returns the worker of the current task. With -lb, the label appears only in messages, which name the input.
+// label returns the label for the current task, which is its worker. With -lb, labels appear only
+// in messages, so it returns "input N" instead.
 func (m *mapper) label(*api.StreamEvent) string {
 	if m.o.lines {
 		return fmt.Sprint("input ", m.current.Seq)
@@ -343,8 +350,8 @@ func (m *mapper) label(*api.StreamEvent) string {
 	return m.current.worker
 }
 
-// rejected handles an error for a task that the agent did not accept. ErrSealed is no failure: it means that
-// the run was stopped.
+// rejected handles the agent's refusal of a task. ErrSealed isn't a failure, and only means that
+// the job was stopped.
 func (m *mapper) rejected(job *openJob, err error) {
 	if errors.Is(err, tasks.ErrSealed) {
 		m.sealed = true
@@ -392,7 +399,7 @@ func (m *mapper) deliverFiles(ctx context.Context, e *api.StreamEvent) (notes []
 func (m *mapper) result(end follow.Ending) {
 	job, t := m.current, end.Result
 	notes, err := end.Notes, end.Err
-	defer delete(m.openJobs, int(job.Index)) // not earlier, see whenDue
+	defer delete(m.openJobs, int(job.Index)) // whenDue must see the result counted first
 	defer m.sayHint(job, end.StreamEvent)
 
 	transfer.DropBlobs(m.Client, job.blobs)
@@ -428,8 +435,8 @@ func (m *mapper) result(end follow.Ending) {
 	}
 }
 
-// close prints the last messages, and returns the exit status or an error of scagent's own. broken is
-// the error that ended the events.
+// close prints the final messages. It returns the exit status, or an error if scagent itself
+// failed. broken is the error that ended the event stream, if any.
 func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -444,7 +451,7 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 		if m.draw() {
 			io.WriteString(m.Env.Stderr, "\n")
 		}
-		m.Out.Bar = nil // its last drawing stays
+		m.Out.Bar = nil // leave the final bar on the screen
 	}
 
 	m.fileWarnings.printRepeats(m.Out.Printer)
@@ -492,8 +499,10 @@ func (m *mapper) close(ctx context.Context, broken error) (int, error) {
 	return m.tally.MapExitStatus(), nil
 }
 
-// sayLastWords ends a list that has run to its end: with the closing line of a project, and with the commands for its failures.
-// err is the command's own error, which takes the place of the closing line. A search that has found its result needs no retry.
+// sayLastWords prints the final messages of a job that wasn't interrupted: a project's closing
+// line, and the commands for dealing with failed tasks. If the command itself failed with err, the
+// closing line is omitted. hasFound means that -halt stopped the job on success, so no retry is
+// suggested.
 func (m *mapper) sayLastWords(err error, hasFound bool) {
 	if m.o.HasProject() && err == nil {
 		m.closing.Print(m.Env, m.files.Tally())

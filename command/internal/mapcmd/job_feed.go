@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// maxWaitingFiles is how many bytes of files may be uploaded for tasks that have not started, apart from those of the
-// last inputs. The agent keeps them on its disk. Only tests change it.
+// maxWaitingFiles is how many bytes may be uploaded for tasks that haven't started, since the agent
+// keeps them on its disk. The files of the latest inputs may exceed it. Only tests change it.
 var maxWaitingFiles int64 = 1 << 30
 
 // feed sends a task for each input, until all inputs were read or no more are needed.
@@ -26,7 +26,7 @@ func (m *mapper) feed(ctx context.Context) {
 	defer m.endInput()
 	defer m.log.noteSkipped()
 
-	found := false // an input
+	found := false // whether there was any input
 	for in, err := range m.inputs(ctx) {
 		found = true
 		more := false
@@ -37,7 +37,7 @@ func (m *mapper) feed(ctx context.Context) {
 			isDue := m.whenDue(func() { m.inputErr = err })
 			givesUp := isDue && err != nil || m.brokeOff.Load()
 			if givesUp && m.AgentHas(release.Rejoining) {
-				m.sendUnsent(in.Index) // the events explain an error
+				m.sendUnsent(in.Index) // errors are reported through the batch's events
 			}
 			return
 		}
@@ -53,8 +53,9 @@ func (m *mapper) feed(ctx context.Context) {
 	}
 }
 
-// endInput seals the batch, unless the command cancels it. A seal that arrived before the cancellation would tell the agent
-// that the job has all its inputs.
+// endInput seals the batch, unless the command is cancelling the job before its last input. A seal
+// that arrived before the cancellation would wrongly tell the agent that the job has all its
+// inputs.
 func (m *mapper) endInput() {
 	m.mu.Lock()
 	allRead := m.allRead
@@ -66,7 +67,8 @@ func (m *mapper) endInput() {
 	}
 }
 
-// whenNotFull calls f with mu held, after it has waited while isFull. It returns false if no more inputs are needed.
+// whenNotFull waits until isFull is false, and then calls f with mu held. If no more inputs are
+// needed, it returns false without calling f.
 func (m *mapper) whenNotFull(f func()) (more bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -154,15 +156,16 @@ func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, 
 	job.sent = item.Sent
 	job.own = item.Files
 	job.blobs = item.Uploaded
-	if !m.o.pipe.on { // its window bounds the files, and grows with the pool
+	if !m.o.pipe.on { // with -pipe, the window limits uploads, and grows with the pool
 		job.files = item.UploadedBytes
 	}
 
-	m.FitToAgent(item.Task) // this command has the places in memory, or the agent rejects -detach
+	m.FitToAgent(item.Task) // result paths may be dropped: job.places has them, or the agent rejects -detach
 	return item.Task, nil
 }
 
-// reportOmitted gives the last warnings about -exclude. hasSeenAll says that no further file could have matched a pattern.
+// reportOmitted prints the final warnings about -exclude. If hasSeenAll is set, every file has been
+// examined, so it also reports patterns that matched nothing.
 func (m *mapper) reportOmitted(hasSeenAll bool) {
 	b := m.Builder
 	b.Filter.Report(b.Note, b.Terms.Gitignore)
@@ -173,21 +176,22 @@ func (m *mapper) reportOmitted(hasSeenAll bool) {
 
 const noInputsText = "no inputs were given; hint: to give inputs on the command line, put them after :::"
 
-// noteAtOnce prints a note about the inputs at once, and not in order with the output of tasks.
+// noteAtOnce prints a note immediately, without waiting its turn among the output of tasks. -q
+// hides it.
 func (m *mapper) noteAtOnce(text string) {
 	if !m.o.Quiet {
 		m.printAtOnce(message.Note, text)
 	}
 }
 
-// adviseAtOnce is noteAtOnce for a warning.
+// adviseAtOnce prints a warning immediately, unless -q was given.
 func (m *mapper) adviseAtOnce(text string) {
 	if !m.o.Quiet {
 		m.warnAtOnce(text)
 	}
 }
 
-// warnAtOnce is adviseAtOnce for a warning that -q does not hide.
+// warnAtOnce prints a warning immediately, even with -q.
 func (m *mapper) warnAtOnce(text string) { m.printAtOnce(message.Warning, text) }
 
 func (m *mapper) printAtOnce(level message.Level, text string) {
@@ -210,7 +214,8 @@ func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
 	return more
 }
 
-// sendDraft gives the job a failed task for an input. This command has counted it, and ignores its events.
+// sendDraft adds a failed task to the job, for an input whose real task couldn't be built. This
+// command has already counted the failure, and ignores the task's events.
 func (m *mapper) sendDraft(in *replacement.Input, reason error) error {
 	t, _ := m.draft(in)
 	t.Draft = cmp.Or(t.Draft, &tasks.Draft{})
@@ -218,7 +223,7 @@ func (m *mapper) sendDraft(in *replacement.Input, reason error) error {
 	return m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}})
 }
 
-// sendUnsent tells the agent that the job lacks an input.
+// sendUnsent tells the agent that no task could be sent for the input with the given index.
 func (m *mapper) sendUnsent(index uint32) error {
 	return m.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Kind: m.template.common.Kind}, Unsent: true})
 }

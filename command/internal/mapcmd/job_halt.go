@@ -6,25 +6,27 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The master halts a run. This command gives it the facts that only the reader of the inputs has, and reports the halt.
+// The master enforces -halt. This command supplies the facts that only the reader of the inputs
+// knows, and reports the halt to the user.
 
-// haltOfRun returns the condition of -halt for the master. The master of a followed run gets the last input too late to
-// compute a share, so it gets a number.
+// haltOfRun returns the -halt condition to send to the master. For a foreground job it converts a
+// percentage to a count, because the master would learn the total too late.
 func (o *mapOptions) haltOfRun() tasks.Halt {
 	if o.Detach {
 		return o.Halt
 	}
 
 	halt := o.Halt.WithTotal(o.table.total)
-	halt.Count = min(halt.Count, math.MaxInt32) // the most that tasks.ParseHalt reads
+	halt.Count = min(halt.Count, math.MaxInt32) // the largest count that tasks.ParseHalt accepts
 	return halt
 }
 
 // haltCountsFailures reports whether the master must know of inputs that failed before they had a task.
 func (o *mapOptions) haltCountsFailures() bool { return o.Halt.What == "fail" || o.Halt.What == "done" }
 
-// haltMessage returns the line about the halt, or "" if the results so far show none. The master's own text is not
-// enough: only cancelled tasks have it, and it lacks the tasks that ended later.
+// haltMessage returns the message that -halt has stopped the job, or "" if the results so far don't
+// meet its condition. The master's own message isn't enough: it comes only with cancelled tasks,
+// and doesn't count the tasks that ended later.
 func (m *mapper) haltMessage() string {
 	failed := m.tally.Bad - m.tally.Cancelled
 	if m.o.Halt.Reached(failed, failed+m.tally.Good, m.o.table.total) == "" {
@@ -33,8 +35,9 @@ func (m *mapper) haltMessage() string {
 	return m.o.Halt.Reached(failed, m.ended-m.neverStarted, m.o.table.total)
 }
 
-// whenDue is whenNotFull for the report of a bad input. Inputs are read ahead, so it waits until the task of the input
-// could have started. It does not call f if the run has halted by then.
+// whenDue calls f with mu held, to report a bad input. Inputs are read ahead, so with -halt it
+// first waits until that input's task could have started. If the job has halted by then, it returns
+// false without calling f.
 func (m *mapper) whenDue(f func()) (more bool) {
 	m.mu.Lock()
 	for m.o.Halt.What != "" && !m.handsOver && len(m.openJobs) >= m.o.limit() && m.feeding.Err() == nil {

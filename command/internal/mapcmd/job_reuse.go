@@ -18,35 +18,38 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// One question to the agent has at most this many tasks, or about this many files.
+// These limit one request for reusable results: at most maxAsked tasks, and about maxAskedFiles
+// files.
 const (
 	maxAsked      = 256
 	maxAskedFiles = 10_000
 )
 
-// reuser finds the inputs whose tasks need no files, a little ahead of the feed. Only the goroutine of the feed uses it.
+// reuser implements -reuse for map. It works a little ahead of feed, and finds the inputs whose
+// results can be reused, so that their files needn't be uploaded. Only feed's goroutine uses it.
 type reuser struct {
-	describer taskMaker // its tasks have placeholders
+	describer taskMaker // makes tasks that have placeholders instead of uploaded files
 	seen      reuse.Occurrences
-	current   describedInput // the last that mapper.inputs has yielded
-	why       string         // for the first task that must run
+	current   describedInput // the input that mapper.inputs yielded last
+	why       string         // the note to print when the first task has to run
 
-	common      *tasks.Task // gets the shared files when that task comes
+	common      *tasks.Task // receives the shared files when the first task has to run
 	isSent      bool
 	afterShared func() // may be nil
 
-	sentPlaceholders bool // in any task
+	sentPlaceholders bool // a task has been sent with placeholders
 	isOutdated       bool // the shared files differ from their placeholders
 }
 
-// describedInput is an input with its task, unless that cannot be made.
+// describedInput is an input together with its candidate for reuse.
 type describedInput struct {
 	job               openJob
-	*sender.Candidate // nil: it cannot
+	*sender.Candidate // nil if the task couldn't be made
 	occurrence        uint32
 }
 
-// prepareReuse gives m a template with placeholders.
+// prepareReuse sets up m for -reuse. Its template starts with placeholders for the shared files,
+// which are uploaded only if a task has to run.
 func (m *mapper) prepareReuse(common *tasks.Task) error {
 	described, err := reuse.Copy(common)
 	if err != nil {
@@ -64,7 +67,7 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 	m.reuse = &reuser{describer: newTaskMaker(m.o, m.template), seen: reuse.Occurrences{}, common: common}
 	m.reuse.why = m.o.reuser.WhyRun(common, outputs)
 
-	if m.o.pipe.on { // no block is described, and any may be reused
+	if m.o.pipe.on { // blocks aren't checked in advance, and any of them may be reused
 		if d := m.describe(*sampleInput(m.o.width(), 1, 1)); d.Candidate != nil {
 			d.IsFound = !m.o.RunOptions.Renew
 			m.sayUnseen(d.Candidate)
@@ -73,7 +76,8 @@ func (m *mapper) prepareReuse(common *tasks.Task) error {
 	return nil
 }
 
-// checkReuse rejects a list that -reuse cannot know by its contents.
+// checkReuse returns an error if the job can't use -reuse, because its tasks can't be identified by
+// their contents.
 func (o *mapOptions) checkReuse(common tasks.Task) error {
 	if o.reuser == nil {
 		return nil
@@ -85,7 +89,7 @@ func (o *mapOptions) checkReuse(common tasks.Task) error {
 
 // inputs yields the inputs of the list. With -reuse, it sets reuser.current for each.
 func (m *mapper) inputs(ctx context.Context) iter.Seq2[replacement.Input, error] {
-	if m.reuse == nil || m.o.pipe.on { // a block is read in any case
+	if m.reuse == nil || m.o.pipe.on { // a -pipe block has to be read anyway
 		return m.o.table.inputs
 	}
 
@@ -137,9 +141,10 @@ func (m *mapper) readAhead(ctx context.Context) (<-chan replacement.Input, *erro
 	return read, failed
 }
 
-// describeGroup asks for an input, and for those that have arrived with it.
+// describeGroup describes in, along with any further inputs that are ready in more, and asks the
+// agent in one request which of them can be reused.
 func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <-chan replacement.Input) ([]describedInput, error) {
-	const maxDelay = 100 * time.Millisecond // new files are read, and workers may be idle meanwhile
+	const maxDelay = 100 * time.Millisecond // reading new files takes time, and workers may be idle
 
 	var group []describedInput
 	var asked []*sender.Candidate
@@ -172,7 +177,8 @@ func (m *mapper) sayUnseen(c *sender.Candidate) {
 	}
 }
 
-// describe makes the task of an input with placeholders. inputTask meets an error again, and reports it.
+// describe makes the task for an input, with placeholders for its files. It ignores errors, because
+// inputTask will run into them again and report them.
 func (m *mapper) describe(in replacement.Input) describedInput {
 	d := describedInput{job: openJob{Input: in}}
 	item, err := m.reuse.describer.itemOf(&d.job)
@@ -196,7 +202,8 @@ func (m *mapper) describe(in replacement.Input) describedInput {
 	return d
 }
 
-// inputTask returns the task of the current input. It has files only if it may run.
+// inputTask returns the task for the current input. With -reuse, its files are uploaded only if it
+// may have to run.
 func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, error) {
 	m.brokenJSON.check(m.template, &job.Input, m.warnAtOnce)
 
@@ -262,7 +269,8 @@ func (m *mapper) sayWhy() {
 	}
 }
 
-// printChanged is the dry run with -reuse.
+// printChanged implements -dry-run with -reuse. It prints the commands of only those tasks that
+// would run.
 func (m *mapper) printChanged(ctx context.Context) (int, error) {
 	if len(m.o.JobInputs) > 0 || m.o.pipe.on {
 		m.noteAtOnce("listing all tasks, because a dry run can't check files from other jobs or -pipe blocks")

@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// noteCanceller records that a client has cancelled t, unless the agent has done so.
+// noteCanceller records that a client cancelled t, and which user it was. It ignores tasks that the
+// agent cancelled itself.
 func (m *mapper) noteCanceller(t *api.TaskStatus) {
 	if outcome.CancelledByAgent(t) {
 		return
@@ -30,8 +31,9 @@ func (m *mapper) cancelledElsewhere() bool {
 	return (m.runCancelled() || m.tasksCancelled) && !m.Stop.Signalled()
 }
 
-// stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
-// agent has sent all results, and so has not accepted the tasks that are still open.
+// stopped returns the message for a job that ended early, which says how many tasks ended and how
+// to continue. complete means that the agent has sent all its results, so any task that is still
+// open was never accepted.
 func (m *mapper) stopped(complete bool) string {
 	if m.Stop.Signalled() && m.sent+m.unsent+m.skipped+m.listed == 0 {
 		return "no tasks were submitted"
@@ -68,7 +70,8 @@ func (m *mapper) stopped(complete bool) string {
 	return text + m.howToContinue(canRetry, unsubmitted+m.unsent, hasRest)
 }
 
-// canRetry reports whether an agent keeps the stopped run, and whether the run has tasks to repeat.
+// canRetry reports whether "scagent retry" would work: the job was stopped, an agent still stores
+// it, and it has tasks to rerun.
 func (m *mapper) canRetry(cancelled int) bool {
 	wasStopped := m.Stop.Signalled() || m.cancelledElsewhere()
 	failed := m.tally.Bad - m.tally.Cancelled - m.unsent
@@ -76,8 +79,9 @@ func (m *mapper) canRetry(cancelled int) bool {
 	return wasStopped && isStored && cancelled+failed > 0
 }
 
-// howToContinue returns the end of the message of stopped. unsubmitted counts the inputs that the agent does not have, and
-// hasRest says that an unknown number of others follows them.
+// howToContinue returns the hints on continuing a stopped job. unsubmitted is the number of inputs
+// that the agent never received, and hasRest means that an unknown number of further inputs weren't
+// read.
 func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (text string) {
 	if canRetry {
 		text = "; hint: run the unfinished tasks"

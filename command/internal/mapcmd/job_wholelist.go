@@ -23,7 +23,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// listHeadStart is how long the first task waits for the list. A short list is then stored before the job can end.
+// listHeadStart is how long the first task waits for the list of inputs to be stored. This way, a
+// short list is stored before the job can end.
 const listHeadStart = 20 * time.Millisecond
 
 var errLongList = errors.New("the list is too long to be stored")
@@ -43,7 +44,7 @@ func secondReader(r io.Reader) io.Reader {
 
 	st, statErr := f.Stat()
 	offset, seekErr := f.Seek(0, io.SeekCurrent)
-	if statErr != nil || seekErr != nil || !st.Mode().IsRegular() || runtime.GOOS == "windows" { // ReadAt moves the offset there
+	if statErr != nil || seekErr != nil || !st.Mode().IsRegular() || runtime.GOOS == "windows" { // on Windows, ReadAt moves the file offset
 		return nil
 	}
 	return io.NewSectionReader(f, offset, st.Size()-offset)
@@ -60,13 +61,15 @@ func (o *mapOptions) hasFiniteList() bool {
 	return !o.pipe.on && (o.array != nil || !slices.ContainsFunc(o.sources, isStream))
 }
 
-// isRegular is false for /dev/stdin and the like, because two readers of these may share their offset.
+// isRegular reports whether name is a regular file. It returns false for /dev/stdin and /dev/fd/N,
+// because two readers of these may share one offset.
 func isRegular(name string) bool {
 	st, err := os.Stat(name)
 	return err == nil && st.Mode().IsRegular() && name != "/dev/stdin" && !strings.HasPrefix(name, "/dev/fd/")
 }
 
-// openLister returns nil if the job cannot have a list. It must be called before the joblog changes.
+// openLister returns a lister for the job's inputs, or nil if their list can't be stored. It must
+// be called before the joblog is modified.
 func (m *mapper) openLister() *lister {
 	if !m.o.hasFiniteList() || m.o.table.total > maxDetachedTasks || !m.AgentHas(release.Drafts) {
 		return nil
@@ -79,7 +82,7 @@ func (m *mapper) openLister() *lister {
 		own.joblog = ""
 	}
 
-	// The reader of the tasks prints all notes and errors.
+	// Discard notes and errors here. They are printed when the inputs are read again for the tasks.
 	var tableErr error
 	own.table, tableErr = newTable(&own, own.stdinAgain, func(string) {})
 	log, logErr := openJoblog(&own, m.template)
@@ -93,15 +96,15 @@ func (m *mapper) openLister() *lister {
 	return &lister{newTaskMaker(&own, m.template), log.done}
 }
 
-// close may be called for nil.
+// close closes the lister's input sources. l may be nil.
 func (l *lister) close() {
 	if l != nil {
 		l.o.table.closeUnread()
 	}
 }
 
-// startLister stores the list of l, which may be nil, until stop is called. A job runs without its list too, so only
-// the message of a stopped job mentions the failure.
+// startLister stores the list of inputs in the background, until stop is called. l may be nil. The
+// job can run without a stored list, so a failure shows only in the message for a stopped job.
 func (m *mapper) startLister(ctx context.Context, l *lister) (stop func()) {
 	if l == nil || !m.batch.IsStored() {
 		return func() {}
@@ -159,7 +162,8 @@ func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error
 	})
 }
 
-// write writes the blob of a schema.ListRequest.
+// write writes the list as gzipped lines of JSON, which is the blob format of schema.ListRequest.
+// It returns the number of tasks.
 func (l *lister) write(ctx context.Context, w io.Writer) (count int, _ error) {
 	packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 
@@ -178,7 +182,7 @@ func (l *lister) write(ctx context.Context, w io.Writer) (count int, _ error) {
 		if err != nil {
 			return 0, err
 		}
-		packed.Write(append(line, '\n')) // Close repeats an error
+		packed.Write(append(line, '\n')) // Close returns any write error
 		count++
 	}
 	return count, packed.Close()

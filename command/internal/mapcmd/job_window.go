@@ -7,14 +7,14 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// A followed map reads only so many inputs ahead, which bounds its memory and that of the agent. The window grows with the slots
-// that match, so that a large pool stays busy.
+// A foreground map sends only a limited window of tasks ahead, which bounds its own memory and the
+// agent's. The window grows with the number of matching slots, so that a large pool stays busy.
 
 const (
 	minWindow        = 10_000
 	minOrderedWindow = 1000 // with -k, which keeps the outputs of tasks that wait for their turn
 
-	// windowPerSlot leaves each slot a next task.
+	// windowPerSlot allows for one running and one queued task in each slot.
 	windowPerSlot = 2
 
 	windowInterval = 5 * time.Second
@@ -43,7 +43,7 @@ func (m *mapper) isWindowFull() bool {
 		return false
 	}
 
-	// Most lists are shorter than the least window, and never count slots.
+	// Start counting slots only here, because most lists never fill the minimum window.
 	if m.o.AtOnce == 0 {
 		m.watchesSlots.Do(func() { go m.watchSlots(m.feeding) })
 	}
@@ -53,7 +53,7 @@ func (m *mapper) isWindowFull() bool {
 // watchSlots keeps the number of matching slots up to date, until ctx ends.
 func (m *mapper) watchSlots(ctx context.Context) {
 	for {
-		// After an error the window stays. The events of the job report an agent that has failed.
+		// On error, keep the current window. A failed agent is reported through the job's events.
 		if slots, err := m.o.slotsFor(ctx, m.Client, m.sample); err == nil {
 			m.locked(func() { m.matchingSlots = slots })
 		}

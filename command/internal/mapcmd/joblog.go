@@ -37,9 +37,9 @@ type joblog struct {
 	stale  *staleCheck  // nil without a file
 
 	project   *tasks.Project // nil without a file or a project
-	delivered map[int]string // see readDelivered; without the rows that the file has
+	delivered map[int]string // rows from readDelivered that the file lacks, by input number
 
-	everDelivered []int // the numbers of all rows of readDelivered, in order
+	everDelivered []int // the input numbers of all rows from readDelivered, sorted
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
@@ -89,7 +89,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	}
 
 	l.note = func(text string) { o.table.note("-joblog " + o.joblog + ": " + text) }
-	if l.done.edited == nil { // the lines of another script show only when they are compared with inputs
+	if l.done.edited == nil { // rows from another script can be recognized only by comparing them with the inputs
 		l.done.note = l.note
 	}
 
@@ -97,7 +97,8 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	return l, nil
 }
 
-// skipOrNumber is doneJobs.skipOrNumber, and also checks the files of a skipped input for noteSkipped.
+// skipOrNumber calls doneJobs.skipOrNumber to decide whether -resume skips an input. If so, it also
+// checks the input's files for changes, which noteSkipped reports.
 func (l *joblog) skipOrNumber(in *replacement.Input) (skip bool, line string) {
 	skip, line = l.done.skipOrNumber(in)
 	if skip {
@@ -106,8 +107,8 @@ func (l *joblog) skipOrNumber(in *replacement.Input) (skip bool, line string) {
 	return skip, line
 }
 
-// noteSkipped prints which files of skipped inputs have changed, and how many inputs were skipped because another command
-// has run them. It is called after the last input.
+// noteSkipped reports the changed files of skipped inputs, and how many inputs were skipped
+// although they had been run with a different command. Call it after the last input.
 func (l *joblog) noteSkipped() {
 	if l.stale != nil {
 		l.stale.report(l.note)
@@ -122,7 +123,8 @@ func (l *joblog) noteSkipped() {
 		tasks.Shorten(l.done.otherCommand, 80), n, tasks.Plural(n, "input that was run", "inputs that were run")))
 }
 
-// read reads which inputs are done. Unless DryRun is set, it prepares the file for more lines.
+// read loads the joblog to find out which inputs are done. Unless dryRun is set, it also prepares
+// the file for appending.
 func (l *joblog) read(dryRun bool) error {
 	defer l.done.finish()
 	defer l.stale.times.finish()
@@ -139,7 +141,7 @@ func (l *joblog) read(dryRun bool) error {
 			err = text.Check(b, mark)
 		}
 		if err == nil && !dryRun {
-			err = os.WriteFile(l.file.Name(), b, 0o666) // lines can only be added to UTF-8
+			err = os.WriteFile(l.file.Name(), b, 0o666) // convert the file, because new rows are UTF-8
 		}
 		if err != nil {
 			return err
@@ -165,8 +167,9 @@ func (l *joblog) read(dryRun bool) error {
 	return nil
 }
 
-// readLines returns the size of all whole lines. If the last line has no line end, the run was killed
-// while it wrote the line, or an editor has saved the file so.
+// readLines parses the joblog's rows, and returns the size of its complete lines in bytes. The last
+// line may lack its newline, if map was killed while writing it or an editor saved the file that
+// way.
 func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 	r := bufio.NewReader(text)
 	for n := 1; ; n++ {
@@ -176,7 +179,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 		}
 
 		text := strings.TrimRight(string(line), "\r\n")
-		if n == 1 && strings.Contains(text, "\r") { // the jobs would count as a part of the head
+		if n == 1 && strings.Contains(text, "\r") { // all rows would be mistaken for part of the header
 			return 0, errors.New("line 1 contains carriage returns; hint: save the file with LF or CRLF line endings")
 		}
 
@@ -218,7 +221,8 @@ const (
 	commandColumn = 8 // the last one
 )
 
-// parseJob returns the number of the input of a line, whether its task ended with 0, and the command.
+// parseJob parses a joblog row. It returns the input's number, whether the task exited with 0, and
+// the command.
 func parseJob(line string) (seq int, ok bool, command string, err error) {
 	f := strings.SplitN(line, "\t", commandColumn+1)
 	if len(f) > commandColumn {
@@ -232,7 +236,8 @@ func parseJob(line string) (seq int, ok bool, command string, err error) {
 	return 0, false, "", fmt.Errorf("isn't a job log row: %q", tasks.Shorten(strings.TrimSpace(line), 40))
 }
 
-// nameJoblog tells the agent which checkpoints belong to the joblog. It must be called before that file is made.
+// nameJoblog identifies the joblog in r, so that the agent can find the checkpoints that belong to
+// it. It must be called before the joblog file is created.
 func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 	o := m.o
 	if o.joblog == "" || m.template.common.Checkpoint == nil {
@@ -255,7 +260,7 @@ func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 
 // firstHostname returns the name that this host had at the first start of its agent. With an older agent, it returns the present one.
 func (m *mapper) firstHostname(ctx context.Context) string {
-	info, _ := m.Client.Info(ctx) // the submission reports an agent that does not answer
+	info, _ := m.Client.Info(ctx) // if the agent doesn't answer, the submission will report it
 	present, _ := ownership.Hostname()
 	return cmp.Or(info.FirstHostname, present)
 }

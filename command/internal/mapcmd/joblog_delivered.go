@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// readDelivered returns the rows of the tasks that have changed the project in earlier runs with this joblog, by their
-// numbers. It precedes the opening of the file.
+// readDelivered returns the joblog rows of the tasks whose changes were applied to the project in
+// earlier runs with this joblog, by input number. Call it before opening the joblog.
 func readDelivered(o *mapOptions, p *tasks.Project) (map[int]string, error) {
 	if p == nil {
 		return nil, nil
@@ -36,7 +36,8 @@ func readDelivered(o *mapOptions, p *tasks.Project) (map[int]string, error) {
 	return delivered, err
 }
 
-// addDelivered counts the delivered tasks that the file lacks as done.
+// addDelivered marks as done the tasks that have already changed the project, but are missing from
+// the joblog.
 func (l *joblog) addDelivered() {
 	for _, row := range l.deliveredRows() {
 		seq, ok, command, _ := parseJob(strings.TrimSuffix(row, "\n")) // readDelivered has checked it
@@ -44,7 +45,8 @@ func (l *joblog) addDelivered() {
 	}
 }
 
-// writeDelivered adds their rows to the file.
+// writeDelivered adds the missing rows of tasks that have already changed the project to the
+// joblog, and tells the user.
 func (l *joblog) writeDelivered() {
 	n := len(l.delivered)
 	if n == 0 {
@@ -60,7 +62,8 @@ func (l *joblog) deliveredRows() []string {
 	return lists.Map(slices.Sorted(maps.Keys(l.delivered)), func(seq int) string { return l.delivered[seq] })
 }
 
-// forgetDelivered is called when the file has all rows. The user may then delete one to run its task again.
+// forgetDelivered discards the project's separate record of applied tasks. Call it once the joblog
+// has all their rows. The user can then delete a row to run its task again.
 func (l *joblog) forgetDelivered() {
 	if l.project == nil {
 		return

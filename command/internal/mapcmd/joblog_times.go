@@ -11,14 +11,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// fileClockMillis is how far the time of a file may be from the clock, because kernels update it once a tick.
+// fileClockMillis is how far a file's modification time may differ from the clock, because kernels
+// update file times only once per tick.
 const fileClockMillis = 20
 
 // loggedTimes says when the tasks of a joblog ran, in Unix milliseconds by the clocks of their workers.
 type loggedTimes struct {
 	id       *identity
-	byKey    map[uint64]int64 // starts
-	byNumber map[int]int64    // likewise
+	byKey    map[uint64]int64 // start times, by identity.inputKey
+	byNumber map[int]int64    // start times, by input number
 	periods  []period         // after finish: sorted and disjoint
 }
 
@@ -29,7 +30,7 @@ func newLoggedTimes(id *identity) *loggedTimes {
 	return &loggedTimes{id: id, byKey: map[uint64]int64{}, byNumber: map[int]int64{}}
 }
 
-// add adds a line for which parseJob has returned seq and command.
+// add records the times in a joblog row. seq and command are what parseJob returned for it.
 func (l *loggedTimes) add(line string, seq int, command string) {
 	columns := strings.SplitN(line, "\t", commandColumn+1)
 	start := parseMillis(columns[startColumn])
@@ -40,13 +41,14 @@ func (l *loggedTimes) add(line string, seq int, command string) {
 	l.periods = append(l.periods, period{start - fileClockMillis, end + fileClockMillis})
 }
 
-// parseMillis converts a column with seconds. Any other text gives 0.
+// parseMillis converts a joblog column from seconds to milliseconds. It returns 0 if the column
+// isn't a number.
 func parseMillis(column string) int64 {
 	seconds, _ := strconv.ParseFloat(strings.TrimSpace(column), 64)
 	return int64(seconds*1000 + 0.5)
 }
 
-// finish is called after the last line.
+// finish sorts and merges the periods. Call it after the last add.
 func (l *loggedTimes) finish() {
 	slices.SortFunc(l.periods, func(a, b period) int { return cmp.Compare(a.from, b.from) })
 
@@ -61,7 +63,8 @@ func (l *loggedTimes) finish() {
 	l.periods = merged
 }
 
-// startOf returns when the last task of an input has started. The line of another command is found by its number.
+// startOf returns when the latest task for an input started. If the input was logged with a
+// different command, it is looked up by its number.
 func (l *loggedTimes) startOf(in *replacement.Input) (start int64, known bool) {
 	start, found := l.byKey[l.id.inputKey(l.id.words(in))]
 	if !found {
@@ -70,7 +73,7 @@ func (l *loggedTimes) startOf(in *replacement.Input) (start int64, known bool) {
 	return start, start > 0
 }
 
-// ranAt reports whether any task ran at a time.
+// ranAt reports whether any logged task was running at t.
 func (l *loggedTimes) ranAt(t time.Time) bool {
 	at := t.UnixMilli()
 	i, _ := slices.BinarySearchFunc(l.periods, at, func(p period, at int64) int { return cmp.Compare(p.to, at) })

@@ -92,7 +92,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 			jobflags.Warner(e)(hint)
 		}
 
-		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
+		m := newMapper(s, o, newTemplate(o, common)) // common now includes the hashes of its uploads
 		if o.reuser != nil {
 			if err := m.prepareReuse(common); err != nil {
 				return 0, err

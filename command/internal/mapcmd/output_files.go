@@ -21,7 +21,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
+// writeFiles downloads the result files of an input's task. Files from an -out without replacement
+// strings go into a directory named after the input's number.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
 	plan := delivery.Plan{
 		Places:   job.places,
@@ -52,14 +53,16 @@ func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
 
 func (o *mapOptions) numbersResults() bool { return len(o.Outputs) > 0 && !o.HasProject() }
 
-// noteNumberedDirs says once that results do not arrive under their own paths.
+// noteNumberedDirs tells the user, once, that results are saved in numbered directories and not
+// under their own paths.
 func (m *mapper) noteNumberedDirs(job *openJob, t *api.TaskStatus) {
 	if m.saidNumbered || !m.o.numbersResults() || t.State != tasks.StateDone {
 		return
 	}
 	m.saidNumbered = true
 
-	// Files with one name for all tasks would conflict in a project.
+	// Suggest -project only for a glob, because a file with the same name in every task would
+	// conflict.
 	first := m.o.Outputs[0]
 	remedy := "to choose their paths, put {} or {#} in -out"
 	if tree.IsPattern(first) && m.o.WorksAsProject() && !m.o.Flags.IsSet("out-dir") {
@@ -75,8 +78,9 @@ func (m *mapper) noteNumberedDirs(job *openJob, t *api.TaskStatus) {
 // maxNamedConflicts is how many conflicts are printed before the last one.
 const maxNamedConflicts = 10
 
-// noteUnwritten makes an error about the files of a task that of the command. The user must look at each conflict,
-// but tasks in a row that have the same conflict share one message.
+// noteUnwritten records a failure to write a task's files as the command's error. If that replaces
+// an earlier conflict, it prints the conflict first, because the user must look at each one.
+// Consecutive tasks with the same conflict share one message.
 func (m *mapper) noteUnwritten(job *openJob, err error) {
 	var last *inplace.ConflictError
 	switch {

@@ -80,14 +80,15 @@ func oneLine(template *taskTemplate, in *replacement.Input) string {
 		line = "-func " + quoteOneLine(template.common.Name) + strings.TrimPrefix(line, template.name)
 	}
 
-	if strings.Contains(line, "\n") { // of -shell, or at the end of a word
+	if strings.Contains(line, "\n") { // from -shell, or at the end of a word
 		return "sh -c " + printedBy(line)
 	}
 	return line
 }
 
-// quoteOneLine returns s as one word for a POSIX shell. The result has line breaks only if s ends with one, because $(…) would
-// drop that.
+// quoteOneLine quotes s as one word for a POSIX shell, without line breaks. The exception is a
+// string that ends with a newline, which keeps its line breaks because $(…) would drop the last
+// one.
 func quoteOneLine(s string) string {
 	if !strings.Contains(s, "\n") || strings.HasSuffix(s, "\n") {
 		return tasks.QuoteWord(s)
@@ -95,8 +96,8 @@ func quoteOneLine(s string) string {
 	return printedBy(s)
 }
 
-// printedBy returns a word in which printf makes the line breaks of s. The form $'…' would be shorter, but dash reads a
-// \' in it as the end of the quotes, and the rest as code.
+// printedBy returns a shell word that produces s, line breaks included, by running printf. The form
+// $'…' would be shorter, but dash reads a \' in it as the end of the quotes, and the rest as code.
 func printedBy(s string) string {
 	escaped := strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(s)
 	return `"$(printf %b ` + tasks.QuoteWord(escaped) + `)"`

@@ -17,19 +17,22 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// -resume does not repeat a task that has changed the project. With -k, the output of that task may still have waited for its
-// turn. So it is saved before the changes are applied, and removed once it is written. The next run prints what is left.
+// -resume doesn't repeat a task whose changes were applied to the project. With -k, though, that
+// task's output may still have been waiting for its turn when map stopped. So the output is saved
+// to disk before the changes are applied, and removed once it has been printed. The next run prints
+// whatever is left.
 
-// savedOutput is a printer that inserts the saved output of earlier runs, by the numbers of the inputs.
+// savedOutput wraps a printer, and inserts the output that earlier runs saved but never printed, in
+// input order.
 type savedOutput struct {
 	follow.Printer
 	out *follow.Streams
 	dir string
 
-	earlier []int       // inputs that earlier runs have delivered, in order
-	waiting map[int]int // inputs of this run that have ended and are not printed, by the index of their events
+	earlier []int       // the numbers of the inputs whose changes earlier runs applied, sorted
+	waiting map[int]int // the numbers of this run's finished but unprinted inputs, by event index
 	printed []int       // inputs whose output may not be flushed yet
-	err     error       // of reading saved output
+	err     error       // the error from reading saved output
 }
 
 // insertSavedOutput wraps the printer of ended tasks, if the run has a project and a joblog.
@@ -48,7 +51,8 @@ func (m *mapper) insertSavedOutput() {
 	m.log.out.Printer = m.saved
 }
 
-// saveOutput is called before the files of a result are written.
+// saveOutput saves a finished task's buffered output to disk, if the task has changes for the
+// project. Call it before those changes are written.
 func (m *mapper) saveOutput(job *openJob, result *api.StreamEvent) error {
 	s := m.saved
 	if s == nil {
@@ -91,7 +95,8 @@ func (s *savedOutput) printBefore(seq int) {
 	}
 }
 
-// printRest prints the saved output behind the last task of this run. s may be nil.
+// printRest prints the saved output of any inputs that come after this run's last task. s may be
+// nil.
 func (s *savedOutput) printRest() error {
 	if s == nil {
 		return nil
@@ -104,7 +109,8 @@ func (s *savedOutput) printRest() error {
 	return s.removePrinted()
 }
 
-// removePrinted is called when the streams are flushed. s may be nil.
+// removePrinted deletes the saved output that has been printed. Call it after the streams are
+// flushed. s may be nil.
 func (s *savedOutput) removePrinted() error {
 	if s == nil {
 		return nil
@@ -126,7 +132,8 @@ func (s *savedOutput) fileOf(seq int, stream string) savedStream {
 	return savedStream(filepath.Join(s.dir, fmt.Sprintf("%d.%s", seq, stream)))
 }
 
-// savedStream is the path of a file that exists from its first byte on.
+// savedStream is an io.Writer that appends to the file at this path. The file is created by the
+// first write.
 type savedStream string
 
 func (s savedStream) Write(b []byte) (int, error) {

@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// The window of -pipe has the blocks that were sent, and whose output is not printed yet. It takes blocksPerSlot for each slot
-// of the pool, or minWindowBytes if that is more.
+// The -pipe window limits how many blocks may be sent before their output is printed. It allows
+// blocksPerSlot blocks for each slot in the pool, or minWindowBytes of data if that is more.
 const (
 	blocksPerSlot  = 2
 	minWindowBytes = 32 << 20
@@ -22,14 +22,15 @@ const (
 // recountAfter is how long a count of the slots is used. Workers come and go during a long stream.
 const recountAfter = 5 * time.Second
 
-// slotCount is the number of slots in the pool at a time.
+// slotCount is the number of slots in the pool, and when they were counted.
 type slotCount struct {
 	n  int
 	at time.Time
 }
 
-// awaitWindow waits until the present block may be sent, and reports whether more blocks are needed. It precedes the upload,
-// because the agent removes an upload that waits long for its task.
+// awaitWindow waits until the current block may be sent, and reports whether more blocks are
+// needed. Call it before uploading the block, because the agent removes an upload that waits too
+// long for its task.
 func (m *mapper) awaitWindow(ctx context.Context) (more bool) {
 	r := m.o.table.blocks
 	window := max(blocksPerSlot*m.usableSlots(ctx), minWindowBytes/(r.head.size+r.block.size))
@@ -78,12 +79,13 @@ func (m *mapper) addBlock(item *taskbuild.Item) {
 	t.Metadata = metadata
 
 	item.Stdin = m.o.table.blocks.stdin()
-	if m.reuse == nil && len(item.Files) == 0 { // a key needs the hash
+	if m.reuse == nil && len(item.Files) == 0 { // the key for -reuse needs the block's hash
 		item.Store = blockStore{m.Client}
 	}
 }
 
-// blockStore uploads blocks, which need no file and no hash.
+// blockStore uploads -pipe blocks with PutBlock, for which the agent needs neither a file nor a
+// hash.
 type blockStore struct{ *client.Client }
 
 func (s blockStore) PutBlob(ctx context.Context, r io.Reader) (string, int64, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// maxBlockBytes bounds a block, which is in memory until the agent has it.
+// maxBlockBytes limits the size of a block, which is held in memory until it has been uploaded.
 const maxBlockBytes = 1 << 30
 
 var (
@@ -32,7 +32,8 @@ type blockReader struct {
 	logged []blockSpan // the blocks of the joblog, sorted by number
 }
 
-// inputs yields an input for each block, whose text names its lines; an error is the last.
+// inputs yields one input for each block, with the block's range of lines as its text. It stops
+// after yielding an error.
 func (r *blockReader) inputs(yield func(replacement.Input, error) bool) {
 	err := r.readHeader()
 	line := 1 + r.head.lines()
@@ -69,7 +70,8 @@ func (r *blockReader) stdin() io.Reader {
 	return io.MultiReader(r.head.reader(), r.block.reader())
 }
 
-// readHeader sets head. A stream without a line end has no header.
+// readHeader reads the first line into r.head, if -header was given. A stream without any newline
+// has no header.
 func (r *blockReader) readHeader() error {
 	if !r.header {
 		return nil
@@ -82,7 +84,7 @@ func (r *blockReader) readHeader() error {
 	return nil
 }
 
-// readBlock sets block, which is empty after the last one.
+// readBlock reads the next block into r.block, which is empty at the end of the stream.
 func (r *blockReader) readBlock() (err error) {
 	r.pending.reuse(r.block)
 
@@ -122,8 +124,8 @@ func (r *blockReader) readLines(n int) error {
 	return nil
 }
 
-// fill reads until pending has blockBytes with a line end among them, or the rest of the stream. A longer line raises blockBytes.
-// The size grows in steps of 30% until the line fits, as in GNU parallel.
+// fill reads until r.pending holds blockBytes bytes that include a newline, or the stream ends. If
+// a line is longer, blockBytes grows in steps of 30% until the line fits, as in GNU parallel.
 func (r *blockReader) fill() error {
 	for !r.ended {
 		err := r.pending.fill(r.from, r.blockBytes)

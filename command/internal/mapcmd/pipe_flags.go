@@ -15,7 +15,7 @@ import (
 type pipeOptions struct {
 	on         bool
 	blockBytes int
-	lines      int  // of a block; 0: blockBytes applies
+	lines      int  // lines per block; if 0, blockBytes applies
 	header     bool // each block begins with the first line
 }
 
@@ -43,7 +43,7 @@ func (p *pipeOptions) setBlock(s string) error {
 	return nil
 }
 
-// notOfPipe has the flags that -pipe excludes.
+// notOfPipe lists the flags that can't be used with -pipe, and why.
 var notOfPipe = []struct {
 	flags []string
 	why   string
@@ -54,7 +54,8 @@ var notOfPipe = []struct {
 	{[]string{"detach", "at", "every", "key", "limit", "out-temp"}, "blocks aren't stored; hint: split the data into files, and use -stdin {}"},
 }
 
-// checkPipe checks the flags of -pipe. It moves -N and -header there, because they do not describe a table then.
+// checkPipe validates the flags for -pipe. It moves the values of -N and -header to o.pipe, because
+// with -pipe they describe blocks and not a table.
 func (o *mapOptions) checkPipe() error {
 	if !o.pipe.on {
 		if o.Flags.IsSet("block") {

@@ -6,18 +6,19 @@ import (
 	"slices"
 )
 
-// pieceBytes is the most memory that pieces allocate at once.
+// pieceBytes is the size of each part that a pieces buffer allocates.
 const pieceBytes = 64 << 10
 
-// pieces is a sequence of bytes that grows without copies. A slice that grows to the largest block would need several
-// times its size.
+// pieces is a byte buffer made of small parts, so that it grows without copying. A single slice
+// that grew to the largest block would need several times that much memory.
 type pieces struct {
 	parts [][]byte
 	size  int
 	spare [][]byte // unused parts
 }
 
-// room returns free memory after the last byte. grow adds its first bytes to p.
+// room returns the free space after the last byte, adding a part if necessary. After writing n
+// bytes to it, call grow(n).
 func (p *pieces) room() []byte {
 	if len(p.parts) > 0 {
 		last := p.parts[len(p.parts)-1]
@@ -36,7 +37,8 @@ func (p *pieces) room() []byte {
 	return part
 }
 
-// reuse gives p the memory of bytes that were taken from it, and that nobody reads any more.
+// reuse recycles the memory of a buffer that take returned. The caller must not read taken
+// afterwards.
 func (p *pieces) reuse(taken pieces) {
 	for _, part := range taken.parts {
 		if len(part) == pieceBytes { // a shorter part may share its memory with p

@@ -6,17 +6,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// printsPrefix reports whether the output must have no gap. A run that halts on success wants only some of its blocks.
+// printsPrefix reports whether the output must stop at the first unfinished block, as it must with
+// -pipe -k. The exception is a job that halts on success, which needs only some of its blocks.
 func (o *mapOptions) printsPrefix() bool {
 	return o.pipe.on && o.keep && o.Halt.What != "success"
 }
 
-// prefixPrinter receives ended blocks in order, and prints and logs them up to the first gap. A gap is a block that -resume
-// would run again. So the output of -resume continues the output of this run.
+// prefixPrinter receives finished blocks in order, and prints and logs them only up to the first
+// block that -resume would run again. That way, the output of -resume continues exactly where this
+// run's output stopped.
 type prefixPrinter struct {
 	follow.Printer
-	next     int          // the order of the block that continues the output
-	finished map[int]bool // by order: blocks that wait for their turn
+	next     int          // the position of the next block to print
+	finished map[int]bool // the positions of finished blocks that aren't printed yet
 }
 
 func (p *prefixPrinter) Event(label string, e *api.StreamEvent) {
@@ -46,7 +48,8 @@ func (m *mapper) setPrinter() {
 	m.printer = follow.NewWholePrinter(m.prefix, true)
 }
 
-// noteDropped prints how many blocks ended after a gap.
+// noteDropped warns how many finished blocks weren't printed, because an earlier block didn't
+// finish.
 func (m *mapper) noteDropped() {
 	if m.prefix != nil && len(m.prefix.finished) > 0 {
 		n := len(m.prefix.finished)

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// cellBorders are the bytes before and after a cell in the usual dialects of CSV.
+// cellBorders are the bytes that can precede or follow a cell in the common CSV dialects.
 const cellBorders = ",;\t|\r\n"
 
 const byteOrderMark = "\xef\xbb\xbf"
 
-// cellState is a position in a stream that may be CSV.
+// cellState is the state of a scan through a stream that may be CSV.
 type cellState int
 
 const (
@@ -22,17 +22,17 @@ const (
 	finished   // the warning is printed, or the stream is not CSV
 )
 
-// cutCellWatch warns once if a block of -pipe ends inside a quoted cell. It waits for the proper end of that cell, because
-// other text has single quotes too.
+// cutCellWatch warns once if a -pipe block ends inside a quoted CSV cell. It waits until the cell
+// is properly closed, because text that isn't CSV can contain unpaired quotes too.
 type cutCellWatch struct {
-	note    func(string) // nil: no warning
-	isTable bool         // a stray quote is a flaw of one row, and no sign of another format
+	note    func(string) // if nil, nothing is checked
+	isTable bool         // known to be a table, so a stray quote is only a flaw in one row
 
 	state    cellState
 	cutAfter int64 // the line at which the present cell was cut, or 0
 }
 
-// read examines the header or the next block, which ends with a line.
+// read scans the header or the next block. lastLine is the number of the block's last line.
 func (w *cutCellWatch) read(block *pieces, lastLine int64) {
 	if w.note == nil {
 		return
@@ -48,7 +48,7 @@ func (w *cutCellWatch) read(block *pieces, lastLine int64) {
 	}
 
 	switch {
-	case w.state == afterQuote: // the stream has no last line end
+	case w.state == afterQuote: // the stream ends without a newline
 		w.closeCell()
 	case w.state == inQuotedCell && w.cutAfter == 0:
 		w.cutAfter = lastLine

@@ -8,16 +8,17 @@ import (
 	"github.com/scagent/scagent/command/internal/shellwords"
 )
 
-// blockName is the format of the input of a block, in messages and in the joblog.
+// blockName is the format of a block's input text, as it appears in messages and in the joblog.
 const blockName = "lines %d-%d"
 
-// blockSpan is the number of a block, and those of its first and last line.
+// blockSpan is a block's number and the range of lines that it covers.
 type blockSpan struct {
 	seq         int
 	first, last int64
 }
 
-// addLogged records the block that a line of the joblog names, if it names one.
+// addLogged records the block that a joblog row describes, if its command ends with a range of
+// lines.
 func (r *blockReader) addLogged(seq int, command string) {
 	words := shellwords.Split(command)
 	if len(words) == 0 {
@@ -36,7 +37,8 @@ func (r *blockReader) findLogged(seq int) int {
 	return i
 }
 
-// checkLogged rejects b if the run of the joblog has cut the stream elsewhere. Lines would run twice then.
+// checkLogged returns an error if the joblog shows that the earlier run split the stream
+// differently from b. Resuming would then run some lines twice.
 func (r *blockReader) checkLogged(b blockSpan) error {
 	i := r.findLogged(b.seq)
 	if i == len(r.logged) || r.leadsTo(b, r.logged[i]) {
@@ -48,7 +50,8 @@ func (r *blockReader) checkLogged(b blockSpan) error {
 		"hint: resume with the same input, -N, -block and -header", logged.first, logged.last, logged.seq)
 }
 
-// leadsTo reports whether logged can be b, or a later block of the same run.
+// leadsTo reports whether logged is consistent with b: either the same block, or one that could
+// follow it later in the stream.
 func (r *blockReader) leadsTo(b, logged blockSpan) bool {
 	blocksBetween := int64(logged.seq - b.seq - 1)
 	linesBetween := logged.first - b.last - 1

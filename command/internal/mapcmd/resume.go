@@ -12,16 +12,17 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// identity finds out to which input a command line in a joblog belongs.
+// identity matches the command lines in a joblog to the inputs that produced them.
 type identity struct {
 	template *taskTemplate
 	seed     maphash.Seed
-	count    int            // of the words of a command line
+	count    int            // the number of words in a command line
 	fixed    map[int]string // words that are the same for all inputs
-	numbered map[int]bool   // words with the number of the input, which another run may change
+	numbered map[int]bool   // words that contain the input's number, which can differ between runs
 }
 
-// sampleInput returns an input. For different n, all its replacement strings differ.
+// sampleInput returns a made-up input with width values and the number seq. For different n, every
+// replacement string that depends on the input expands differently.
 func sampleInput(width, n, seq int) *replacement.Input {
 	in := &replacement.Input{Text: fmt.Sprintf("dir%d/name%d.ext%d", n, n, n), Seq: seq}
 	if width == 0 {
@@ -58,7 +59,7 @@ func (id *identity) words(in *replacement.Input) []string {
 	return shellwords.Split(id.template.line(in))
 }
 
-// hasCommand reports whether the words belong to the command of the template.
+// hasCommand reports whether words could be the current command, filled in for some input.
 func (id *identity) hasCommand(words []string) bool {
 	if len(words) != id.count {
 		return false
@@ -71,7 +72,8 @@ func (id *identity) hasCommand(words []string) bool {
 	return true
 }
 
-// inputKey returns a hash of the input of a command line.
+// inputKey returns a hash that identifies the input of a command line. It skips the words that
+// contain the input's number.
 func (id *identity) inputKey(words []string) uint64 {
 	var h maphash.Hash
 	h.SetSeed(id.seed)
@@ -84,24 +86,25 @@ func (id *identity) inputKey(words []string) uint64 {
 	return h.Sum64()
 }
 
-// doneJobs are the inputs that are in a joblog.
+// doneJobs records the inputs that a joblog lists, so that -resume can skip them. As in GNU
+// parallel, a "job" here is a single task.
 type doneJobs struct {
 	id        *identity
 	failedToo bool              // failed inputs count as done too
-	jobs      map[jobID]bool    // whether they ended with 0; after finish only those that run again
-	counts    map[uint64]int    // by key: equal inputs are counted
-	short     map[uint64]int    // as counts, for lines with fewer words than the command
-	numbers   map[int]bool      // numbers of inputs whose line does not show the input
-	edited    *editedCommand    // nil: the log has only this command
+	jobs      map[jobID]bool    // whether each exited with 0; finish keeps only those to run again
+	counts    map[uint64]int    // the number of done rows for each inputKey, since inputs can repeat
+	short     map[uint64]int    // like counts, for rows with fewer words than the command
+	numbers   map[int]bool      // by number, whether an input is done, for rows that don't contain it
+	edited    *editedCommand    // nil if all rows have the current command
 	foreign   *foreignLines     // nil without -resume-failed
-	note      func(string)      // receives one message about foreign lines; nil: none is needed
-	owners    map[int]uint64    // by number: the key of the input that has it
-	last      int               // the largest number
-	cut       map[uint64]string // by key: the last line, if it had no line end
+	note      func(string)      // receives one message about another command's rows; may be nil
+	owners    map[int]uint64    // the key of the input that uses each number
+	last      int               // the highest input number
+	cut       map[uint64]string // the last row by its key, if it had no newline
 
 	evidence     *evidence
-	otherSkipped int    // inputs that were skipped because of a line of another command
-	otherCommand string // such a line, for the message
+	otherSkipped int    // how many inputs were skipped because of another command's row
+	otherCommand string // one such command, for the message
 }
 
 // jobID identifies a job in the log. If there are several lines for it, the last one counts.
@@ -127,7 +130,7 @@ func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
 	return d
 }
 
-// add adds a line: the number of an input, whether its task ended with 0, and the command.
+// add records a joblog row: the input's number, whether its task exited with 0, and the command.
 func (d *doneJobs) add(seq int, ok bool, command string) {
 	words := shellwords.Split(command)
 	key := d.id.inputKey(words)
@@ -146,7 +149,7 @@ func (d *doneJobs) add(seq int, ok bool, command string) {
 	case d.id.hasCommand(words):
 		d.jobs[jobID{seq, key}] = ok
 		if d.edited != nil {
-			delete(d.edited.lines, seq) // the last line of a number counts
+			delete(d.edited.lines, seq) // the last row for a number wins
 		}
 	case d.id.template.named && len(words) == d.id.count-2 && d.id.hasCommand(append(slices.Clip(words), "#", "")):
 		d.numbers[seq] = ok || d.failedToo
@@ -161,15 +164,15 @@ func (d *doneJobs) add(seq int, ok bool, command string) {
 	}
 }
 
-// addCut adds the last line if it has no line end, because then it may be incomplete. The line counts only
-// if an input has exactly this command. Then it is written again.
+// addCut records a final row that has no newline, and so may be truncated. The row counts only if
+// an input produces exactly this command, and is then written to the joblog again.
 func (d *doneJobs) addCut(line, command string, ok bool) {
 	if ok || d.failedToo {
 		d.cut = map[uint64]string{d.id.inputKey(shellwords.Split(command)): line + "\n"}
 	}
 }
 
-// finish is called after the last line.
+// finish tallies the inputs that are done. Call it after the last row.
 func (d *doneJobs) finish() {
 	for id, ok := range d.jobs {
 		if ok || d.failedToo {
@@ -182,9 +185,9 @@ func (d *doneJobs) finish() {
 	}
 }
 
-// skipOrNumber reports whether an input is done. If it is not, it sets its number: its place among the inputs,
-// unless an earlier run has given that number to another input. The caller must add a returned line to the
-// joblog.
+// skipOrNumber reports whether an input is already done and should be skipped. If not, it sets
+// in.Seq to the input's number, which is its position in the list unless an earlier run gave that
+// number to another input. If line isn't empty, the caller must append it to the joblog.
 func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) {
 	if d.numbers[in.Seq] {
 		return true, ""
@@ -193,7 +196,7 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 		return false, ""
 	}
 
-	// These lines have the same command.
+	// First look among the rows that have the current command.
 	k := d.id.inputKey(d.id.words(in))
 	if _, again := d.jobs[jobID{in.Seq, k}]; again {
 		return false, ""
@@ -208,13 +211,13 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 	}
 
 	if found, moved := d.takeShortLine(in); found {
-		if moved { // the result of that line is wrong
+		if moved { // that row ran with shifted arguments, so its result is wrong
 			in.Seq = d.freeNumber(in, k)
 		}
 		return !moved, ""
 	}
 
-	// These lines have another command.
+	// Then look among the rows that have a different command.
 	if d.edited != nil {
 		if same, done := d.edited.sameNumber(in); same {
 			d.countOther(done, d.edited.first)
@@ -233,8 +236,9 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 	return false, ""
 }
 
-// takeShortLine finds and removes the line that earlier releases wrote for a short row, without its empty cells. moved
-// reports that later arguments had taken the place of such a cell.
+// takeShortLine finds and removes the joblog row that older releases wrote for a short table row,
+// which they didn't pad with empty cells. moved reports that later arguments had shifted into the
+// place of a missing cell.
 func (d *doneJobs) takeShortLine(in *replacement.Input) (found, moved bool) {
 	if in.Short == nil {
 		return false, false
@@ -256,7 +260,8 @@ func (d *doneJobs) takeShortLine(in *replacement.Input) (found, moved bool) {
 	return true, !isPrefix
 }
 
-// findForeign reports whether another command has run the input under its number, and whether it is done then.
+// findForeign reports whether a different command has run this input under the same number, and if
+// so, whether the input is done.
 func (d *doneJobs) findForeign(in *replacement.Input) (same, done bool) {
 	if d.foreign == nil {
 		return false, false
@@ -279,7 +284,8 @@ func (d *doneJobs) findForeign(in *replacement.Input) (same, done bool) {
 	return false, false
 }
 
-// countOther counts an input that another command has run, if it is done.
+// countOther counts an input that is skipped because a different command has run it. It does
+// nothing unless done is set.
 func (d *doneJobs) countOther(done bool, command string) {
 	if !done {
 		return
@@ -291,8 +297,8 @@ func (d *doneJobs) countOther(done bool, command string) {
 	d.otherSkipped++
 }
 
-// freeNumber returns the number for an input that has the key. Directories of results are named by it, so no
-// other input in the log may have it.
+// freeNumber returns a number for the input with the given key that no other input in the joblog
+// uses. Numbers must be unique, because result directories are named after them.
 func (d *doneJobs) freeNumber(in *replacement.Input, key uint64) int {
 	if owner, taken := d.owners[in.Seq]; !taken || owner == key {
 		return in.Seq
@@ -302,33 +308,34 @@ func (d *doneJobs) freeNumber(in *replacement.Input, key uint64) int {
 	return d.last
 }
 
-// editedCommand finds inputs in the lines of another command, which the user has edited since. Text that
-// is the same in all lines did not come from the input.
+// editedCommand finds inputs in joblog rows that were written before the user edited the command.
+// It assumes that text which is the same in all rows didn't come from the input.
 type editedCommand struct {
-	first string             // command in the log, for the message
+	first string             // the first logged command, for the message
 	words map[int]*column    // by their place in the command
 	lines map[int]loggedLine // by number, for -resume-failed
-	found *affixes           // nil: not yet
+	found *affixes           // where the input is in the rows; nil until it has been found
 	tries int
 
 	evidence *evidence
 }
 
-// loggedLine is the last line about a number.
+// loggedLine is the latest joblog row for an input number.
 type loggedLine struct {
 	command string
 	done    bool
 }
 
-// column has the words at one place of the lines.
+// column collects the words at one position of the logged commands.
 type column struct {
-	counts         map[string]int // of ended inputs; nil: all words are equal
-	prefix, suffix string         // that all words have
+	counts         map[string]int // how many done rows have each word; nil if all words are equal
+	prefix, suffix string         // common to all the words
 
-	lines map[string]string // by word: the last line that has it, without the quotes of the shell
+	lines map[string]string // the last command that contains each word, without shell quotes
 }
 
-// shows reports whether a word of the column is the text, apart from what all words have.
+// shows reports whether word is text, apart from some of the prefix and suffix that all words in
+// the column share.
 func (c *column) shows(word, text string) bool {
 	for i := range min(len(c.prefix), len(word)) + 1 {
 		if strings.HasPrefix(word[i:], text) && len(word)-i-len(text) <= len(c.suffix) {
@@ -338,17 +345,17 @@ func (c *column) shows(word, text string) bool {
 	return false
 }
 
-// affixes is the text around an input.
+// affixes describes where the input appears in the logged commands, and the text around it.
 type affixes struct {
-	at             int // the place of the word
+	at             int // the index of the word
 	of             func(string) string
 	prefix, suffix string
 }
 
-// maxTries is the number of inputs for which find is called.
+// maxTries limits how many inputs are tried with findAffixes.
 const maxTries = 1000
 
-// add adds the words of a line. done reports whether its input is not to run again.
+// add records the words of a logged command. done means that its input shouldn't run again.
 func (c *editedCommand) add(words []string, done bool) {
 	line := strings.Join(words, " ")
 	for i, w := range words {
@@ -373,12 +380,12 @@ func (c *editedCommand) add(words []string, done bool) {
 	}
 }
 
-// finish is called after the last line.
+// finish works out which words differ between the rows. Call it after the last row.
 func (c *editedCommand) finish() {
 	varied := slices.ContainsFunc(slices.Collect(maps.Values(c.words)), func(col *column) bool { return len(col.counts) > 1 })
 	for _, col := range c.words {
 		switch {
-		case !varied: // the lines do not show which text came from the input
+		case !varied: // identical rows don't reveal which text came from the input
 			col.prefix = ""
 			col.suffix = ""
 		case len(col.counts) == 1:
@@ -387,8 +394,9 @@ func (c *editedCommand) finish() {
 	}
 }
 
-// sameNumber reports whether the line with the number of an input shows this input, and whether it is done
-// then. As in GNU parallel, the number decides, so that it does not matter what was edited.
+// sameNumber reports whether the row with the input's number is about this input, and if so,
+// whether it is done. As in GNU parallel, rows are matched by number, so it doesn't matter how the
+// command was edited.
 func (c *editedCommand) sameNumber(in *replacement.Input) (same, done bool) {
 	line, logged := c.lines[in.Seq]
 	words := shellwords.Split(line.command)
@@ -397,7 +405,7 @@ func (c *editedCommand) sameNumber(in *replacement.Input) (same, done bool) {
 	}
 
 	done = line.done
-	for i, w := range words { // the line stands for one of several equal inputs
+	for i, w := range words { // use up this row, so that it doesn't also skip an equal input
 		if counts := c.words[i].counts; line.done && counts != nil {
 			done = done && counts[w] > 0
 			counts[w]--
@@ -406,8 +414,9 @@ func (c *editedCommand) sameNumber(in *replacement.Input) (same, done bool) {
 	return true, done
 }
 
-// showsInput reports whether the words of a line show all values of an input or, apart from its number, only text
-// that is a part of them. Other words may differ too, if the command was edited more than once.
+// showsInput reports whether the words of a logged command match an input. They do if they contain
+// all of its values, even if other words vary too, as they may after several edits. They also match
+// if each word that varies is the input's number or a part of a value, such as {.}.
 func (c *editedCommand) showsInput(words []string, in *replacement.Input) bool {
 	values := allValues(in)
 	whole := map[string]bool{}

@@ -9,13 +9,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// evidence decides whether the line of another command shows enough of an input to stand for it. A joblog has no
-// inputs, so in case of doubt the input runs again.
+// evidence decides whether a joblog row with a different command contains enough of an input to be
+// treated as that input's row. A joblog doesn't record the inputs themselves, so in case of doubt
+// the input runs again.
 type evidence struct {
-	uses []inputUse // nil: the tasks depend on the whole input
+	uses []inputUse // if nil, the tasks depend on the whole input
 }
 
-// inputUse is a replacement string of the present command, with the letters and digits that adjoin it.
+// inputUse is a replacement string in the current command, with the letters and digits directly
+// before and after it.
 type inputUse struct {
 	of            func(*replacement.Input) []string
 	before, after string
@@ -58,7 +60,8 @@ func givesInput(part replacement.Part, width int) bool {
 	return !slices.Equal(values, []string{"1"}) && !slices.Equal(values, []string{tasks.SlotMark})
 }
 
-// shows reports whether a line has the whole input, or all parts of it that the present command uses.
+// shows reports whether line contains the whole input, or every part of it that the current command
+// uses.
 func (e *evidence) shows(line string, in *replacement.Input) bool {
 	if (inputUse{of: allValues}).isIn(line, in) {
 		return true
@@ -68,8 +71,9 @@ func (e *evidence) shows(line string, in *replacement.Input) bool {
 	return len(e.uses) > 0 && !slices.ContainsFunc(e.uses, missing)
 }
 
-// isIn reports whether a line has each value, as a name of its own or inside the same name as in the present command.
-// So data1 shows the input 1 only to a command with data{}.
+// isIn reports whether line contains each value that u expands to, either on its own or with the
+// same neighbouring text as in the current command. For example, "data1" matches the input 1 only
+// if the command has data{}.
 func (u inputUse) isIn(line string, in *replacement.Input) bool {
 	for _, value := range u.of(in) {
 		found := value == "" || containsApart(line, value, sameName) || containsApart(line, u.before+value+u.after, sameName)

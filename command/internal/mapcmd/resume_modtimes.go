@@ -11,11 +11,11 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 )
 
-// datedFile is a regular file on this host that a task gets.
+// datedFile is a local regular file that a task receives, with its modification time.
 type datedFile struct {
 	Path        string
 	ModTime     time.Time
-	InDirectory bool // no flag names the file itself
+	InDirectory bool // found inside a directory, and not given directly to a flag
 }
 
 // datedFiles returns the files that a value of -in sends, without reading them. It leaves out those that it cannot find.
@@ -32,7 +32,7 @@ func datedFiles(finder *taskbuild.Builder, in transfer.InputFile) (files []dated
 	return files
 }
 
-// datedFilesBelow is datedFiles for a directory.
+// datedFilesBelow returns the regular files below dir that filter doesn't exclude.
 func datedFilesBelow(filter *omit.Filter, dir transfer.InputFile) (files []datedFile) {
 	walk := filter.Open(omit.Dir{Path: dir.Path, Name: dir.Name})
 	stat := os.Lstat

@@ -15,16 +15,17 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// foreignLines finds inputs by their number in the lines of a joblog that another command has written, for
-// -resume-failed. A joblog has command lines and no inputs. So a line belongs to the input with its number if it
-// contains that input, and differs from other lines only where it does.
+// foreignLines matches inputs by number to joblog rows that a different command wrote, for
+// -resume-failed. A joblog records commands and not inputs. So a row is matched to the input with
+// its number only if it contains that input, and differs from the other rows only in those places.
 //
-// A line that the present command gives for some input is not foreign. If it differs, the list has changed.
+// A row that the current command would produce for some input isn't foreign. If such a row doesn't
+// match the input with its number, the list of inputs has changed.
 type foreignLines struct {
 	present *regexp.Regexp // matches the lines of the present command
 	grouped bool           // a task has several inputs
 	lines   []foreignLine  // the first foreign line of each number, in the order of the log
-	byNum   map[int]int    // indexes of lines
+	byNum   map[int]int    // the index in lines for each input number
 }
 
 type foreignLine struct {
@@ -45,10 +46,11 @@ func newForeignLines(t *taskTemplate) *foreignLines {
 	return &foreignLines{present: linePattern(t), grouped: t.grouped, byNum: map[int]int{}}
 }
 
-// filledIn matches what the replacement strings give for the input of linePattern.
+// filledIn matches the text that replacement strings expand to for the sample input in linePattern.
 var filledIn = text.MustCompile(`\x01(?:[/.\t]\x01)*|2147483647`)
 
-// linePattern returns a pattern for the lines of all inputs. Each word of such a line follows a wordBreak.
+// linePattern returns a regular expression that matches t's command for any input. In the text to
+// match, each word must be preceded by wordBreak.
 func linePattern(t *taskTemplate) *regexp.Regexp {
 	const value = wildcard + "/" + wildcard + "." + wildcard
 	in := &replacement.Input{Text: value, Seq: 2147483647}
@@ -96,7 +98,8 @@ func linePattern(t *taskTemplate) *regexp.Regexp {
 	return re
 }
 
-// add adds a line of the log. A number has one input throughout a log, so a later line changes only the result.
+// add records a joblog row, if it is foreign. A number refers to the same input throughout a
+// joblog, so a later row only updates the result.
 func (f *foreignLines) add(seq int, ok bool, words []string) {
 	if i, known := f.byNum[seq]; known {
 		f.lines[i].done = ok
@@ -132,21 +135,23 @@ func (f *foreignLines) find(in *replacement.Input) (line *foreignLine, same bool
 		}
 	}
 
-	if complete { // the other peers may be of a third command
+	if complete { // one is enough: the other rows may be from yet another command
 		return line, alike > 0 || len(peers) == 0
 	}
-	if f.grouped { // a value that the line lacks may be a new input
+	if f.grouped { // a value that is missing from the row may be a new input
 		return line, false
 	}
 
-	// The old command has used only a part of the input. Text that all lines have is no evidence of that part.
+	// The old command used only part of the input. That part counts as evidence only if it doesn't
+	// appear in every row.
 	varies := slices.ContainsFunc(peers, func(peer string) bool {
 		return slices.ContainsFunc(forms, func(form string) bool { return !containsToken(peer, form) })
 	})
 	return line, varies && alike == len(peers)
 }
 
-// peers returns a few other lines for a comparison. Neighbours are usually of the same run.
+// peers returns a few other rows to compare row i with: the first, the last, and its neighbours,
+// which are usually from the same run.
 func (f *foreignLines) peers(i int) []string {
 	var peers []string
 	for _, k := range []int{0, i - 1, i + 1, len(f.lines) - 1} {
@@ -208,7 +213,7 @@ func sameToken(a, b rune) bool {
 
 var adjacentWildcards = text.MustCompile(`\x01(?:[ \t]?\x01)+`)
 
-// fixedParts returns the text of a line before, between and after the forms.
+// fixedParts splits line at each occurrence of one of the forms, and returns the text around them.
 func fixedParts(line string, forms []string) []string {
 	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // a.txt before a
 
@@ -221,7 +226,8 @@ func fixedParts(line string, forms []string) []string {
 	return strings.Split(adjacentWildcards.ReplaceAllString(line, wildcard), wildcard)
 }
 
-// hasParts reports whether a line consists of at least two parts in their order, with any text between them.
+// hasParts reports whether line consists of parts in order, with any text between them. There must
+// be at least two parts.
 func hasParts(line string, parts []string) bool {
 	line, found := strings.CutPrefix(line, parts[0])
 	if !found {
@@ -238,7 +244,7 @@ func hasParts(line string, parts []string) bool {
 	return strings.HasSuffix(line, parts[last])
 }
 
-// describe returns the message about a line that does not belong to the input with its number.
+// describe returns the message for a row that doesn't match the input with the same number.
 func (l *foreignLine) describe(seq int) string {
 	return fmt.Sprintf("task %d was logged with a different command or input, %q; note: inputs that aren't in the log will run", seq, tasks.Shorten(l.text, 80))
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// maxNamedFiles is how many changed files a message names.
+// maxNamedFiles is how many changed files a message lists.
 const maxNamedFiles = 5
 
 // staleCheck finds the files of skipped inputs that have changed since their tasks started. A joblog has no hashes,
@@ -26,9 +26,9 @@ type staleCheck struct {
 	o      *mapOptions
 	finder *taskbuild.Builder
 	times  *loggedTimes
-	begun  time.Time // of this command
+	begun  time.Time // when this command started
 
-	firstStart int64 // of the skipped inputs, see loggedTimes; 0: none was skipped
+	firstStart int64 // the earliest start of a skipped task, in Unix milliseconds; 0 if none
 	own        changedFiles
 }
 
@@ -36,7 +36,8 @@ func newStaleCheck(o *mapOptions, id *identity) *staleCheck {
 	return &staleCheck{o: o, finder: o.Finder(), times: newLoggedTimes(id), begun: time.Now(), own: changedFiles{}}
 }
 
-// addSkipped checks the own files of a skipped input.
+// addSkipped checks whether the files that are specific to a skipped input have changed since its
+// task started.
 func (s *staleCheck) addSkipped(in *replacement.Input) {
 	start, known := s.times.startOf(in)
 	if !known {
@@ -46,7 +47,7 @@ func (s *staleCheck) addSkipped(in *replacement.Input) {
 		s.firstStart = start
 	}
 
-	sent, _ := s.o.each.filesOf(in) // the input stays skipped even if they could not be sent
+	sent, _ := s.o.each.filesOf(in) // the input is skipped even if its file names are invalid
 	for _, file := range s.find(sent, s.o.each.stdin.Fill(in, asIs)) {
 		if s.isNewer(file, start) && !s.mayBeOwnResult(file, in) {
 			s.own.add(file)
@@ -60,8 +61,8 @@ func (s *staleCheck) addSkipped(in *replacement.Input) {
 	}
 }
 
-// namedInProject returns the files of a project that an input or its command line names. Results do not look changed, because
-// they have the time of their submission.
+// namedInProject returns the project files that an input or its command mentions. Result files
+// don't appear as changed, because their modification time is when their task was submitted.
 func (s *staleCheck) namedInProject(in *replacement.Input) (files []datedFile) {
 	if !s.o.HasProject() {
 		return nil
@@ -75,7 +76,8 @@ func (s *staleCheck) namedInProject(in *replacement.Input) (files []datedFile) {
 	return slices.DeleteFunc(files, s.isJoblog)
 }
 
-// changedShared checks the files that all tasks get.
+// changedShared returns the files shared by all tasks that have changed since the earliest skipped
+// task started.
 func (s *staleCheck) changedShared() changedFiles {
 	changed := changedFiles{}
 	for _, file := range s.find(s.o.SentFiles(), s.o.ProgramFile(), s.o.stdinFile) {
@@ -101,7 +103,7 @@ func (s *staleCheck) find(sent []transfer.InputFile, paths ...string) (files []d
 	return slices.DeleteFunc(files, s.isJoblog)
 }
 
-// isJoblog recognizes the log in a directory of -in.
+// isJoblog reports whether file is the joblog itself, which may lie in an uploaded directory.
 func (s *staleCheck) isJoblog(file datedFile) bool {
 	if filepath.Base(file.Path) != filepath.Base(s.o.joblog) {
 		return false
@@ -112,19 +114,21 @@ func (s *staleCheck) isJoblog(file datedFile) bool {
 	return foundErr == nil && logErr == nil && os.SameFile(found, log)
 }
 
-// isNewer reports whether a file was written between start and this command. A later time is that of a new result,
-// or of a wrong clock.
+// isNewer reports whether file was modified after start, but before this command began. A later
+// time means a new result or a wrong clock.
 func (s *staleCheck) isNewer(file datedFile, start int64) bool {
 	return file.ModTime.UnixMilli() > start && !file.ModTime.After(s.begun)
 }
 
-// mayBeResult reports whether a logged task may have written a file. A result has the time of its worker.
+// mayBeResult reports whether file was modified while a logged task was running, and so may be that
+// task's result. Result files keep the modification time that they had on the worker.
 func (s *staleCheck) mayBeResult(file datedFile) bool {
 	hasResults := len(s.o.Outputs)+len(s.o.each.results) > 0
 	return hasResults && s.times.ranAt(file.ModTime)
 }
 
-// mayBeOwnResult is mayBeResult for a file of one input, as with -in {} -out {}.
+// mayBeOwnResult reports whether one of an input's files may also be its result, as with -in {}
+// -out {}.
 func (s *staleCheck) mayBeOwnResult(file datedFile, in *replacement.Input) bool {
 	if !s.mayBeResult(file) {
 		return false
@@ -159,7 +163,7 @@ func (s *staleCheck) report(note func(string)) {
 
 func (s *staleCheck) remedy() string {
 	switch {
-	case s.o.HasProject(): // it excludes -reuse
+	case s.o.HasProject(): // -reuse can't be used with -project
 		return "to run them again, remove their lines from the log"
 	case s.o.resumeFailed:
 		return "to run what has changed, use -reuse instead of -resume-failed"
@@ -172,7 +176,7 @@ type changedFiles map[string]bool
 
 func (c changedFiles) add(file datedFile) { c[filepath.Clean(file.Path)] = true }
 
-// String names the first files, and counts the others.
+// String lists the first maxNamedFiles paths, and says how many more there are.
 func (c changedFiles) String() string {
 	var names []string
 	for _, path := range slices.Sorted(maps.Keys(c)) {

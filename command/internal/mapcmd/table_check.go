@@ -18,7 +18,8 @@ const maxTitleRows = 50
 // separatorLine matches the first line with which a file tells Excel its separator.
 var separatorLine = text.MustCompile(`^"?(?i:sep)=(.)"?[,;\t ]*$`)
 
-// isSeparatorLine reports whether the first line of a table only names the separator. Another separator is an error.
+// isSeparatorLine reports whether line is an Excel "sep=" line. It returns an error if the line
+// declares a different separator from -colsep.
 func (f *rowFormat) isSeparatorLine(line string) (bool, error) {
 	named := separatorLine.FindStringSubmatch(line)
 	switch {
@@ -35,8 +36,8 @@ type columnUse struct {
 	parser    *replacement.Parser
 	names     []string // words in braces that could be names of columns, but are not
 	number    int      // the largest number in braces that has no column, or 0
-	usesName  bool     // the command line has the name of a column of the list
-	usesInput bool     // it has any replacement string
+	usesName  bool     // the command uses the name of one of the list's columns
+	usesInput bool     // the command uses any replacement string
 }
 
 // newColumnUse returns how texts refer to the columns of a list.
@@ -58,7 +59,8 @@ func newColumnUse(parser *replacement.Parser, texts []string, l *valueList) *col
 // isCode reports whether a text in braces belongs to a script or to JSON, as in awk '{print $1}'.
 func isCode(text string) bool { return hints.FoldName(text) == "" || strings.ContainsAny(text, `$;="`) }
 
-// wordFor returns a word in braces that would stand for one of the cells if they were the first row, or "".
+// wordFor returns a {name} or {number} from the command that would refer to one of cells if they
+// were the first row, or "".
 func (u *columnUse) wordFor(cells []string) string {
 	if name := u.nameFor(cells); name != "" {
 		return name
@@ -69,7 +71,7 @@ func (u *columnUse) wordFor(cells []string) string {
 	return ""
 }
 
-// nameFor is wordFor without numbers.
+// nameFor returns a {name} from the command that matches one of cells, or "".
 func (u *columnUse) nameFor(cells []string) string {
 	for _, name := range u.names {
 		if slices.ContainsFunc(cells, func(cell string) bool { return hints.FoldName(cell) == hints.FoldName(name) }) {
@@ -79,8 +81,9 @@ func (u *columnUse) nameFor(cells []string) string {
 	return ""
 }
 
-// checkColumns returns an error if the command line refers to a column that the table has, but that map cannot see. Each
-// task would get the word in braces instead of its cell. Other words in braces stay text.
+// checkColumns returns an error if the command refers to a column that map fails to recognize, for
+// example because the separator is wrong. Each task would otherwise get the literal {name} instead
+// of its cell. Other words in braces are left as text.
 func (o *mapOptions) checkColumns() error {
 	if o.colsep == nil {
 		return nil
@@ -99,7 +102,7 @@ func (o *mapOptions) checkColumns() error {
 	return nil
 }
 
-// checkList is checkColumns for one list.
+// checkList checks one list for a wrong separator, a missing -header, or a title above the header.
 func (t *inputTable) checkList(l *valueList, use *columnUse) error {
 	if use.usesName { // so its first row is the header, and the separator is right
 		return nil
@@ -136,8 +139,8 @@ func checkSeparator(l *valueList, use *columnUse) error {
 		l.name, wordFor(strings.Split(cell, separator)), tasks.Shorten(cell, 80), hints.ColsepFlag(separator))
 }
 
-// checkFirstRow returns an error if a later row of the list has a column that the command line needs. The rows above it are
-// then a title.
+// checkFirstRow returns an error if a column that the command needs appears only in a later row,
+// which suggests that the rows above it are a title.
 func (t *inputTable) checkFirstRow(l *valueList, use *columnUse) error {
 	isSingleCell := countFilled(l.first) <= 1
 	looksForNames := t.o.header && len(use.names) > 0
@@ -158,7 +161,8 @@ func (t *inputTable) checkFirstRow(l *valueList, use *columnUse) error {
 				l.name, word, tasks.Shorten(row, 40), t.remedyForTitle())
 		}
 
-		// Standard input may be slow, and its first task should not wait without a reason.
+		// Stop early on standard input, which may be slow, so that the first task doesn't wait
+		// needlessly.
 		rows++
 		isOrdinary := use.usesInput && !isSingleCell && countFilled(cells) <= countFilled(l.first)
 		if rows == maxTitleRows || isOrdinary && l.file == nil {
@@ -176,7 +180,8 @@ func (t *inputTable) remedyForTitle() string {
 	return "remove the lines above that row, or if the first row is data, add its missing separators"
 }
 
-// wordInTitledTable returns the word in braces which shows that the table of a list begins only with these cells, or "".
+// wordInTitledTable returns a word in braces from the command which suggests that cells are the
+// table's real first row, or "".
 func (u *columnUse) wordInTitledTable(l *valueList, cells []string) string {
 	if l.width == 1 && len(cells) > 1 {
 		return u.wordFor(cells)
@@ -188,7 +193,8 @@ func (u *columnUse) wordInTitledTable(l *valueList, cells []string) string {
 		cells = strings.Split(cell, separator)
 	}
 
-	// A cell of data can equal a word of a script by chance. A title has fewer cells than the header.
+	// A data cell can match a word of a script by chance, so also require that the first row has
+	// fewer cells, as a title would.
 	if u.usesInput && countFilled(cells) <= countFilled(l.first) {
 		return ""
 	}

@@ -28,7 +28,7 @@ type rowFormat struct {
 	trim      bool // blanks around cells are removed
 }
 
-// newRowFormat returns the format of a table. It needs colsep.
+// newRowFormat returns the format of the table's rows. o.colsep must not be nil.
 func (o *shape) newRowFormat() *rowFormat {
 	f := &rowFormat{separator: o.colsep, trim: o.colsep != tabs}
 
@@ -40,11 +40,12 @@ func (o *shape) newRowFormat() *rowFormat {
 	return f
 }
 
-// mayLackQuoting reports whether many programs write this format without quoting. Spreadsheets quote the cells of a
-// table of tabs, but cut, awk and databases do not.
+// mayLackQuoting reports whether tables in this format are often written without quoting. That is
+// true of tab-separated tables: spreadsheets quote their cells, but cut, awk and databases don't.
 func (f *rowFormat) mayLackQuoting() bool { return f.comma == '\t' }
 
-// split returns the cells of a row. Unless the result is quotesClosed, all quotes are plain text in the cells.
+// split splits a row into cells. If the quoting isn't valid CSV, it treats all quotes as plain
+// text, and returns a state other than quotesClosed.
 func (f *rowFormat) split(row string) ([]string, quoting) {
 	if !f.hasQuotes(row) {
 		return f.splitPlain(row), quotesClosed

@@ -9,7 +9,7 @@ import (
 // tableRow is a row of a table, before it is split into cells.
 type tableRow struct {
 	text string
-	line int // on which it begins
+	line int // the number of the line on which it begins
 }
 
 // lastLine returns the line on which the row ends.
@@ -31,7 +31,8 @@ func (j *rowJoiner) add(line tableRow) ([]tableRow, error) {
 	return j.beginRow(line), nil
 }
 
-// beginRow is add for the first line of a row.
+// beginRow handles the first line of a row. It returns the row, or nil if the line ends inside a
+// quoted cell.
 func (j *rowJoiner) beginRow(line tableRow) []tableRow {
 	if !j.format.hasQuotes(line.text) {
 		return []tableRow{line}
@@ -46,7 +47,8 @@ func (j *rowJoiner) beginRow(line tableRow) []tableRow {
 	return nil
 }
 
-// continueCell is add for a line that begins inside a quoted cell.
+// continueCell handles a line that begins inside a quoted cell, and returns any rows that it
+// completes.
 func (j *rowJoiner) continueCell(line tableRow) ([]tableRow, error) {
 	j.size += 1 + len(line.text)
 	if j.size > maxInputBytes {
@@ -91,8 +93,9 @@ func (j *rowJoiner) finish() ([]tableRow, error) {
 	return j.giveUp("is never closed")
 }
 
-// giveUp ends a cell whose quote is not closed as in CSV. If the format may lack quoting, the quote is text, and each
-// collected line is a row. Otherwise the table is damaged.
+// giveUp handles a quoted cell that isn't properly closed. If the format is often written without
+// quoting, it treats the quote as text, and returns each collected line as a row. Otherwise it
+// returns an error.
 func (j *rowJoiner) giveUp(fault string) ([]tableRow, error) {
 	rows := j.lines
 	j.lines = nil
@@ -104,7 +107,8 @@ func (j *rowJoiner) giveUp(fault string) ([]tableRow, error) {
 		j.opened, fault)
 }
 
-// mayHideRows reports whether a row of several lines may be several rows whose quotes are meant as text.
+// mayHideRows reports whether a multi-line row may really be several rows, whose quotes were meant
+// as plain text.
 func (j *rowJoiner) mayHideRows(row tableRow) bool {
 	if !strings.Contains(row.text, "\n") {
 		return false

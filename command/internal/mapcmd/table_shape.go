@@ -12,8 +12,8 @@ import (
 
 // shortRows finds the first row of a list that has fewer columns than the header.
 type shortRows struct {
-	format *rowFormat // nil: the list has no header, or the row was found
-	width  int        // of the header; 0: it was not read yet
+	format *rowFormat // nil if there is no header, or once a short row was found
+	width  int        // the header's number of columns; 0 until it is read
 }
 
 func (o *shape) newShortRows() *shortRows {
@@ -23,7 +23,8 @@ func (o *shape) newShortRows() *shortRows {
 	return &shortRows{format: o.newRowFormat()}
 }
 
-// check receives each row, the header first. It returns a warning that continues the place of the row, or "".
+// check must be called for each row, starting with the header. For the first short row it returns a
+// warning, worded to follow the row's location. Otherwise it returns "".
 func (s *shortRows) check(row string) string {
 	if s.format == nil {
 		return ""
@@ -42,7 +43,8 @@ func (s *shortRows) check(row string) string {
 		tasks.Shorten(row, 40), len(columns), s.width)
 }
 
-// withEmptyCells returns a row in which the value of each list has at least the columns of that list.
+// withEmptyCells returns a copy of row in which each list's cells are padded with empty ones to
+// that list's width.
 func (t *inputTable) withEmptyCells(row [][]string) [][]string {
 	full := slices.Clone(row)
 	for i, cells := range row {
@@ -53,8 +55,10 @@ func (t *inputTable) withEmptyCells(row [][]string) [][]string {
 	return full
 }
 
-// needsEmptyCells reports whether the task of an input gets full, in which the missing cells of short rows are empty.
-// Without a header, rows may have any length, and the last arguments of a command may be optional.
+// needsEmptyCells reports whether a task should get full, in which short rows are padded with empty
+// cells, instead of in. With a header it always should. Without one, rows may have any length and a
+// command's last arguments may be optional, so it should only if later arguments would otherwise
+// shift.
 func (t *inputTable) needsEmptyCells(in, full *replacement.Input) bool {
 	if len(in.Values) == len(full.Values) {
 		return false
@@ -80,11 +84,13 @@ const gapMark = "\x00"
 var (
 	// lastGap matches missing cells at the end of a command.
 	lastGap = text.MustCompile(`\x00[\x00\s]*$`)
-	// lastShellGap matches missing cells that only redirections separate from the end of a command in a shell line.
+	// lastShellGap matches missing cells at the end of a command in a shell line, where only
+	// redirections follow them.
 	lastShellGap = text.MustCompile(`\x00(?:[\x00 \t]|(?:[ \t]\d)?[<>]+&?[ \t]*[^\x00\s;&|()<>]+)*(?:$|[;&|)\n]|[ \t]#)`)
 )
 
-// shiftsArguments reports whether an argument follows a column that only full has.
+// shiftsArguments reports whether leaving out the missing cells would shift a later argument of the
+// command. in is the short input, and full the padded one.
 func (t *inputTable) shiftsArguments(in, full *replacement.Input) bool {
 	var outline strings.Builder
 	for _, part := range slices.Concat(t.command...) {

@@ -26,9 +26,9 @@ type perInput struct {
 	results []jobflags.InputPath // of -out FILE[:PATH]
 	temp    []jobflags.InputPath // of -out-temp
 	env     map[string]replacement.Word
-	dir     replacement.Word // empty: as in all tasks
-	stdin   replacement.Word // empty: none
-	on      replacement.Word // the worker; empty: any of the target
+	dir     replacement.Word // if empty, all tasks have the same directory
+	stdin   replacement.Word // may be empty
+	on      replacement.Word // the worker; if empty, any that matches the target
 
 	checkpoints []replacement.Word // of -checkpoint
 }
@@ -44,11 +44,12 @@ func resultFlag(f jobflags.InputPath) string {
 // rawFlag is the value of a flag that may have replacement strings.
 type rawFlag struct {
 	name, value string
-	set         func(string) error // takes a value without replacement strings
+	set         func(string) error // the flag's normal setter, for a value without replacement strings
 }
 
-// readRaw reads the values of flags that may have replacement strings. The valid strings are known
-// when all flags were read, and those of columns when the sources are open.
+// readRaw parses the postponed values of the flags that may contain replacement strings. The valid
+// replacement strings are known only once all flags are parsed and, for columns, once the sources
+// are open.
 func (o *mapOptions) readRaw() error {
 	raw := o.raw
 	o.raw = nil
@@ -90,7 +91,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	switch r.name {
 	case "env":
 		if key == "" {
-			return r.set(r.value) // an error
+			return r.set(r.value) // returns the error for a missing name
 		}
 		o.each.env[key] = w
 	case "mount":
@@ -128,7 +129,8 @@ func (p *perInput) isUsed() bool {
 	return len(p.files)+len(p.results)+len(p.temp)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
-// packsEach reports whether tasks differ in more than the command line, by flags or by their blocks.
+// packsEach reports whether tasks differ in more than their command, because a flag has replacement
+// strings or -pipe is used.
 func (o *mapOptions) packsEach() bool { return o.pipe.on || o.each.isUsed() }
 
 // isOnlyInEnvOrDir reports whether -env or -dir has a replacement string, and neither -in nor -on has one.
@@ -136,8 +138,9 @@ func (p *perInput) isOnlyInEnvOrDir() bool {
 	return len(p.env)+len(p.dir) > 0 && len(p.files)+len(p.on) == 0
 }
 
-// passesInput reports whether tasks get their input without an argument: as a file with a name of its own, or
-// whole in variables, the directory or the name of the worker. A file that keeps its path has to be named by the command.
+// passesInput reports whether tasks receive their input without needing an argument: as a file that
+// -in renames, or in full through -env, -dir or -on. A file that keeps its own path doesn't count,
+// because the command has to be told that path.
 func (p *perInput) passesInput(width int) bool {
 	in, other := sampleInput(width, 1, 1), sampleInput(width, 2, 1)
 	sent := false
@@ -155,7 +158,8 @@ func (p *perInput) passesInput(width int) bool {
 	return sent || hasAll(text, in)
 }
 
-// newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
+// newInputPath returns the InputPath for a value of -in or -out. flag is the value as typed, and w
+// its parsed form.
 func (o *mapOptions) newInputPath(flag string, w replacement.Word) jobflags.InputPath {
 	f := jobflags.SplitPath(flag, w)
 	f.InProject = o.HasProject()
@@ -166,7 +170,8 @@ func (o *mapOptions) newInputPath(flag string, w replacement.Word) jobflags.Inpu
 	return f
 }
 
-// namesEachInput reports whether a word names a file for each of the inputs that -N gives a task.
+// namesEachInput reports whether w expands to a separate file for each of the inputs that -N gives
+// a task.
 func (o *mapOptions) namesEachInput(w replacement.Word) bool {
 	if o.perTask < 2 {
 		return false
@@ -175,7 +180,8 @@ func (o *mapOptions) namesEachInput(w replacement.Word) bool {
 		return true
 	}
 
-	// In the command, a word such as {}.tar is one name with all values. The flag then means that file too.
+	// In the command, a word such as {}.tar is a single name that contains all the values. If the
+	// command uses it, the flag refers to that same file.
 	sample := sampleInput(o.width(), 1, 1)
 	name := w.Fill(sample, asIs)
 	return !slices.ContainsFunc(o.Operands, func(operand string) bool {
@@ -195,7 +201,8 @@ func (o *mapOptions) taskJobInputs(in *replacement.Input) []tasks.JobInput {
 	return list
 }
 
-// markOwnJobInputs notes the files of earlier jobs that only this call of a function gets.
+// markOwnJobInputs records which files from earlier jobs belong to this function call alone, and
+// aren't shared by all calls.
 func (o *mapOptions) markOwnJobInputs(t *tasks.Task) {
 	if t.Callee == nil || len(t.JobInputs) == 0 {
 		return
@@ -211,10 +218,11 @@ func (o *mapOptions) markOwnJobInputs(t *tasks.Task) {
 	t.Callee = &own
 }
 
-// flagError is an error of a flag that is wrong for all inputs.
+// flagError is an error that would occur for every input, because a flag is wrong.
 type flagError struct{ error }
 
-// outsideError returns the error of a path that cannot exist in the work directory.
+// outsideError returns the error for a path outside the current directory, which has no name in the
+// work directory.
 func (p *perInput) outsideError(flag, path string) error {
 	var flags []string
 	for _, f := range p.files {
@@ -321,7 +329,7 @@ func (p *perInput) filesOf(in *replacement.Input) ([]transfer.InputFile, error) 
 	return files, err
 }
 
-// resultPlaces returns the places of an input's results, except for results of patterns.
+// resultPlaces returns the local destination of each of an input's result files. It skips globs.
 func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []delivery.Place {
 	var list []delivery.Place
 	seen := map[delivery.Place]bool{}

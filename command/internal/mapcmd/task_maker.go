@@ -22,9 +22,10 @@ import (
 type taskMaker struct {
 	o        *mapOptions
 	template *taskTemplate
-	place    string // see tasks.Draft
+	place    string // where map is running, for tasks.Draft.Place
 
-	// results has the hash of each result's path, of which there may be millions, and the number of its input.
+	// results maps the hash of each result's local path to the number of its input. It stores
+	// hashes because there may be millions of paths.
 	results map[uint64]int32
 	seed    maphash.Seed
 }
@@ -33,7 +34,8 @@ func newTaskMaker(o *mapOptions, template *taskTemplate) taskMaker {
 	return taskMaker{o: o, template: template, place: sender.CurrentPlace().String(), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
 }
 
-// itemOf returns the item of an input. After a flagError, all other inputs have the same error.
+// itemOf returns the item from which the builder makes an input's task. If it fails with a
+// flagError, every other input will fail too.
 func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
 	in, each := &job.Input, &m.o.each
 	if item.Task, err = m.bareTask(in); err != nil {
@@ -90,8 +92,10 @@ func (m *taskMaker) bareTask(in *replacement.Input) (*tasks.Task, error) {
 	return t, nil
 }
 
-// draft returns the task of an input with the names of its files in their place. The task is complete if its input has no files. An error
-// says that no retry can complete the task, which is returned all the same.
+// draft returns an input's task for the stored list, with the paths of its files instead of their
+// contents. If the input has no files, the task is complete. An error means that no retry could
+// complete the task. A substitute task that records the reason is then returned along with the
+// error.
 func (m *taskMaker) draft(in *replacement.Input) (*tasks.Task, error) {
 	job := &openJob{Input: *in}
 	t, err := m.outline(job)
@@ -108,7 +112,7 @@ func (m *taskMaker) draft(in *replacement.Input) (*tasks.Task, error) {
 	return t, err
 }
 
-// outline is draft without its substitute for a task that cannot be made.
+// outline makes an input's task with the paths of its files instead of their contents.
 func (m *taskMaker) outline(job *openJob) (*tasks.Task, error) {
 	item, err := m.itemOf(job)
 	if err != nil {
@@ -139,7 +143,7 @@ func (m *taskMaker) checkFiles(t *tasks.Task) error {
 	return t.Validate()
 }
 
-// describeInput sets what lists show of an input, and what retry needs to know.
+// describeInput records the input in t, for display in task listings and for a later retry.
 func (m *taskMaker) describeInput(t *tasks.Task, in *replacement.Input) {
 	t.InputText = tasks.Line(in.Text)
 
@@ -161,7 +165,8 @@ func (m *taskMaker) describeInput(t *tasks.Task, in *replacement.Input) {
 	}
 }
 
-// firstResult rejects an input whose result would replace the result of an earlier input.
+// firstResult registers the paths of an input's results. It returns an error if one would overwrite
+// the result of an earlier input.
 func (m *taskMaker) firstResult(job *openJob) error {
 	for _, p := range job.places {
 		hash := maphash.String(m.seed, p.Here)

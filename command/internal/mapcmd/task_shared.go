@@ -25,7 +25,8 @@ func (o *mapOptions) readShared(note func(string)) error {
 	shared.StdinFile = o.stdinFile
 	o.reuser.DescribeShared(&shared)
 
-	// A worker keeps the files of a setup or a warm process, so each task needs only their hashes.
+	// A worker caches the files for a setup or a reused function process, so each task needs only
+	// their hashes.
 	shared.ByHash = shared.Task.Setup != nil || shared.Task.Callee != nil
 
 	o.builder, err = o.Read(shared)

@@ -22,17 +22,17 @@ var (
 // taskTemplate makes the task of an input.
 type taskTemplate struct {
 	common  tasks.Task         // the part that is the same for all inputs
-	words   []replacement.Word // of the command, or the line of -shell, or the arguments of a function
-	name    string             // of the function, as the joblog shows it; empty for commands
+	words   []replacement.Word // the command's words, the -shell line, or the function's arguments
+	name    string             // the function, as the joblog shows it; empty for commands
 	image   string             // the value of -image
-	named   bool               // the joblog shows the input in a comment, because the command does not have it
+	named   bool               // the command doesn't contain the input, so the joblog adds it as a comment
 	grouped bool               // a task has several inputs
 	asText  bool               // inputs of functions are strings
 	width   int                // how many numbered values an input has
 
-	bashSyntax []string // of the line of -shell, without its inputs
+	bashSyntax []string // the bash syntax that the -shell line uses, ignoring its inputs
 
-	unappended bool // only -env or -dir keeps the input from being appended to the command
+	unappended bool // the input isn't appended, only because -env or -dir uses it
 }
 
 // newTemplate returns the template for the operands of the command line. common is the part that is
@@ -88,7 +88,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	return p
 }
 
-// unappendedText tells the user of a template with unappended why the command has no input.
+// unappendedText is the note to print if taskTemplate.unappended is set.
 const unappendedText = "the input isn't appended to the command, because -env or -dir uses it; hint: if the command needs it too, add {}"
 
 // task returns the task of an input.
@@ -140,8 +140,8 @@ func (p *taskTemplate) arguments(in *replacement.Input) []string {
 	return all
 }
 
-// shellParts returns the line of -shell for an input. The number of the slot is no value, so that it has no quotes
-// and works in $(({%} - 1)).
+// shellParts returns the parts of the -shell line for an input. The slot number isn't marked as a
+// value, so that it is left unquoted and works in $(({%} - 1)).
 func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart {
 	parts := make([]tasks.ShellPart, 0, len(line))
 	for _, p := range line {
@@ -180,7 +180,7 @@ func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
 	return args
 }
 
-// isJSON reports whether the function gets a value of an input as the JSON that it spells, and not as a string.
+// isJSON reports whether an input value is passed to the function as JSON, and not as a string.
 func (p *taskTemplate) isJSON(value string) bool {
 	if p.asText || !json.Valid([]byte(value)) {
 		return false
@@ -190,8 +190,9 @@ func (p *taskTemplate) isJSON(value string) bool {
 	return !isJavaScript || fitsJS(value)
 }
 
-// fitsJS reports whether JavaScript can hold a JSON value. It has 64 bits for each number, which is too
-// little for some ids. Decimals fit: nobody expects them to be exact.
+// fitsJS reports whether JavaScript can represent a JSON value without loss. Its numbers are 64-bit
+// floats, which are too small for some integer IDs. Decimals are accepted, because nobody expects
+// them to be exact.
 func fitsJS(value string) bool {
 	number := strings.TrimSpace(value)
 	if !strings.ContainsAny(number[:1], "-0123456789") {
@@ -217,8 +218,8 @@ func hasAll(text string, in *replacement.Input) bool {
 	return !slices.ContainsFunc(allValues(in), func(v string) bool { return !strings.Contains(text, v) })
 }
 
-// line returns the command of an input's task as a line of the shell. If the command does not
-// contain the input, a comment does.
+// line returns an input's command as a shell line. If the command doesn't contain the input, it is
+// appended as a comment.
 func (p *taskTemplate) line(in *replacement.Input) string {
 	if p.named {
 		return p.command(in) + " # " + tasks.QuoteWord(in.Text)

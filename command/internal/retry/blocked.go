@@ -9,14 +9,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// blockedSearchLimit is how many of the newest jobs retry looks at for those that were cancelled because of others.
+// blockedSearchLimit is how many of the newest jobs are searched for jobs that were cancelled
+// because of a retried one.
 const blockedSearchLimit = 2000
 
-// noteBlockedJobs names the jobs that were cancelled because of the retried ones, directly or through others.
+// noteBlockedJobs warns about jobs that were cancelled because they depend on the retried jobs,
+// directly or indirectly.
 func (r *retrier) noteBlockedJobs(ctx context.Context, rounds []retried) {
-	jobs, _ := r.client.Runs(ctx, blockedSearchLimit) // the rounds have started all the same
+	jobs, _ := r.client.Runs(ctx, blockedSearchLimit) // an error doesn't matter, since the retries have started
 
-	causes := map[tasks.ID]bool{} // first runs
+	causes := map[tasks.ID]bool{} // by the ID of each job's first run
 	for i := range rounds {
 		causes[firstRunOf(&rounds[i].job.RunSummary)] = true
 	}
@@ -44,7 +46,8 @@ func (r *retrier) noteBlockedJobs(ctx context.Context, rounds []retried) {
 	}
 }
 
-// firstRun returns the first run of the job with an id, or the zero ID if it is unknown. known has earlier answers.
+// firstRun returns the ID of the original submission of the job that id belongs to, or the zero ID
+// if it is unknown. known caches the results.
 func (r *retrier) firstRun(ctx context.Context, id tasks.ID, known map[tasks.ID]tasks.ID) tasks.ID {
 	first, ok := known[id]
 	if !ok {

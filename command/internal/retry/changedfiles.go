@@ -17,10 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// maxChangedNamed is how many changed files a warning names.
+// maxChangedNamed is how many changed files a warning lists.
 const maxChangedNamed = 3
 
-// warnOfChangedFiles says which files of a job differ here by now, and were not sent again.
+// warnOfChangedFiles warns about files of the job that have changed locally, but that this retry
+// doesn't upload again.
 func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 	var changed, flags []string
 	for _, f := range sent {
@@ -49,8 +50,8 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 		tasks.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
 }
 
-// inArgument returns the value of -in that sends a file of a job again, under the name that it has in the job. A deleted
-// file needs its directory. list has tasks of the job.
+// inArgument returns the -in value that would upload f again under the name that it has in the job.
+// For a deleted file, it names the file's directory instead. list contains the job's tasks.
 func (r *retrier) inArgument(f *api.SentFile, list []api.TaskStatus) string {
 	file := relativePath(f.Path)
 	name := f.Name
@@ -74,7 +75,8 @@ func (r *retrier) inArgument(f *api.SentFile, list []api.TaskStatus) string {
 	return tasks.QuoteWord(file + ":" + name)
 }
 
-// differsHere reports whether this host has a file with other contents at the path of a sent one.
+// differsHere reports whether the local file at sent.Path exists, and differs from the version that
+// was uploaded.
 func differsHere(sent *api.SentFile) bool {
 	name := filepath.FromSlash(sent.Path)
 	st, err := os.Stat(name)
@@ -82,7 +84,7 @@ func differsHere(sent *api.SentFile) bool {
 		return false
 	}
 
-	if converted, _, _ := transfer.FromWindows(name); converted != nil { // -file sends such a script in another form
+	if converted, _, _ := transfer.FromWindows(name); converted != nil { // -file converts a script from Windows before uploading it
 		if sum := sha256.Sum256(converted); hex.EncodeToString(sum[:]) == sent.SHA256 {
 			return false
 		}
@@ -106,7 +108,7 @@ func differsHere(sent *api.SentFile) bool {
 // relativePath returns a path relative to the current directory if it is below that.
 func relativePath(file string) string {
 	file = filepath.FromSlash(file)
-	here, _ := os.Getwd() // without it, Rel fails
+	here, _ := os.Getwd() // on error, Rel fails too
 	if below, err := filepath.Rel(here, file); err == nil && filepath.IsLocal(below) {
 		return below
 	}

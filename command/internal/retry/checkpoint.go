@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// warnOfCheckpoint names a sent file that the saved checkpoint of a job replaces. paths are those of the checkpoint.
+// warnOfCheckpoint warns if a file that the retry uploads will be overwritten by the job's saved
+// checkpoint. paths are the job's -checkpoint paths.
 func (r *retrier) warnOfCheckpoint(ctx context.Context, job tasks.ID, paths []string) {
 	name := firstInCheckpoint(r.sent, paths)
 	if name == "" {
@@ -31,7 +32,8 @@ func (r *retrier) warnOfCheckpoint(ctx context.Context, job tasks.ID, paths []st
 		job.Short(), printable.Text(name))
 }
 
-// firstInCheckpoint returns the name in the work directory of a sent file at or below one of paths, or "".
+// firstInCheckpoint returns the name of the first uploaded file that is at or below one of the
+// checkpoint's paths, or "".
 func firstInCheckpoint(sent []transfer.InputFile, paths []string) string {
 	for _, saved := range paths {
 		saved = path.Clean(saved)
@@ -48,7 +50,8 @@ func firstInCheckpoint(sent []transfer.InputFile, paths []string) string {
 	return ""
 }
 
-// dirHas reports whether a sent directory has a file with a name in the work directory.
+// dirHas reports whether an uploaded directory contains the file that has the given name in the
+// work directory.
 func dirHas(dir transfer.InputFile, name string) bool {
 	below, isInside := nameBelow(dir.Name, name)
 	if !isInside {

@@ -12,10 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxLooks limits the search for deleted files. With -in {}:NAME, each task may have any file of the job below NAME.
+// maxLooks limits how many names are checked in the search for deleted files. With -in {}:NAME,
+// every file of the job below NAME has to be checked for every task.
 const maxLooks = 100_000
 
-// absentFiles are the files of a job that this directory lacks. They were deleted, or an input has sent them under another name.
+// absentFiles lists the files of a job that don't exist in the current directory. They were either
+// deleted, or uploaded under another name for one input.
 type absentFiles struct {
 	names []string // sorted
 	looks int
@@ -33,7 +35,8 @@ func findAbsentFiles(sent []api.SentFile) *absentFiles {
 	return a
 }
 
-// beginningWith returns the names that may be a name of the work directory, or below it.
+// beginningWith returns the absent files that are name or lie below it. The result may include a
+// few other names with the same prefix.
 func (a *absentFiles) beginningWith(name string) []string {
 	if name == "." {
 		return a.names
@@ -44,10 +47,11 @@ func (a *absentFiles) beginningWith(name string) []string {
 	return a.names[first:end]
 }
 
-// deletedFiles returns the names that a task has got from directories and patterns which it now gets again, and which no
-// longer have them.
+// deletedFiles returns the files to remove from a task: those that it originally got from a
+// directory or glob in again, and that no longer exist there. again lists what is being uploaded
+// again for the task.
 func (r *retrier) deletedFiles(absent *absentFiles, again []transfer.InputFile, input *api.RetryInput) (names []string) {
-	ofJob, _ := r.filesOfInput(r.syntax.In, input) // after an error, the task has none
+	ofJob, _ := r.filesOfInput(r.syntax.In, input) // on error, assume that the task had no files
 
 	for _, in := range again {
 		if !slices.Contains(ofJob, in) {
@@ -72,7 +76,8 @@ func (r *retrier) deletedFiles(absent *absentFiles, again []transfer.InputFile, 
 	return names
 }
 
-// sourceOf returns the path from which in would send a name of the work directory, or "".
+// sourceOf returns the local path from which in would upload the work directory file name, or "" if
+// in doesn't cover that name.
 func sourceOf(in transfer.InputFile, name string) string {
 	top := path.Clean(in.Name)
 	if name == top { // for a pattern, that was its only match

@@ -1,5 +1,6 @@
-// Package retry has the command retry, which starts another round of a job.
+// Package retry implements "scagent retry", which reruns the tasks of a job that didn't succeed.
+// The tasks that one retry adds to a job are called a round.
 //
-// retry.go starts the rounds, files.go packs the files that are sent again, and wait.go follows the
-// rounds to their end.
+// retry.go starts the rounds, files.go packs the files that are uploaded again, and wait.go follows
+// the rounds until they end.
 package retry

@@ -15,8 +15,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// packDrafts sends the files that tasks of a map have never got. Their paths come from the agent, so it reads them only at the
-// place of that map. The agent has checked the user.
+// packDrafts uploads the files for the tasks of a map that never received them. The paths come from
+// the agent, so it reads them only if retry is running on the same host and in the same directory
+// as the map did. The agent has already checked the user.
 func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]schema.DraftFiles, error) {
 	if len(drafts) == 0 {
 		return nil, nil
@@ -26,7 +27,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 	if err != nil {
 		return nil, err
 	}
-	isOfThisHost := strings.HasPrefix(info.ID, job.Owner()) // a job with drafts stays with the agent of its map
+	isOfThisHost := strings.HasPrefix(info.ID, job.Owner()) // a job with drafts never leaves the agent that it was submitted to
 
 	here := sender.CurrentPlace()
 	all := map[uint32]schema.DraftFiles{}
@@ -51,7 +52,8 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 	return all, nil
 }
 
-// packDraft returns an error only if an upload fails. A file that cannot be read fails its own task.
+// packDraft uploads the files of one draft task. It returns an error only if an upload fails. A
+// file that can't be read makes just that task fail.
 func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent schema.DraftFiles, _ error) {
 	t := &tasks.Task{Stdin: &tasks.Content{}, Callee: &tasks.Callee{}}
 	item := taskbuild.Item{Task: t, Files: lists.Map(d.Files, inputFileOf), StdinFile: rawtext.Unescape(d.Stdin), ByHash: true}

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// envFlags defines -env and -secret-env. Unlike that of map, this -env has one value for all tasks.
+// envFlags defines -env and -secret-env. Unlike in map, -env can't contain replacement strings.
 func (o *retryOptions) envFlags(f *cmdflag.Set) {
 	o.EnvFlags(f)
 
@@ -39,7 +39,8 @@ func (o *retryOptions) checkVariables() error {
 	return o.CheckSecretEnv()
 }
 
-// warnOfTokenHosts names the hosts with only a worker token that may get the variables of -secret-env.
+// warnOfTokenHosts warns about hosts that have only a worker token and may receive the -secret-env
+// variables.
 func (r *retrier) warnOfTokenHosts(ctx context.Context, id tasks.ID) {
 	mayReachMore := len(r.o.Flags.Given("secret-env", "on", "where", "except")) > 0
 	if !mayReachMore || r.o.Quiet {

@@ -16,7 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// addRetryInput checks a value of -in. Its meaning depends on the job.
+// addRetryInput validates and records an -in value. What the value means is decided later, because
+// it depends on the job.
 func (o *retryOptions) addRetryInput(s string) error {
 	o.in = append(o.in, s)
 	if hasBraces(s) {
@@ -84,7 +85,7 @@ func (r *retrier) packFiles(ctx context.Context, flag string, item taskbuild.Ite
 	return api.RetryFilesOf(item.Task), nil
 }
 
-// build completes an item whose files a flag has named.
+// build reads and uploads the files of item. flag is the flag that they came from, for messages.
 func (r *retrier) build(ctx context.Context, flag string, item *taskbuild.Item) error {
 	r.builder.Terms.Files = flag
 	err := r.builder.Build(ctx, item)
@@ -124,7 +125,7 @@ func (r *retrier) packPerInput(ctx context.Context, preview *api.RetryPreview) (
 	return all, nil
 }
 
-// filesOfInput returns the files that values of -in with replacement strings name for an input.
+// filesOfInput expands the -in values in flags for one input, and returns the files.
 func (r *retrier) filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, _ error) {
 	for _, flag := range flags {
 		path := r.pathOf(flag, input)

@@ -15,14 +15,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// sendsDirs reports whether the options of the job may decide which files the retry sends.
+// sendsDirs reports whether the retry may upload directories or globs, so that the job's options,
+// such as -exclude, affect which files are sent.
 func (r *retrier) sendsDirs() bool {
 	selects := func(in transfer.InputFile) bool { return in.Pattern != "" || transfer.IsDir(in) }
 	return r.o.sendsProject || len(r.perInput) > 0 || slices.ContainsFunc(r.o.SentFiles(), selects)
 }
 
-// preview describes the tasks of a job that a retry would run. Without directories to send it only serves a
-// warning, so an error leaves it empty.
+// preview asks the agent which tasks a retry would run. If there are no directories to upload, the
+// preview is needed only for warnings, so errors are ignored.
 func (r *retrier) preview(ctx context.Context, j *retried) (api.RetryPreview, error) {
 	preview, err := r.askPreview(ctx, j.id)
 	switch {
@@ -31,13 +32,14 @@ func (r *retrier) preview(ctx context.Context, j *retried) (api.RetryPreview, er
 		return preview, nil
 	case cmdutil.LacksRoute(err):
 		return preview, cmdutil.OldAgentError{What: "-in of retry", Forwarded: true}
-	case isNothingToRepeat(err) && jobs.IsActiveSchedule(&j.job) && len(r.perInput) == 0: // the agent is older
+	case isNothingToRepeat(err) && jobs.IsActiveSchedule(&j.job) && len(r.perInput) == 0: // an older agent can't preview a schedule
 		return preview, nil
 	}
 	return preview, err
 }
 
-// askPreview learns the syntax of a job, and gets the inputs of its tasks if a replacement string needs them.
+// askPreview fetches the preview, and sets r.syntax to the job's rules for replacement strings. It
+// also fetches the tasks' inputs if a replacement string needs them.
 func (r *retrier) askPreview(ctx context.Context, id tasks.ID) (api.RetryPreview, error) {
 	hasInputs := slices.ContainsFunc(r.o.in, hasBraces)
 	preview, err := r.client.PreviewRetry(ctx, id, hasInputs)

@@ -20,7 +20,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// finishDeliveries completes what a killed command has left in the current project.
+// finishDeliveries finishes applying any changes that a killed command left half-written in the
+// current project.
 func finishDeliveries(ctx context.Context, e *cmdutil.Env) error {
 	notes, err := inplace.Finish(ctx, ".")
 	for _, n := range notes {
@@ -29,7 +30,8 @@ func finishDeliveries(ctx context.Context, e *cmdutil.Env) error {
 	return err
 }
 
-// openBuilder sets the builder for the files of a job. With -project it adds the directory to the request.
+// openBuilder creates r.builder for a job's files. With -project, it also uploads the project and
+// adds it to the request.
 func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.RetryPreview, request *api.RetryRequest) error {
 	rules := r.o.PackingRules(r.env.NoteOf)
 	rules.Terms.Gitignore = "-exclude" // retry has no -gitignore
@@ -65,7 +67,8 @@ func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.Retr
 	return nil
 }
 
-// checkPlace returns an error if the retry would read files of a project, and the user is elsewhere. The path comes from the agent.
+// checkPlace returns an error if the retry would read files from the job's project, but isn't being
+// run there. The project's path comes from the agent, so it is checked before use.
 func (r *retrier) checkPlace(j *retried, p *tasks.Project) error {
 	namesFiles := len(r.o.in)+len(r.o.setupIn) > 0
 	switch {

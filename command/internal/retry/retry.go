@@ -36,7 +36,7 @@ type retryOptions struct {
 	sendsProject bool
 	always       bool
 	in, setupIn  []string // the values of -in and -setup-in
-	replaces     bool     // the command or an option of the job is replaced
+	replaces     bool     // the retry overrides the job's command or one of its options
 }
 
 func retryFlags(o *retryOptions, f *cmdflag.Set) {
@@ -72,7 +72,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 	f.Finish = func(ids []string) error {
 		o.replaces = len(o.Operands) > 0 || len(f.Given(replacingFlags...)) > 0
-		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
+		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks keep the hosts that their inputs chose anyway
 			o.Target.On = nil
 		}
 
@@ -83,7 +83,8 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	}
 }
 
-// cleared returns the names of the values that were given as 0.
+// cleared returns the names of the options that the user explicitly set to 0, for
+// api.RetryRequest.Clear.
 func (o *retryOptions) cleared() (names []string) {
 	add := func(flag, name string, isZero bool) {
 		if isZero && o.Flags.IsSet(flag) {
@@ -147,12 +148,13 @@ type retried struct {
 	job   api.RunOverview
 	round api.Submitted
 
-	hasRound         bool // retry has started round
+	hasRound         bool // a retry was started, so round is valid
 	savesCheckpoints bool
 }
 
-// retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
-// because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
+// retryAll retries each job, and prints the new IDs in the order of the operands. It starts with
+// the oldest job, because newer ones may depend on it. On error, it still prints the IDs of the
+// retries that it has started.
 func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (named, rounds []retried, err error) {
 	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
 	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
@@ -191,7 +193,8 @@ func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 	return named, rounds, failed
 }
 
-// describeJobs returns the jobs with some ids, the oldest first, and each id once.
+// describeJobs looks up the jobs with the given IDs, and returns them oldest first, without
+// duplicates.
 func describeJobs(ctx context.Context, cl *client.Client, ids []tasks.ID) (described []retried, err error) {
 	seen := map[tasks.ID]bool{}
 	for _, id := range ids {
@@ -214,20 +217,21 @@ func describeJobs(ctx context.Context, cl *client.Client, ids []tasks.ID) (descr
 	return described, nil
 }
 
-// firstRunOf returns the id of the first run of the job that a run or task belongs to.
+// firstRunOf returns the ID of a job's original submission, given that submission or one of its
+// retries.
 func firstRunOf(r *api.RunSummary) tasks.ID { return cmp.Or(r.RetryOf, r.Run) }
 
-// retrier starts rounds with the changes that the options ask for.
+// retrier starts a retry for each job, with the changes that the flags ask for.
 type retrier struct {
 	env      *cmdutil.Env
 	client   *client.Client
 	o        *retryOptions
 	request  api.RetryRequest
-	uploaded []string // hashes
+	uploaded []string // the hashes of the uploaded blobs
 
 	// These are for the current job.
 	syntax           replacement.Syntax
-	shared, perInput []string // see divideIn
+	shared, perInput []string // the -in values without and with replacement strings
 	builder          *taskbuild.Builder
 	sent             []transfer.InputFile // the files of -in and -setup-in
 	renewed          map[string]bool      // the names that deletedFiles has checked
@@ -311,7 +315,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	if err != nil {
 		return false, err
 	}
-	r.warnOfCheckpoint(ctx, j.id, preview.Checkpoint) // a round that succeeds removes the checkpoint
+	r.warnOfCheckpoint(ctx, j.id, preview.Checkpoint) // check first, because a successful retry removes the checkpoint
 	r.warnOfTokenHosts(ctx, j.id)
 
 	j.round, err = cl.Retry(ctx, j.id, request)
@@ -346,8 +350,8 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	return true, nil
 }
 
-// whyNotRepeated returns the reason why a job needs no round, or "". For the id of a round, only the agent knows whether
-// later rounds have made up for it.
+// whyNotRepeated returns the reason why a job needs no retry, or "". If the ID is that of an
+// earlier retry, only the agent knows whether later ones have made up for its failures.
 func whyNotRepeated(j *retried) string {
 	job := &j.job.RunSummary
 	switch {
@@ -370,7 +374,7 @@ func whyNotRepeated(j *retried) string {
 // unsuccessful returns how many tasks of a run have ended without success.
 func unsuccessful(r *api.RunSummary) int { return r.Failed + r.Cancelled + r.Lost }
 
-// submittedHere reports whether this host has submitted the job of a round.
+// submittedHere reports whether the retried job was submitted from this host.
 func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool {
 	if round.From == "" {
 		return true
@@ -379,10 +383,10 @@ func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool 
 	return err == nil && info.ID == round.From
 }
 
-// report prints the ids of the rounds, and the jobs that still need a retry.
+// report prints the IDs of the new retries, and warns about dependent jobs that need a retry too.
 func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) error {
 	position := map[tasks.ID]int{}
-	for i, id := range slices.Backward(ids) { // the first one counts
+	for i, id := range slices.Backward(ids) { // a repeated ID keeps its first position
 		position[id] = i
 	}
 	inOrder := slices.SortedFunc(slices.Values(rounds), func(a, b retried) int { return position[a.id] - position[b.id] })

@@ -18,14 +18,15 @@ func inputOf(input *api.RetryInput) *replacement.Input {
 	return replacement.InputOf(rawtext.UnescapeAll(input.Values), input.Seq)
 }
 
-// syntaxFor returns the syntax of a command or a path for the task of an input.
+// syntaxFor returns the rules for the replacement strings in texts, which are a command or a path
+// for the given input's task.
 func (r *retrier) syntaxFor(input *api.RetryInput, texts ...string) replacement.Syntax {
 	syntax := r.syntax
 	syntax.Names = input.Names
 	return syntax.ForRetry(inputOf(input), texts...)
 }
 
-// pathOf reads a value of -in for the task of an input.
+// pathOf parses an -in value for the given input's task.
 func (r *retrier) pathOf(flag string, input *api.RetryInput) jobflags.InputPath {
 	f := jobflags.SplitPath(flag, r.syntaxFor(input, flag).Parser().Parse(flag))
 	f.Grouped = r.syntax.PerTask > 1
@@ -33,7 +34,8 @@ func (r *retrier) pathOf(flag string, input *api.RetryInput) jobflags.InputPath 
 	return f
 }
 
-// extendedSyntax returns the text of the job's syntax with the values of this -in, or "" if it has them all.
+// extendedSyntax returns the job's rules for replacement strings as text, with this retry's
+// per-input -in values added. It returns "" if there is nothing to add.
 func (r *retrier) extendedSyntax(preview *api.RetryPreview) (text string) {
 	syntax := r.syntax
 	for _, flag := range r.perInput {
@@ -56,7 +58,8 @@ func (r *retrier) mayNameInput() bool {
 	return slices.ContainsFunc(slices.Concat(r.o.Operands, r.o.in), func(word string) bool { return strings.Contains(word, "{") || strings.Contains(word, left) })
 }
 
-// warnOfWords prints the warnings of map about the new command, and says where the string of -I is plain text.
+// warnOfWords checks the new command for the same mistakes that map warns about. It also warns
+// where the job's -I placeholder won't be replaced.
 func (r *retrier) warnOfWords(preview *api.RetryPreview) {
 	note := func(text string) { r.env.Warn("%s", printable.Text(text)) }
 	whole := r.syntax.Whole

@@ -14,8 +14,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// writeUnreceived writes the files of the earlier successes of a job that no command has received, as after -detach. So
-// status 0 means that the user has had all its files. A directory of -out-dir is for the round alone, so there is only a notice.
+// writeUnreceived downloads the files of a job's earlier successful tasks, if no command has
+// downloaded them yet, as after -detach. Exit status 0 then means that the user has received all of
+// the job's files. With -out-dir it only prints a warning, because that directory is for this
+// retry's files alone.
 func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	mayHaveSuccesses := j.job.Done+j.job.Queued+j.job.Running > 0
 	if !mayHaveSuccesses || jobs.IsActiveSchedule(&j.job) {
@@ -87,7 +89,8 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.ShownID()))
 }
 
-// lacks reports whether the files of a result are missing. With -out-dir, only those that are nowhere get a notice.
+// lacks reports whether a result's files still have to be downloaded. With -out-dir, that is true
+// only if they were never downloaded anywhere.
 func (f *roundFollower) lacks(files *delivery.Receiver, e *api.StreamEvent) bool {
 	if f.o.Flags.IsSet("out-dir") {
 		return !files.WasDelivered(e.Result)

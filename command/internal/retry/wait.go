@@ -16,8 +16,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// followRounds follows rounds one after the other, and returns the exit status of wait for them. A signal stops the round
-// that is being followed, and cancels the later ones. named has their jobs, and those with nothing to repeat.
+// followRounds follows the started retries one after the other, and returns the exit status that
+// "scagent wait" would give for them. A signal stops the current retry and cancels the later ones.
+// named lists all jobs that the user gave, including those with nothing to retry.
 func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, stop *cmdutil.Interrupter, named, rounds []retried) (int, error) {
 	f := &roundFollower{
 		env:              e,
@@ -71,8 +72,9 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	return f.endings.ExitStatus(), nil
 }
 
-// checkComplete returns an error if a job lacks results although no followed round has failed. A round beside open tasks
-// has a status of its own.
+// checkComplete returns an error if a job is still incomplete although none of the followed retries
+// failed. If a retry ran while other tasks of its job were unfinished, the exit status covers only
+// the retry, and checkComplete just warns.
 func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named []retried) error {
 	for _, j := range named {
 		isOpen := j.job.Growing || j.job.Queued+j.job.Running > 0
@@ -90,7 +92,7 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 		if err != nil {
 			return err
 		}
-		if now.Done < now.Count { // an older agent does not count the results of rounds
+		if now.Done < now.Count { // an older agent doesn't count the results of retries
 			continue
 		}
 		if err := jobs.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {
@@ -100,7 +102,8 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 	return nil
 }
 
-// reportCounts says how the repeated tasks of lists have ended, unless all succeeded.
+// reportCounts prints how many of a map's retried tasks succeeded, failed or were cancelled. It
+// prints nothing if all succeeded.
 func (f *roundFollower) reportCounts() {
 	if isList := f.endings.Causes != nil; !isList || f.tally.Bad == 0 {
 		return
@@ -111,14 +114,14 @@ func (f *roundFollower) reportCounts() {
 	f.env.Status("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
 }
 
-// hasFound reports whether a round is a search that has had its successes.
+// hasFound reports whether a retry has met its job's -halt success condition.
 func hasFound(ctx context.Context, cl *client.Client, round *api.Submitted) bool {
 	run, err := cl.Run(ctx, round.Run)
 	return err == nil && run.Found
 }
 
-// roundFollower prints the output of rounds, and writes their files as the tasks end. The files stay with the agent too,
-// because later jobs may take them.
+// roundFollower prints the output of retries, and downloads their files as the tasks end. The agent
+// keeps the files too, because later jobs may use them.
 type roundFollower struct {
 	env    *cmdutil.Env
 	client *client.Client
@@ -127,11 +130,11 @@ type roundFollower struct {
 	hasSeveralRounds bool
 
 	endings    outcome.Endings
-	tally      outcome.Tally       // unlike that of endings, without files that could not be written
+	tally      outcome.Tally       // unlike endings' tally, it ignores files that couldn't be written
 	unwritten  error               // why a file could not be written
-	claims     map[string]tasks.ID // the job of each written file; nil if there is only one job
-	followed   map[tasks.ID]bool   // the tasks of the rounds
-	incomplete error               // why output or the files of earlier successes are missing
+	claims     map[string]tasks.ID // the job that wrote each file; nil if there is only one job
+	followed   map[tasks.ID]bool   // the tasks that the retries ran
+	incomplete error               // why output, or the files of earlier successful tasks, are missing
 }
 
 func (f *roundFollower) fetchOptions() *jobs.FetchOptions {

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// NoteAccepted says if workers are left out of a job, if no worker matches it, or if an earlier job stands for it.
+// NoteAccepted tells the user if the agent skipped some workers for a job, found no matching
+// worker, or found an earlier job with the same -key.
 func NoteAccepted(e *cmdutil.Env, s *api.Submitted, mayBeReused bool) {
 	if s.LeftOut != "" {
 		e.Messages().Advise(message.Warning, "skipping some workers: %s", printable.Text(s.LeftOut))

@@ -14,27 +14,28 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Candidate is a task with placeholders, which may get an earlier result.
+// Candidate is a task whose earlier result may be reusable. It has placeholders instead of uploaded
+// files.
 type Candidate struct {
 	Task *tasks.Task
 
 	// Reuser.Find sets the fields below.
 	IsFound    bool
-	NeedsFiles bool         // it may have to run
-	Reason     reuse.Reason // unless it is found
+	NeedsFiles bool         // the task may have to run, so its files must be uploaded
+	Reason     reuse.Reason // why it has to run, unless IsFound
 
-	isExplained bool // its master knows reasons and claims
+	isExplained bool // the master supports reuse reasons and claims
 	claim       string
-	present     []delivery.PresentFile // that a detached job must get
+	present     []delivery.PresentFile // local copies of the result's files, to upload for a detached job
 }
 
-// Find asks the agent for the results of some tasks.
+// Find asks the agent which candidates have a reusable result, and records the answers in them.
 func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest, list ...*Candidate) error {
 	if err := r.checkAgent(s); err != nil || len(list) == 0 {
 		return err
 	}
 
-	// The result may be gone at a later start, and so may temporary files.
+	// If the job starts later, the result may be gone by then. So may temporary files.
 	startsLater := req.Options.After != nil || req.Options.AfterAny != nil || req.Options.At != ""
 	mayRunLater := startsLater || len(list[0].Task.OutputsTemp) > 0
 
@@ -55,13 +56,14 @@ func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest
 		c.NeedsFiles = !c.IsFound || mayRunLater
 	}
 
-	if !r.o.DryRun { // the submission reports a lasting error
+	if !r.o.DryRun { // if the error persists, the submission will report it
 		return nil
 	}
 	return err
 }
 
-// renewElsewhere removes the results of the other form of the job. Keepers have those of detached jobs, and this host the others.
+// renewElsewhere applies -renew to the other place that may store results for these tasks. The
+// keepers store the results of detached jobs, and this host those of foreground jobs.
 func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Candidate) {
 	if r.missesKeepers {
 		return
@@ -98,7 +100,8 @@ func ask(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Can
 	return s.Client.Reusable(ctx, req)
 }
 
-// applyMiss claims a result whose files all lie here.
+// applyMiss records why the agent found no result for c. If the agent offers a result whose files
+// all exist locally, it claims that result.
 func (r *Reuser) applyMiss(c *Candidate, miss *schema.ReuseMiss, isDetached bool) {
 	c.isExplained = true
 	c.Reason = cmp.Or(reuse.Reason(miss.Reason), c.Reason)
@@ -119,7 +122,8 @@ func (r *Reuser) applyMiss(c *Candidate, miss *schema.ReuseMiss, isDetached bool
 	}
 }
 
-// Mark tells the master what Find has learned. t is the task that is sent for c.
+// Mark records in t what Find has learned, for the master. t is the task that will be submitted for
+// c. For a detached job, it also uploads the files of a claimed result.
 func (c *Candidate) Mark(ctx context.Context, s *Sender, t *tasks.Task) error {
 	if c.isExplained {
 		reuse.SetReason(t, c.Reason)

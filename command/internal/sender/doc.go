@@ -1,8 +1,11 @@
-// Package sender connects a command that submits tasks to its agent.
+// Package sender connects a command that submits tasks, such as submit or map, to its agent. [With]
+// makes the connection, uploads the shared files, and passes a [Sender] to the command.
 //
-// sender.go has the connection and its interruption, and oldagent.go adapts a request to an older agent. accepted.go and
-// secretreach.go print what the user should know of a submitted job. earlierfiles.go gives the agent results that it has removed.
+// sender.go handles the connection and signals, and oldagent.go adapts a request to an older agent.
+// accepted.go and secretreach.go print what the user should know about a submitted job.
+// earlierfiles.go uploads local copies of earlier results that the agent has removed.
 //
-// For -reuse, reuse.go describes the tasks, and candidate.go asks which of them need their files. linehistory.go finds why they
-// run, and unseen.go the files that no key covers.
+// For -reuse, reuse.go describes the tasks by their checksums, and candidate.go asks the agent
+// which of them need their files uploaded. linehistory.go works out why a task has to run again,
+// and unseen.go finds local files that a task uses but -reuse can't track.
 package sender

@@ -11,10 +11,11 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// DraftPlace says for whom, and where, the paths of a draft hold.
+// DraftPlace identifies the user, host and directory for which the file paths in a tasks.Draft are
+// valid.
 type DraftPlace struct{ user, host, dir string }
 
-// CurrentPlace returns the place of this process.
+// CurrentPlace returns the user, host and working directory of this process.
 func CurrentPlace() DraftPlace {
 	host, _ := ownership.Hostname()
 	dir, _ := os.Getwd()
@@ -32,7 +33,8 @@ func CurrentPlace() DraftPlace {
 // String returns the text for tasks.Draft.Place.
 func (p DraftPlace) String() string { return fmt.Sprintf("%s on %s in %q", p.user, p.host, p.dir) }
 
-// Matches reports whether a text of String has the user and the directory of p. The host may have had another name.
+// Matches reports whether text, a result of String, has the same user and directory as p. It
+// ignores the host, which may have been renamed.
 func (p DraftPlace) Matches(text string) bool {
 	return strings.HasPrefix(text, p.user+" on ") && strings.HasSuffix(text, fmt.Sprintf(" in %q", p.dir))
 }

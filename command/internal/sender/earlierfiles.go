@@ -20,11 +20,13 @@ import (
 	"github.com/scagent/scagent/tasks/tree"
 )
 
-// uploadRenewal is well below the 10 minutes for which an agent keeps an upload that no task names.
+// uploadRenewal is how often uploads are renewed. It is well below the 10 minutes for which an
+// agent keeps an upload that no task refers to.
 const uploadRenewal = 3 * time.Minute
 
-// supplyEarlierFiles uploads the results of the jobs of -in ID: that the agent lacks, and that lie here. The new job takes them
-// as soon as it is accepted, and reports any that are still missing.
+// supplyEarlierFiles uploads local copies of the results that -in ID:PATTERN needs, if the agent no
+// longer has them. The new job picks them up as soon as it is accepted, and reports any that are
+// still missing.
 func supplyEarlierFiles(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
 	var files []delivery.PresentFile
 	for id, patterns := range o.PatternsByJob() {
@@ -66,14 +68,15 @@ func renewUploads(ctx context.Context, c *client.Client, files []delivery.Presen
 		}
 
 		for _, f := range files {
-			if _, err := c.PutBlobAgain(ctx, f.Blob); err != nil { // its turn has not come
+			if _, err := c.PutBlobAgain(ctx, f.Blob); err != nil { // this file hasn't been uploaded yet
 				break
 			}
 		}
 	}
 }
 
-// presentResults returns the files here of a job of this user that has lost bulk.
+// presentResults returns the local copies of a job's result files, if the job belongs to this user
+// and the agent has removed its files.
 func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id tasks.ID, patterns []string) (files []delivery.PresentFile) {
 	if job, err := c.Run(ctx, id); err != nil || job.Removed == nil {
 		return nil
@@ -102,7 +105,7 @@ func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id ta
 			continue
 		}
 
-		if schema.HasReuse(t) && t.State == tasks.StateDone { // of other jobs the agent needs all files
+		if schema.HasReuse(t) && t.State == tasks.StateDone { // without -reuse, the agent needs all of the job's files
 			t.Outputs = slices.DeleteFunc(t.Outputs, func(f schema.OutputStatus) bool { return !mayTake(patterns, f.FullName(), event.Index) })
 		}
 		files = append(files, delivery.FindPresent(&job, &event, known.Of)...)

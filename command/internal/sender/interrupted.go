@@ -5,8 +5,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// LeavesBeforeChanges is the value of follow.Job.Leaves for a command that has submitted the job with this ID. It says
-// how to get the changes of the cancelled tasks, and returns true.
+// LeavesBeforeChanges implements follow.Job.Leaves for the command that submitted the given job. It
+// tells the user how to download the cancelled tasks' changes later, and always returns true.
 func (s *Sender) LeavesBeforeChanges(id tasks.ID) bool {
 	if s.Client.Addr() != client.ThisProcess { // a temporary agent ends with the command, and its jobs with it
 		s.Env.Note("the job was cancelled, and its changes are being stored; "+

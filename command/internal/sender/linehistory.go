@@ -17,24 +17,26 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// maxLines is how many commands of a directory are remembered.
+// maxLines is how many commands are remembered for each directory.
 const maxLines = 32
 
-// lineHistory has the last commands with -reuse in a directory. It only explains why tasks run.
+// lineHistory remembers the latest -reuse commands in a directory. It is used only to explain why
+// tasks have to run.
 type lineHistory struct {
 	file    string
 	lines   []pastLine // the newest first
 	current pastLine
-	reason  reuse.Reason // for all tasks of the current line
+	reason  reuse.Reason // a reason that applies to all tasks of the current command
 
-	inputs       map[uint64]inputPrint // of the line, by the hash of the input
+	inputs       map[uint64]inputPrint // the command's inputs, by hash
 	hasNewInputs bool
 }
 
-// pastLine has checksums of what the tasks of a command share. It has nothing of secrets.
+// pastLine holds checksums of what the tasks of one command have in common. Secret variables aren't
+// included.
 type pastLine struct {
 	Command, Outputs, Setup, Env uint32
-	Image, Commit, Need, Target  uint32 // zero from release 6
+	Image, Commit, Need, Target  uint32 // zero if saved by release 6
 
 	Files map[string]uint32 // by path
 }
@@ -52,7 +54,9 @@ func (h *lineHistory) addFile(path string, sum digest.Sum) {
 	h.current.Files[path] = crc32.ChecksumIEEE(sum[:])
 }
 
-// compare says how a command differs from its last use: the last line with that command, or else with its outputs.
+// compare returns a message that says what has changed since the command was last used, or "". It
+// compares with the latest entry that has the same command or, failing that, the same outputs and
+// file names.
 func (h *lineHistory) compare(s *tasks.Submission, outputs []string) (notice string) {
 	now := &h.current
 	now.describe(s, outputs)
@@ -86,7 +90,8 @@ func (h *lineHistory) inputsFile(l pastLine) string {
 	return fmt.Sprintf("%s-%08x", h.file, l.Command)
 }
 
-// compareInput returns why the task of an input would run, and remembers it.
+// compareInput returns the reason why an input's task would have to run, and records the input's
+// current checksums.
 func (h *lineHistory) compareInput(input string, now inputPrint) reuse.Reason {
 	key := fnv.New64a()
 	key.Write([]byte(input))
@@ -131,7 +136,8 @@ func printOf(t *tasks.Task, own map[string]digest.Sum) (p inputPrint) {
 	return p
 }
 
-// save records the current line, if compare has seen it.
+// save writes the current command to the history file. It does nothing unless compare has been
+// called.
 func (h *lineHistory) save() {
 	if h.inputs == nil {
 		return
@@ -169,7 +175,8 @@ func (l *pastLine) hasFilesOf(other *pastLine) bool {
 	return maps.EqualFunc(l.Files, other.Files, func(uint32, uint32) bool { return true })
 }
 
-// changesSince names the options and files that differ, and returns the reason for the first.
+// changesSince returns the options and files that differ from before, and the reuse.Reason for the
+// first difference.
 func (l *pastLine) changesSince(before *pastLine) (changed []string, reason reuse.Reason) {
 	add := func(differs bool, name string, r reuse.Reason) {
 		if differs {

@@ -11,22 +11,25 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// ownKeyPrefix begins the keys of a task's metadata that this command sets, such as that of tasks.Task.SetSent.
+// ownKeyPrefix is the prefix of the task metadata keys that scagent itself sets, for example in
+// tasks.Task.SetSent.
 const ownKeyPrefix = "scagent-"
 
-// FitToAgent removes the records that this command adds to a task, if the agent is too old for them. The task then runs
-// as with the command of that agent. FitToAgent reports whether it has removed the places of results.
+// FitToAgent removes the origin and metadata that this command adds to a task, if the agent is too
+// old to support them. The task then runs as if the agent's own release had submitted it.
+// FitToAgent reports whether the local destinations of the results were lost.
 func (s *Sender) FitToAgent(t *tasks.Task) (placesLost bool) {
 	if t.Origin == nil && len(t.Metadata) == 0 {
 		return false
 	}
 
-	number, err := s.agentRelease() // the submission reports an agent that does not answer
+	number, err := s.agentRelease() // if the agent doesn't answer, the submission will report it
 	if err != nil || number.Has(release.Origins) {
 		return false
 	}
 
-	// Metadata of the user and an origin that selects the worker stay, so that the agent rejects the task.
+	// Keep the user's own metadata, and an origin that selects the worker, so that the agent
+	// rejects the task instead of ignoring them.
 	if !hasUserMetadata(t) {
 		t.Metadata = nil
 	}

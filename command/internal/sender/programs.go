@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// ExpectPrograms makes t prefer workers with those programs of a shell line or a script that this host has. Other words
-// may be anything, such as builtins of another shell.
+// ExpectPrograms makes t prefer workers that have the programs which its shell line or script uses.
+// It considers only programs that exist on this host, because other words could be anything, such
+// as builtins of another shell.
 func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
 	if runtime.GOOS == "windows" { // a line from Windows is not in the language of sh
 		return
@@ -27,8 +28,9 @@ func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
 	}
 }
 
-// ChooseShell records that the line of t needs bash, or warns that it cannot have it. line is t.Shell without its inputs.
-// It returns an error if the agent is too old for the shell that t names.
+// ChooseShell marks t to run in bash if its shell line needs that, or warns if bash can't be used.
+// line is t.Shell without its inputs. It returns an error if t specifies a shell and the agent is
+// too old for that.
 func (s *Sender) ChooseShell(t *tasks.Task, line string) error {
 	if line != "" && t.Interpreter != "" {
 		return s.checkAgentHas(release.OwnShell)
@@ -48,7 +50,8 @@ func (s *Sender) ChooseShell(t *tasks.Task, line string) error {
 	return nil
 }
 
-// AvoidWindows keeps t from workers with Windows while others match, if cmd would misread one of its lines.
+// AvoidWindows makes t avoid Windows workers as long as others match, if cmd.exe would misread one
+// of its shell lines.
 func (s *Sender) AvoidWindows(t *tasks.Task, line string) {
 	if runtime.GOOS == "windows" {
 		return
@@ -56,7 +59,7 @@ func (s *Sender) AvoidWindows(t *tasks.Task, line string) {
 
 	marked := *t
 	programs.MarkUnixLines(&marked, line)
-	if programs.NeedsUnix(&marked) && s.AgentHas(release.ShellChoice) { // an older agent would make the mark a part of its keys
+	if programs.NeedsUnix(&marked) && s.AgentHas(release.ShellChoice) { // an older agent would include the mark in its -reuse keys
 		t.Metadata = marked.Metadata
 	}
 }
@@ -68,7 +71,9 @@ func (s *Sender) AskForBuilds(t *tasks.Task) {
 	}
 }
 
-// mayAskAboutPrograms is false for an older agent, which would make the request a part of the key of -reuse.
+// mayAskAboutPrograms reports whether t can carry a request about its workers' programs. It must be
+// a command without an image. An older agent is ruled out too, because it would include the request
+// in the -reuse key.
 func (s *Sender) mayAskAboutPrograms(t *tasks.Task) bool {
 	return t.Kind == tasks.Command && t.Image == nil && s.AgentHas(release.ProgramHints)
 }

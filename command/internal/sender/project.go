@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// checkProject precedes the upload of a project, if the job has one.
+// checkProject runs before a project is uploaded. It returns an error if the agent is too old for
+// projects, and warns if the project won't include the results of an -after job.
 func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
 	if !o.HasProject() {
 		return nil

@@ -18,10 +18,11 @@ import (
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
 
-// With -reuse, a command first describes its files by their sums, and asks the agent whether it has the result. Only a task
-// that must run sends its files. The agent decides by itself in any case, so the question only saves work.
-// With -after, -at or -out-temp, all tasks send their files, because they may have to run later after all.
-// The Go API does not ask first, and always sends all files.
+// With -reuse, a command first describes its files by their checksums, and asks the agent whether
+// it already has the result. Files are uploaded only for tasks that must run. The agent makes its
+// own decision in any case, so asking first only saves work. With -after, -at or -out-temp, all
+// tasks upload their files, because they may have to run later after all. The Go API doesn't ask
+// first, and always uploads all files.
 
 // Reuser is the state of a command with -reuse.
 type Reuser struct {
@@ -29,16 +30,16 @@ type Reuser struct {
 
 	o *jobflags.Job
 
-	mu      sync.Mutex // guards history against End, which may overtake the feed of a map
+	mu      sync.Mutex // guards history, because End may run while a map is still sending tasks
 	history *lineHistory
 
 	unseen        *unseenFinder
-	ownFiles      map[string]digest.Sum // since the last Describe
+	ownFiles      map[string]digest.Sum // the files of the task that is being described
 	hasSaidUnseen bool
-	missesKeepers bool // see renewElsewhere
+	missesKeepers bool // renewElsewhere couldn't reach the keepers
 }
 
-// BeginReuse returns nil without -reuse. The caller calls End.
+// BeginReuse returns the Reuser for a job, or nil without -reuse. The caller must call End.
 func BeginReuse(e *cmdutil.Env, o *jobflags.Job) *Reuser {
 	if !o.RunOptions.Reuse {
 		return nil
@@ -52,7 +53,7 @@ func BeginReuse(e *cmdutil.Env, o *jobflags.Job) *Reuser {
 	}
 }
 
-// End saves the sums and the line for the next command. r may be nil.
+// End saves the file checksums and the command history for the next command. r may be nil.
 func (r *Reuser) End() {
 	if r == nil {
 		return
@@ -67,7 +68,8 @@ func (r *Reuser) End() {
 	}
 }
 
-// DescribeShared makes a builder describe the files that all tasks share, whose changes WhyRun names. r may be nil.
+// DescribeShared sets up shared so that the builder describes the shared files by their checksums.
+// WhyRun reports the changes to these files. r may be nil.
 func (r *Reuser) DescribeShared(shared *taskbuild.Shared) {
 	if r == nil {
 		return
@@ -86,7 +88,8 @@ func (r *Reuser) DescribeShared(shared *taskbuild.Shared) {
 	}
 }
 
-// cacheFile returns a file of this user for the current directory, or "".
+// cacheFile returns the path of a file in the user's cache that is specific to the current
+// directory, or "" if there is none.
 func cacheFile(e *cmdutil.Env, suffix string) string {
 	cache := e.CacheDir()
 	dir, err := os.Getwd()
@@ -98,7 +101,8 @@ func cacheFile(e *cmdutil.Env, suffix string) string {
 	return filepath.Join(cache, "reuse", fmt.Sprintf("%x.%s", name[:12], suffix))
 }
 
-// SumOf returns what a delivery.Receiver needs. r may be nil.
+// SumOf returns the function with which a delivery.Receiver gets the cached checksums of local
+// files. It returns nil if r is nil.
 func (r *Reuser) SumOf() transfer.SumOfFile {
 	if r == nil {
 		return nil
@@ -106,19 +110,22 @@ func (r *Reuser) SumOf() transfer.SumOfFile {
 	return r.Sums.Of
 }
 
-// Check rejects a job that -reuse cannot know by its contents.
+// Check returns an error if the job can't use -reuse, because its tasks can't be identified by
+// their contents.
 func (r *Reuser) Check(t *tasks.Task, target tasks.Target) error {
 	options := tasks.Options{Start: &tasks.Start{Every: r.o.Every}, Renew: r.o.RunOptions.Renew}
 	return reuse.Check(&tasks.Submission{Task: *t, Target: target, Options: options})
 }
 
-// WhyRun returns a line about what has changed since the last such command in this directory, or "". It precedes Describe.
+// WhyRun returns a message about what has changed since this command last ran in this directory, or
+// "". Call it before Describe.
 func (r *Reuser) WhyRun(shared *tasks.Task, outputs []string) string {
 	options := tasks.Options{Need: r.o.Need(), Slots: r.o.RunOptions.Slots}
 	return r.history.compare(&tasks.Submission{Task: *shared, Target: r.o.Target, Options: options}, outputs)
 }
 
-// Describe completes the task of an item with placeholders. values are those of its input.
+// Describe completes an item's task with placeholders instead of uploaded files, and returns it as
+// a candidate for reuse. values are the values of the task's input.
 func (r *Reuser) Describe(b *taskbuild.Builder, item *taskbuild.Item, values []string) (*Candidate, error) {
 	defer clear(r.ownFiles)
 
@@ -139,7 +146,9 @@ func (r *Reuser) Describe(b *taskbuild.Builder, item *taskbuild.Item, values []s
 	return &Candidate{Task: item.Task, Reason: reason}, nil
 }
 
-// UnseenNotice returns a line about a file that the keys do not cover, for the first task that may be reused. Otherwise it returns "".
+// UnseenNotice returns a warning if tasks use a local file that isn't uploaded, so that -reuse
+// won't notice when it changes. It returns the warning only once, for a task that may be reused,
+// and "" otherwise.
 func (r *Reuser) UnseenNotice(c *Candidate) string {
 	mayBeReused := c.IsFound || len(c.Task.JobInputs) > 0 && !r.o.RunOptions.Renew
 	if !mayBeReused || r.hasSaidUnseen {

@@ -16,7 +16,8 @@ import (
 // maxNamedHosts is the number of hosts that a warning lists.
 const maxNamedHosts = 5
 
-// WarnOfTokenHosts names the workers of a target that have only a worker token, if the task has secret variables.
+// WarnOfTokenHosts warns if t has secret variables, and may run on workers that have only a worker
+// token.
 func (s *Sender) WarnOfTokenHosts(ctx context.Context, t *tasks.Task, target tasks.Target) {
 	if len(t.SecretEnv) == 0 || target.Trusted || s.Env.Quiet {
 		return
@@ -41,7 +42,8 @@ func NoteTokenHosts(e *cmdutil.Env, names []string) {
 }
 
 func (s *Sender) tokenHosts(ctx context.Context, t *tasks.Task, target tasks.Target) (names []string) {
-	// A dry run needs each named worker, and map only one of them.
+	// Leave out -on, because a dry run would need every listed worker, while map needs only one of
+	// them.
 	on := target.On
 	target.On = nil
 	target.Force = false

@@ -33,15 +33,15 @@ type Sender struct {
 	Out     *follow.Streams
 	Hint    hints.MissingFiles
 
-	agentRelease func() (release.Number, error) // it asks the agent once
+	agentRelease func() (release.Number, error) // the agent's release, looked up only once
 }
 
-// With calls send with a sender that uses this host's agent or, where none runs, an agent that it
-// starts for that time. Unless this is a dry run, the agent has the shared contents of b by then.
+// With connects to this host's agent, or starts a temporary one if none is running, and calls send.
+// Unless this is a dry run, it first uploads the files in b that all tasks share.
 func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(context.Context, *Sender) (int, error)) (int, error) {
 	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
 	if o.Target.Several() || o.NeedsMembers() || o.AtOnceShare > 0 || o.ImageName() != "" {
-		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
+		l.Settle = agentcmd.SettleTime // an incomplete member list would miss workers, slots and platforms
 	}
 	if flag := o.LastingFlag(); flag != "" {
 		l.Refuse = errors.New(flag + " needs an agent running on this host; hint: start one with: scagent agent -role master")
@@ -59,7 +59,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		c = c.WithSources(o.FileSources()).WithPacking(o.PackingText())
 		c.Notify() // sends nothing: later streams include notices for the user
 
-		info, infoErr := c.Info(ctx) // the submission reports an agent that does not answer
+		info, infoErr := c.Info(ctx) // if the agent doesn't answer, the submission will report it
 		e.NoteJoinError(&info)
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {
@@ -88,7 +88,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		defer uploaded.Save()
 
 		defer b.Release()
-		if !o.DryRun || b.Sum != nil { // with -reuse, only the sums are made
+		if !o.DryRun || b.Sum != nil { // with -reuse, Upload only computes checksums
 			if err := b.Upload(ctx, c); err != nil {
 				return 0, err
 			}
@@ -132,7 +132,8 @@ func (s *Sender) Cancel(ctx context.Context, run tasks.ID) error {
 	return err
 }
 
-// NewReceiver returns the receiver for a job that this command has submitted. It completes c.
+// NewReceiver returns the receiver that downloads the files of a job that this command has
+// submitted. It fills in the fields of c that follow from the flags and the connection.
 func (s *Sender) NewReceiver(o *jobflags.Job, flags *cmdflag.Set, c delivery.Config) *delivery.Receiver {
 	c.Agent = s.Client
 	c.Purpose = decide.Following
@@ -150,7 +151,8 @@ func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Fe
 	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *jobstream.Resumer { return s.NewResumer(run, follow.SubmitterPatience) })
 }
 
-// NewResumer returns what waits for the agent of a run that this command has submitted. A signal ends the wait.
+// NewResumer returns a Resumer that waits for the agent to return, for a job that this command has
+// submitted. A signal ends the wait.
 func (s *Sender) NewResumer(run tasks.ID, patience time.Duration) *jobstream.Resumer {
 	r := follow.NewResumer(s.Env, run, patience)
 	r.GivesUp = s.Stop.Signalled

@@ -18,7 +18,7 @@ func systemsOfWorkers(ctx context.Context, c *client.Client) func(worker string)
 		}
 		systems[worker] = ""
 
-		members, _ := c.Members(ctx) // after an error, only a hint is missing
+		members, _ := c.Members(ctx) // an error only costs a hint
 		for _, m := range members {
 			var facts struct {
 				OS string `json:"os"`

@@ -14,25 +14,27 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// A worker may read a file of this host from a shared disk. No key covers that file, so a run that reuses must name it.
+// A worker may read one of this host's files from a shared disk. Such a file isn't part of the
+// -reuse key, so a job that reuses results must warn about it.
 
 // systemDirs differ between hosts, so their files here say nothing about a task.
 var systemDirs = strings.Fields("/bin /dev/fd /dev/stderr /dev/stdin /dev/stdout /etc /lib /lib64 /proc /sbin /sys /usr")
 
-// unseenFinder finds a file that tasks name, and that does not travel.
+// unseenFinder finds a local file that tasks refer to, but that isn't uploaded.
 type unseenFinder struct {
 	here string
 
-	// These have the absolute paths of the files that travel, and of the directories above them.
+	// shared and own contain the absolute paths of the uploaded files and their parent directories,
+	// for all tasks and for the current task.
 	shared, own map[string]bool
 
-	links    []string        // that are not checked yet
-	harmless map[string]bool // words of the first task, which most others have too
-	notice   string          // about the first such file
+	links    []string        // symbolic links that haven't been checked yet
+	harmless map[string]bool // checked words of the first task, which most other tasks repeat
+	notice   string          // the warning about the first file found
 }
 
 func newUnseenFinder() *unseenFinder {
-	here, _ := os.Getwd() // without it, no relative path names a file
+	here, _ := os.Getwd() // on error, relative paths match no file
 	return &unseenFinder{here: here, shared: map[string]bool{}, own: map[string]bool{}}
 }
 
@@ -49,7 +51,8 @@ func (u *unseenFinder) addSent(to map[string]bool, path string) {
 	}
 }
 
-// check looks at the links since the last call, and at the words of a task and its input.
+// check looks for a file that isn't uploaded among a task's words, its input values, and the
+// targets of any links found since the last call.
 func (u *unseenFinder) check(t *tasks.Task, values []string) {
 	defer clear(u.own)
 
@@ -148,7 +151,8 @@ func (u *unseenFinder) isUnsent(path string) bool {
 	return isBelow(u.here) || !slices.ContainsFunc(systemDirs, isBelow)
 }
 
-// mayBeInWorkDirectory reports whether a task gets or makes a file of its own with that name.
+// mayBeInWorkDirectory reports whether the task may receive or create its own file with the given
+// name.
 func mayBeInWorkDirectory(t *tasks.Task, name string) bool {
 	name = filepath.ToSlash(filepath.Clean(name))
 	isInput := func(in tasks.Input) bool { return in.Name == name }

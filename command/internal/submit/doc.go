@@ -1,7 +1,8 @@
-// Package submit has the command submit.
+// Package submit implements "scagent submit", which runs a task on one or more workers.
 //
-// flags.go adds its flags to those of jobflags. request.go makes the request, with taskfile.go for -task, and submit.go sends it.
-// follow.go handles the events of the run.
+// flags.go defines its flags, in addition to those of package jobflags. request.go builds the
+// request, using taskfile.go for -task, and submit.go sends it. follow.go handles the job's events.
 //
-// With -tty, the agent of this host holds the first MiB of keys in memory, and any more in a temporary file, until the task ends.
+// With -tty, this host's agent stores the user's keystrokes until the task ends: the first MiB in
+// memory, and the rest in a temporary file.
 package submit

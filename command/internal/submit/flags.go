@@ -25,7 +25,7 @@ type Options struct {
 	fold     bool
 	noPrefix bool
 
-	taskScript string         // the file that a task object of the original names
+	taskScript string         // the script named by a supercluster task object in the -task file
 	reuser     *sender.Reuser // nil without -reuse
 }
 
@@ -60,7 +60,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 
 	f.StartGroup("Files and environment")
 	o.WithFlags(f, "with several workers, each gets its own subdirectory")
-	var inputs, setupInputs []string // they may name jobs of a later -after
+	var inputs, setupInputs []string // parsed last, because they may refer to jobs in a later -after
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
 	f.Bool(&o.stdin, "stdin", "stream your standard input to the task")

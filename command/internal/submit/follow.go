@@ -35,22 +35,22 @@ type follower struct {
 
 	files *delivery.Receiver
 
-	id      tasks.ID // by which the user knows the job
+	id      tasks.ID // the job's ID as shown to the user
 	earlier bool     // -key has selected an earlier job
 	kept    bool     // the keepers have the job
-	from    string   // the node that has handed it to them
+	from    string   // the member that handed the job to the keepers
 
-	ended   int // tasks whose results have arrived
+	ended   int // how many results have been received
 	endings outcome.Endings
 	closing follow.ClosingLine
 	rejoins bool // the job outlasts a restart of the agent
 
 	hasRejoined bool
 
-	inputProgress string // of the input that is being sent; empty: none is
+	inputProgress string // the progress of the input being sent, or empty
 }
 
-// run returns the exit status, or an error of scagent's own.
+// run follows the job to its end. It returns the exit status, or an error if scagent itself failed.
 func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) {
 	s := stream.Submitted()
 	f.id = s.ShownID()
@@ -58,7 +58,8 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	f.kept = s.From != ""
 	f.from = s.From
 
-	// One task stands for all while a job for several workers waits for other jobs.
+	// While a job for several workers waits for other jobs, it has only one task, which represents
+	// all of them.
 	mayGrow := f.endings.Several && len(s.Tasks) == 1
 
 	f.files = f.newReceiver()
@@ -140,7 +141,8 @@ func (f *follower) printClosingLine() {
 	f.closing.Print(f.Env, f.files.Tally())
 }
 
-// events returns the events of the job. If that outlasts the agent, so do they.
+// events returns the job's event stream. If the job survives a restart of the agent, the stream is
+// reopened after one.
 func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	run := stream.Submitted().Run
 	events := follow.Resumed(f.Env, stream, run, func(ctx context.Context, id tasks.ID) (*client.Stream, error) {
@@ -154,7 +156,8 @@ func (f *follower) events(stream *client.Stream) *jobstream.Events {
 	return events
 }
 
-// newResumer returns nil unless the job outlasts the agent.
+// newResumer returns a Resumer that waits for the agent to restart, or nil if the job wouldn't
+// survive a restart.
 func (f *follower) newResumer() *jobstream.Resumer {
 	switch {
 	case !f.rejoins:
@@ -196,7 +199,7 @@ func (f *follower) notice(e *api.StreamEvent) {
 		if !f.canErase() {
 			f.Out.NotePreparation(progress)
 		}
-		f.showProgress(cmp.Or(f.inputProgress, progress)) // the two would alternate in one line
+		f.showProgress(cmp.Or(f.inputProgress, progress)) // prefer the input's progress, or the two would alternate
 		return
 	}
 
@@ -254,7 +257,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	return notes, f.adviseFetch(e.Result, err)
 }
 
-// result prints the remarks about a task that has ended.
+// result counts a finished task, and prints the notes and warnings about it.
 func (f *follower) result(e follow.Ending) {
 	f.ended++
 	f.closing.Add(e.Result)
@@ -269,7 +272,8 @@ func (f *follower) result(e follow.Ending) {
 	}
 }
 
-// adviseFetch adds to an error about a full disk or a link how to get the files later. An agent in this process ends with the command.
+// adviseFetch adds a hint on downloading the files later, if err is about a full disk or a symbolic
+// link. It adds none if the agent runs in this process, because that agent ends with the command.
 func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 	fitsElsewhere := errors.As(err, new(*delivery.NoRoomError)) || errors.Is(err, delivery.ErrLinkNotFollowed)
 	if !fitsElsewhere || f.Client.Addr() == client.ThisProcess {

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/shellwords"
 )
 
-// sayEarlyHint prints the hint for a job of submit, if there is one.
+// sayEarlyHint warns at submission about a likely mistake in an -at or -every job.
 func sayEarlyHint(s *sender.Sender, o *Options) {
 	if !hints.ComesEarly(&o.Job) {
 		return
@@ -31,7 +31,8 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 	}
 }
 
-// sayHint prints how to send a file that is missing on the worker, or to use a pattern there.
+// sayHint prints a hint if a task failed because a local file wasn't uploaded, or a glob wasn't
+// expanded.
 func (f *follower) sayHint(e *api.StreamEvent) {
 	words, typed := f.o.Operands, f.o.Operands
 	if f.o.Shell != "" {
@@ -42,13 +43,14 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 	}
 
 	namesLocalFiles := !f.o.CallsFunction() && f.o.Git == ""
-	if !namesLocalFiles || hints.ForCommandLine(&f.o.Job, e.Result) != "" { // run prints that one
+	if !namesLocalFiles || hints.ForCommandLine(&f.o.Job, e.Result) != "" { // follower.run prints that hint
 		return
 	}
 	f.Hint.Say(f.Out, e, words, typed, f.o.SentFiles(), func(i int) string { return hints.HowToSend(words[i]) })
 }
 
-// noteUnsentInput says that the task does not get the data on standard input, and reports whether there is any.
+// noteUnsentInput warns if there is data on standard input that the task won't receive, and reports
+// whether there was any.
 func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
 	takesInput := len(o.Flags.Given("stdin", "tty", "task")) == 0 && !o.CallsFunction()
 	if !takesInput || !hints.HasUnreadInput(e) {

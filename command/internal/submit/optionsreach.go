@@ -5,7 +5,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// reportReach prints the line of jobflags.Reach for submit, whose task is t.
+// reportReach warns if the -options file makes the task t use environment variables, or paths
+// outside the current directory.
 func (o *Options) reportReach(e *cmdutil.Env, t *tasks.Task) {
 	r := o.NewReach()
 	if r == nil {

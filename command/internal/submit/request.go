@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 )
 
-// request returns the request of submit without its task and the options of SetOptions, and the builder of that task. It reads
-// files and the beginning of standard input, and changes nothing anywhere.
+// request returns the submit request and the builder for its task. The caller still has to add the
+// task, and call SetOptions. request reads local files and the beginning of standard input, but
+// doesn't modify or upload anything.
 func (o *Options) request(stdin io.Reader, note func(string)) (*api.SubmitRequest, *taskbuild.Builder, error) {
 	if o.task != "" {
 		return o.requestOfFile(stdin, note)

@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/reuse"
 )
 
-// prepareReuse sends the files of submit if its task must run. In a dry run it prints that task.
+// prepareReuse asks the agent for a reusable result, and uploads the task's files only if it may
+// have to run. In a dry run, it prints the task instead, unless it would be reused.
 func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.SubmitRequest) error {
 	t := &s.Builder.Task
 	why := o.reuser.WhyRun(t, t.CollectedOutputs())

@@ -54,7 +54,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	tty.addTo(&b.Task, &req.Options)
 
 	return sender.With(e, &o.Job, b, func(ctx context.Context, s *sender.Sender) (int, error) {
-		req.Target = o.Target // its lists of hosts are expanded by now
+		req.Target = o.Target // the host lists have been expanded by now
 		if err := o.checkTTY(); err != nil {
 			return 0, err
 		}
@@ -111,7 +111,8 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			return 0, err
 		}
 
-		// A pipe may get its data only while the task runs.
+		// If standard input has no data yet, check again at the end, because a pipe may fill while
+		// the task runs.
 		if isSaid := o.noteUnsentInput(e); !isSaid {
 			defer o.noteUnsentInput(e)
 		}
@@ -214,7 +215,7 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 		wait = time.Duration(min(*seconds, jobs.MaxWaitSeconds) * float64(time.Second))
 	}
 
-	if wait == tasks.DetachedWait { // the agent waits; only -on and -expect need workers now
+	if wait == tasks.DetachedWait { // the agent does the waiting; only -on and -expect need workers now
 		wait = tasks.DefaultOptions().WaitWorkers
 		if len(req.Target.On) > 0 && req.Options.Expect == 0 && !req.Options.ExpectAll {
 			wait = 2 * jobs.WaitSlice // enough for a worker that is joining
@@ -245,7 +246,7 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 
 // dryRun prints which workers would get the task.
 func dryRun(ctx context.Context, e *cmdutil.Env, o *Options, c *client.Client, req *api.SubmitRequest) error {
-	if every := req.Options.Every; every != "" { // the agent only reads it when it stores the job
+	if every := req.Options.Every; every != "" { // the agent validates -every only when it stores a job
 		if _, err := calendar.Parse(every, req.Options.Zone, time.Now()); err != nil {
 			return cmdflag.InvalidValue("-every", every, err)
 		}

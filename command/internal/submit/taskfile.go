@@ -18,8 +18,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// requestOfFile is request for -task. A field of the file has the effect of its flag, including the part that this command
-// carries out and not the agent.
+// requestOfFile returns the request and the task builder for -task. Each field in the file has the
+// same effect as its flag, including any part that this command carries out instead of the agent.
 func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.SubmitRequest, *taskbuild.Builder, error) {
 	r := &api.SubmitRequest{}
 	if err := o.readTaskFile(o.task, stdin, r); err != nil {
@@ -59,7 +59,8 @@ func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.Submit
 		named.restoreAttributes(t.Setup.Inputs)
 	}
 
-	// These patterns are added only now, because the task has them already, and its file decides about pack_outputs.
+	// Add the file's output patterns to o only now, because the task already has them, and the file
+	// decides pack_outputs.
 	o.Outputs = append(o.Outputs, outputs...)
 
 	r.Target = o.overrideTarget(r.Target, note)
@@ -69,14 +70,14 @@ func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.Submit
 
 // namedInputs finds the files for the inputs of a task file that have a name and no content.
 type namedInputs struct {
-	dir   string // of the task file
+	dir   string // the task file's directory
 	note  func(string)
 	given map[string]tasks.Input // those inputs, by name
 }
 
 // moveLocal adds the inputs that name files of this host to a list of files to send, and returns the others.
 func (n *namedInputs) moveLocal(inputs []tasks.Input, files *[]transfer.InputFile) (others []tasks.Input) {
-	isSent := map[string]bool{} // by a flag, which overrides the task file
+	isSent := map[string]bool{} // names uploaded by a flag, which overrides the task file
 	for _, file := range *files {
 		isSent[file.Name] = true
 	}
@@ -109,7 +110,8 @@ func (n *namedInputs) moveLocal(inputs []tasks.Input, files *[]transfer.InputFil
 	return others
 }
 
-// find returns the file with a name beside the task file or else in the current directory, or the pattern of that name.
+// find looks for the named file next to the task file, and then in the current directory. Failing
+// that, it treats name as a glob if it is one.
 func (n *namedInputs) find(name string) (file transfer.InputFile, found bool) {
 	for _, dir := range []string{n.dir, "."} {
 		at := filepath.Join(dir, filepath.FromSlash(name))
@@ -139,7 +141,8 @@ func (n *namedInputs) restoreAttributes(inputs []tasks.Input) {
 	}
 }
 
-// overrideTarget returns the target of a task file with the flags applied. -on, -all and -where replace all of it but Trusted.
+// overrideTarget returns the target of a task file with the flags applied. -on, -all and -where
+// replace everything in it except Trusted.
 func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.Target {
 	target.Trusted = target.Trusted || o.Target.Trusted
 
@@ -162,7 +165,7 @@ func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.T
 	case len(o.Flags.Given("one", "n")) > 0:
 		target.N = o.Target.N
 		target.Percent = o.Target.Percent
-	case o.Target.Prefer != "" && takesEveryMatch: // a preference asks for a choice
+	case o.Target.Prefer != "" && takesEveryMatch: // -prefer implies choosing one worker
 		target.N = 1
 	}
 
@@ -171,8 +174,8 @@ func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.T
 	return target
 }
 
-// remainingNames returns the workers of a task file that the flags leave. A target cannot choose among named workers,
-// so -one, -n and -prefer leave none.
+// remainingNames returns the task file's workers that remain after the flags are applied. A target
+// can't choose among named workers, so with -one, -n or -prefer none remain.
 func (o *Options) remainingNames(names []string) []string {
 	if len(o.Flags.Given("one", "n", "prefer")) > 0 {
 		return nil

@@ -54,7 +54,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 		err = errors.New(`expected an object with "task" or "kind", or with "type" for a supercluster task`)
 	}
 	if err != nil {
-		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped: it would pass for the answer of an older agent
+		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped, or it could be mistaken for an older agent's error
 	}
 	return nil
 }
@@ -76,7 +76,8 @@ func (o *Options) originalTask(b []byte, dir string) (tasks.Task, error) {
 	return t, err
 }
 
-// atLine describes an error of encoding/json, with the line of b if it is one of syntax.
+// atLine rewords an error from encoding/json for the user. For a syntax error, it adds the line
+// number in b.
 func atLine(b []byte, err error) error {
 	if line, syntax := text.JSONSyntax(b); syntax != nil {
 		return fmt.Errorf("invalid JSON at line %d: %w", line, syntax)

@@ -59,13 +59,14 @@ func (o *Options) conflictWithTTY() error {
 	return nil
 }
 
-// ttySession connects the terminal of the command with that of its task. Without -tty it is nil, and does nothing.
+// ttySession connects the user's terminal to the task's terminal. Without -tty it is nil, and its
+// methods do nothing.
 type ttySession struct {
 	env     *cmdutil.Env
 	console *console.Console
-	stream  string // the name of the task's standard input
+	stream  string // the name of the stream that carries the task's standard input
 	keys    keys.Writer
-	typing  bool // the keys go to the task
+	typing  bool // keystrokes are being forwarded to the task
 }
 
 // openTTY returns the session of -tty, or nil. If the command has no terminal, it removes the flag
@@ -105,7 +106,8 @@ func (t *ttySession) addTo(task *tasks.Task, options *api.OptionsSpec) {
 	options.Attempts = &once
 }
 
-// connect sends the stream until end is called, which also restores the terminal. The task reports errors of the stream.
+// connect starts sending the task's standard input to the agent. Call end to stop that and restore
+// the terminal. Errors in the stream are reported through the task.
 func (t *ttySession) connect(ctx context.Context, c *client.Client) (end func()) {
 	if t == nil {
 		return func() {}
@@ -126,8 +128,9 @@ func (t *ttySession) connect(ctx context.Context, c *client.Client) (end func())
 	}
 }
 
-// event keeps the terminal raw from the first output to the result. So ^C still cancels a task that waits for a
-// worker or its setup, and the transfer of its files.
+// event puts the terminal in raw mode at the task's first output, and restores it at the result.
+// Ctrl-C therefore still cancels a task that is waiting for a worker or its setup, and the transfer
+// of its files.
 func (t *ttySession) event(e *api.StreamEvent, out *follow.Streams) {
 	switch {
 	case t == nil:
