@@ -81,7 +81,7 @@ func (b *bridge) explainWaits(ctx context.Context, c *client.Client, id tasks.ID
 }
 
 // storedAnswer downloads the files of a task in a detached job, and returns the reply for its call.
-// With -trusted, a result from an untrusted worker is replaced with an error.
+// With -trusted, a result from a worker that isn't known to be trusted is replaced with an error.
 func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *reply {
 	answer := answerOf(t)
 	switch {

@@ -86,7 +86,7 @@ func sends(o *jobflags.Job, file string) bool {
 	return o.HasProject() || slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
 }
 
-// covers reports whether the input in is file itself, one of its parent directories, or a path
+// covers reports whether an uploaded input is file itself, one of its parent directories, or a path
 // below it.
 func covers(in transfer.InputFile, file string) bool {
 	name := path.Clean(filepath.ToSlash(file))

@@ -49,8 +49,8 @@ func (o *Results) outputAdder(mode outputs.Mode) func(string) error {
 	}
 }
 
-// asPattern returns the glob for an output. A value that isn't a valid glob, such as "Talk
-// [-a].mp4", is escaped so that it matches literally.
+// asPattern returns the glob for an output. If the value isn't a valid glob, as is the case for
+// "Talk [-a].mp4", it is escaped so that it matches literally.
 func asPattern(output string) string {
 	if _, err := path.Match(output, ""); err != nil {
 		return PatternQuoter.Replace(output)

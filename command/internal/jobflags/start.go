@@ -30,7 +30,7 @@ type Start struct {
 	after, afterAny []string // job IDs as typed, possibly abbreviated
 	At, Every       string
 	JobInputs       []JobInput
-	jobs            map[string]tasks.ID // the full ID for each of those; set by FindJobs
+	jobs            map[string]tasks.ID // the full ID for each job in after and afterAny; set by FindJobs
 	awaited         map[string]bool     // after and afterAny as a set; cached by waitsFor
 }
 

@@ -55,10 +55,10 @@ func (t *inputTable) withEmptyCells(row [][]string) [][]string {
 	return full
 }
 
-// needsEmptyCells reports whether a task should get full, in which short rows are padded with empty
-// cells, instead of in. With a header it always should. Without one, rows may have any length and a
-// command's last arguments may be optional, so it should only if later arguments would otherwise
-// shift.
+// needsEmptyCells reports whether a task should get the input full instead of in. They differ only
+// in that full pads short rows with empty cells. With a header, the task always gets full. Without
+// one, rows may have any length and a command's last arguments may be optional, so it gets full
+// only if later arguments would otherwise shift.
 func (t *inputTable) needsEmptyCells(in, full *replacement.Input) bool {
 	if len(in.Values) == len(full.Values) {
 		return false

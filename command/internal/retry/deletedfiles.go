@@ -47,9 +47,9 @@ func (a *absentFiles) beginningWith(name string) []string {
 	return a.names[first:end]
 }
 
-// deletedFiles returns the files to remove from a task: those that it originally got from a
-// directory or glob in again, and that no longer exist there. again lists what is being uploaded
-// again for the task.
+// deletedFiles returns the files to remove from a task. again lists what is being uploaded again
+// for the task. A file is removed if the task originally got it from one of those directories or
+// globs, and it no longer exists there.
 func (r *retrier) deletedFiles(absent *absentFiles, again []transfer.InputFile, input *api.RetryInput) (names []string) {
 	ofJob, _ := r.filesOfInput(r.syntax.In, input) // on error, assume that the task had no files
 
@@ -76,8 +76,8 @@ func (r *retrier) deletedFiles(absent *absentFiles, again []transfer.InputFile, 
 	return names
 }
 
-// sourceOf returns the local path from which in would upload the work directory file name, or "" if
-// in doesn't cover that name.
+// sourceOf returns the local path from which the input in would upload a file that has the given
+// name in the work directory. It returns "" if the input doesn't cover that name.
 func sourceOf(in transfer.InputFile, name string) string {
 	top := path.Clean(in.Name)
 	if name == top { // for a pattern, that was its only match

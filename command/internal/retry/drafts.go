@@ -16,8 +16,8 @@ import (
 )
 
 // packDrafts uploads the files for the tasks of a map that never received them. The paths come from
-// the agent, so it reads them only if retry is running on the same host and in the same directory
-// as the map did. The agent has already checked the user.
+// the agent, so it reads them only if retry is running on the map's host, in its directory and as
+// its user. The agent has already checked the user.
 func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]schema.DraftFiles, error) {
 	if len(drafts) == 0 {
 		return nil, nil
