@@ -1,11 +1,15 @@
-// Package admission lets hosts into a pool by invitation. Package invite has the codes and their protocol.
+// Package admission lets new hosts into a pool by invitation. The invitation codes and their
+// protocol are defined in package invite.
 //
-// The inviting node makes a code, and gives the secret to a guest that presents it (invitations.go). The agent of the
-// guest redeems the code (join.go). The open invitations are stored with the settings of the node (list.go).
+// The inviting node creates a code, and gives the pool's secret to the host that presents it,
+// called the guest (invitations.go). The guest's agent redeems the code (join.go). Open invitations
+// are stored with the node's settings (list.go).
 //
-// An invitation names the secret under which it was made, and ends when this node no longer accepts that secret.
-// No message is needed for that, so it also applies on a node that was off when the secret was replaced.
+// An invitation records the secret under which it was created, and expires once this node no longer
+// accepts that secret. This takes no message, so it also works on a node that was off when the
+// secret was replaced.
 //
-// The first guest changes an open pool into a secured one. An open agent cannot get a secret while it runs. So it
-// stores the secret, waits for its tasks and ends, and its program starts it again (secure.go).
+// The first guest turns an open pool, which has no secret, into a secured one. An agent in an open
+// pool can't adopt a secret while it is running. Instead, it stores the secret, waits for its tasks
+// to finish and stops, and the program that runs it starts it again (secure.go).
 package admission

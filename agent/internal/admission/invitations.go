@@ -28,12 +28,12 @@ type Config struct {
 	Cluster  string
 
 	Access        reach.Access
-	OwnAuthority  bool   // the certificates come from an authority of the user
-	SecretFile    string // of a secured node
-	NewSecretFile string // where an open node stores the secret that it gets
+	OwnAuthority  bool   // the certificates come from the user's own certificate authority
+	SecretFile    string // the secret file, if the node already has a secret
+	NewSecretFile string // where a node without a secret stores the one that it gets
 
 	Settings *state.Settings // stores the invitations
-	Refused  func()          // counts a rejected guest
+	Refused  func()          // called to count each rejected guest
 	Logger   *slog.Logger
 }
 
@@ -43,20 +43,22 @@ type Invitations struct {
 	cfg   Config           // constant from Open on
 	conns *reach.Connector // constant from Connect on
 
-	// One of these two is set. They are constant from the start on.
-	keys   *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
+	// Exactly one of these two is set. They don't change after Open.
+	keys   *secret.Keyring // the pool's keys; an open pool generates a secret for its first guest
 	unable error           // why this agent can neither invite nor be invited
 
-	redeemed atomic.Pointer[redeemed] // nil unless this agent has got its secret by a code since its start
+	redeemed atomic.Pointer[redeemed] // the code that gave this agent its secret since it started, or nil
 
-	// The state of an open agent that changes, see SecureWhenSettled.
-	secured    wake.Signal  // it has got the secret
-	interrupts atomic.Bool  // it interrupts running tasks
-	waits      atomic.Value // a string: what it waits for; nil: it does not change
-	ready      atomic.Bool  // it ends, and starts again with the secret
+	// These fields track an agent's move from an open pool to a secured one (see
+	// SecureWhenSettled).
+	secured    wake.Signal  // signaled when the agent has obtained the secret
+	interrupts atomic.Bool  // interrupt running tasks instead of waiting for them
+	waits      atomic.Value // a string listing the work being waited for; nil until the move begins
+	ready      atomic.Bool  // the agent is stopping in order to restart with the secret
 }
 
-// Open sets the keys of the invitations, or the reason why there can be none.
+// Open prepares the keys with which the node answers guests. If this node can't use invitations,
+// Open records the reason, which Invite and Join then return.
 func (i *Invitations) Open(cfg Config) (err error) {
 	i.cfg = cfg
 	i.secured = wake.New()
@@ -77,7 +79,8 @@ func (i *Invitations) Open(cfg Config) (err error) {
 	return err
 }
 
-// Connect sets the connections to other nodes. Their port needs Keys, so they do not exist at Open.
+// Connect sets the connections to other nodes. It is separate from Open because their port can only
+// be opened once Keys is available.
 func (i *Invitations) Connect(conns *reach.Connector) { i.conns = conns }
 
 // Keys returns the keys with which the node answers guests, or nil if it cannot invite any.
@@ -97,7 +100,7 @@ func (i *Invitations) checkAble() error {
 	return nil
 }
 
-// Serve gives the secret to an invited host.
+// Serve handles the request of a host that presents an invitation, and sends it the secret.
 func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 	name := r.PostFormValue("name")
@@ -119,7 +122,8 @@ func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// admit uses an invitation, and returns the secret for its host. An open node stores the secret for its next start.
+// admit uses the invitation in r, and returns the secret to send to the guest. A node in an open
+// pool also stores that secret for its own next start.
 func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) {
 	if r.TLS == nil {
 		return nil, errors.New("expected an invitation over TLS")
@@ -147,7 +151,7 @@ func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) 
 	return granted, err
 }
 
-// Invite makes an invitation to this node's pool, see client.Client.Invite.
+// Invite creates an invitation to this node's pool. It implements client.Client.Invite.
 func (i *Invitations) Invite(r api.InviteRequest) (api.Invitation, error) {
 	switch err := i.checkAble(); {
 	case err != nil:

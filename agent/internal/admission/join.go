@@ -12,14 +12,15 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// redeemed is the code by which an open agent has got its secret.
+// redeemed records the invitation code through which an agent obtained its secret.
 type redeemed struct {
 	code string
 	pool string // the name of the inviting node
 }
 
-// Join joins the pool of an invitation, and returns the name of the inviting node. With now, an open agent
-// interrupts its tasks instead of waiting for them.
+// Join redeems the invitation code in text, and returns the name of the inviting node. An agent in
+// an open pool then restarts with the secret once its tasks have finished, or interrupts them if
+// now is set.
 func (i *Invitations) Join(text string, now bool) (pool string, err error) {
 	code, err := invite.Parse(text)
 	if err != nil {
@@ -33,11 +34,12 @@ func (i *Invitations) Join(text string, now bool) (pool string, err error) {
 	if err != nil {
 		return "", err
 	}
-	i.secure(now) // also at a repeated call: the user may no longer want to wait
+	i.secure(now) // even on a repeated call, since the user may no longer want to wait
 	return pool, nil
 }
 
-// redeem stores the secret of a code for the next start of an open agent, unless the agent has done that already.
+// redeem exchanges code for the pool's secret, and stores the secret for the agent's next start. It
+// returns the name of the inviting node. Redeeming the same code again does nothing.
 func (i *Invitations) redeem(code *invite.Code) (pool string, err error) {
 	earlier := i.redeemed.Load()
 	own := code.Node == i.cfg.Identity.ID
@@ -68,7 +70,9 @@ func (i *Invitations) redeem(code *invite.Code) (pool string, err error) {
 	return pool, nil
 }
 
-// confirmJoined returns the name of the inviting node if this secured agent has the secret and the rights of a code.
+// confirmJoined handles an invitation on an agent that already has a secret. It checks that the
+// agent is already in the inviting node's pool, with the rights that code grants, and returns that
+// node's name.
 func (i *Invitations) confirmJoined(code *invite.Code) (pool string, err error) {
 	file := tasks.QuoteWord(i.cfg.SecretFile)
 	remedy := fmt.Sprintf("stop the agent, move %s away, run SCAGENT_SECRET_FILE=%s scagent join CODE, and start the agent again", file, file)
@@ -90,8 +94,8 @@ func (i *Invitations) confirmJoined(code *invite.Code) (pool string, err error) 
 	return inviter.Name, nil
 }
 
-// checkAcceptedBy returns an error unless a node accepts the secret of this one now. The list of members cannot
-// show that, because it changes only some time after a secret was replaced.
+// checkAcceptedBy sends a request to node to check that it currently accepts this node's secret.
+// The member list can't tell us that, because it lags behind when a secret is replaced.
 func (i *Invitations) checkAcceptedBy(node string) error {
 	if node == i.cfg.Identity.ID {
 		return nil

@@ -29,8 +29,8 @@ func (i *Invitations) guestSecrets() (secret.Chain, error) {
 	return chain, err
 }
 
-// awaitSecretFile waits until the agent has noticed a rotation in its file. Otherwise an invitation that is made
-// directly after scagent secret rotate -now would end within seconds.
+// awaitSecretFile waits until the agent has picked up any new secret in its secret file. Otherwise,
+// an invitation created right after "scagent secret rotate -now" would expire within seconds.
 func (i *Invitations) awaitSecretFile() {
 	if !i.cfg.Access.Secured() {
 		return
@@ -50,8 +50,8 @@ func (i *Invitations) awaitSecretFile() {
 	}
 }
 
-// change calls apply with the invitations and the result of guestSecrets, and stores the
-// invitations unless it fails.
+// change lets apply modify the list of invitations, and saves the list if apply succeeds. The
+// second argument of apply is the secrets that a guest would get.
 func (i *Invitations) change(apply func(*invite.List, secret.Chain) error) error {
 	i.awaitSecretFile()
 
@@ -67,9 +67,11 @@ func (i *Invitations) change(apply func(*invite.List, secret.Chain) error) error
 	})
 }
 
-// bindStored assigns a secret to the stored invitations that name none, at the start of a secured agent.
+// bindStored ties each stored invitation that doesn't record a secret to one. It runs when an agent
+// starts with a secret.
 func (i *Invitations) bindStored() {
-	// A file with a single secret does not show what it has replaced. Its age decides then.
+	// A file with a single secret doesn't tell us whether it replaced an earlier one. If the file
+	// is newer than the settings, assume that it did, which ends these invitations.
 	history := i.cfg.Access.Keys.History()
 	fi, err := os.Stat(i.cfg.SecretFile)
 	fileIsNewer := err != nil || fi.ModTime().After(i.cfg.Settings.WrittenAt())
@@ -82,7 +84,7 @@ func (i *Invitations) bindStored() {
 	}
 }
 
-// List returns the open invitations of this node, see client.Client.Invitations.
+// List returns this node's open invitations. It implements client.Client.Invitations.
 func (i *Invitations) List() ([]api.OpenInvitation, error) {
 	list := []api.OpenInvitation{}
 	if i.unable != nil {
@@ -103,7 +105,8 @@ func (i *Invitations) List() ([]api.OpenInvitation, error) {
 	return list, nil
 }
 
-// Withdraw ends an open invitation of this node, see client.Client.WithdrawInvitation.
+// Withdraw cancels one of this node's open invitations. It implements
+// client.Client.WithdrawInvitation.
 func (i *Invitations) Withdraw(id string) (withdrawn api.OpenInvitation, err error) {
 	if i.unable != nil {
 		return withdrawn, api.UnknownInvitation(id)

@@ -14,30 +14,33 @@ import (
 
 const (
 	secureInterval = 250 * time.Millisecond
-	keepUninvited  = 7 * 24 * time.Hour // how long members of the open pool are listed
+	keepUninvited  = 7 * 24 * time.Hour // how long members left behind in the open pool stay listed
 )
 
-// Agent is the part of an open agent that the change to a secured pool consults and stops.
+// Agent is what this package needs from an agent in order to move it from an open pool to a secured
+// one.
 type Agent interface {
-	// OnlyWorks reports whether the node is a worker without open tasks of its own, so that a worker token suffices.
+	// OnlyWorks reports whether the node is a worker with no unfinished tasks of its own, so that a
+	// worker token is enough for it.
 	OnlyWorks() bool
-	// Unsettled counts the work that the end of the agent would interrupt.
+	// Unsettled counts the work that stopping the agent would interrupt.
 	Unsettled() Work
-	// Hold stops starting and sending tasks. It waits until the running ones or ctx have ended.
+	// Hold stops the agent from starting tasks or sending them to workers. It blocks until the
+	// running tasks have finished or ctx is done.
 	Hold(ctx context.Context, reason string)
 	// Release undoes Hold.
 	Release()
-	// DescribePool returns the present members, and the user of the tasks or "".
+	// DescribePool returns the current members, and the user that tasks run as, or "".
 	DescribePool() (members []api.Member, runAs string)
 	// End interrupts the running tasks and leaves the pool, so that the program closes the agent.
 	End()
 }
 
-// Work counts the work that the end of an agent would interrupt.
+// Work counts the work that stopping an agent would interrupt.
 type Work struct {
-	Here     int // tasks that run here, or whose results are not delivered
-	Sent     int // tasks of this node on workers
-	InMemory int // runs that a restart would lose, and that must therefore go on
+	Here     int // tasks that are running here, or whose results haven't been delivered
+	Sent     int // tasks that this node has sent to workers
+	InMemory int // jobs that a restart would lose, so they must be allowed to continue
 }
 
 // String lists the work. It returns "" if there is none.
@@ -54,18 +57,20 @@ func (i *Invitations) Waits() string {
 	return waits
 }
 
-// StartsAgain reports whether the agent ends in order to start again with the secret.
+// StartsAgain reports whether the agent is stopping in order to restart with the secret.
 func (i *Invitations) StartsAgain() bool { return i.ready.Load() }
 
-// secure begins the change to the secured pool, unless the agent is in it. With now it interrupts running tasks.
+// secure starts the agent's move to the secured pool, unless it is there already. If now is set,
+// running tasks are interrupted instead of waited for.
 func (i *Invitations) secure(now bool) {
 	i.interrupts.CompareAndSwap(false, now)
 	i.secured.Send()
 }
 
-// SecureWhenSettled changes an open agent that has got a secret. It waits until none of the agent's tasks would be
-// interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
-// in the secured pool, with the same identity and queue.
+// SecureWhenSettled moves an agent from an open pool to a secured one. It blocks until the agent
+// has obtained a secret, and then until a restart would interrupt none of its tasks. Meanwhile, it
+// keeps the agent from starting or sending new ones. Finally it stops the agent, and the program
+// restarts it in the secured pool with the same identity and queue.
 func (i *Invitations) SecureWhenSettled() {
 	suspended := false
 	wake.Wait(i.conns.Context, i.secured)
@@ -112,11 +117,11 @@ func (i *Invitations) Uninvited() []api.Member {
 	})
 }
 
-// leaveOpenPool keeps a state.OpenPool for the next start, and ends the agent.
+// leaveOpenPool saves a description of the open pool for the next start, and stops the agent.
 func (i *Invitations) leaveOpenPool() {
 	members, runAs := i.cfg.Agent.DescribePool()
 	p := state.OpenPool{Left: time.Now(), RunAs: runAs}
-	for _, m := range members { // Uninvited excludes this node
+	for _, m := range members { // this node is included, but Uninvited filters it out
 		m.Status = string(membership.Left)
 		m.Available = false
 		m.Reason = "not invited since the pool was secured (run \"scagent invite\" here, then run the command that it prints on that host)"

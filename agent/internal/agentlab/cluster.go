@@ -17,8 +17,9 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// SecretFiles gives each agent of a cluster its own secret file, with the secret or, for the
-// given workers, its worker token.
+// SecretFiles returns an option that gives each agent of a cluster its own secret file, and a
+// function that returns the path of agent i's file. The agents listed in workers get the worker
+// token of s, and the others get s itself.
 func SecretFiles(t *testing.T, s *secret.Secret, workers ...int) (agenttest.Option, func(i int) string) {
 	dir := t.TempDir()
 	path := func(i int) string { return filepath.Join(dir, "n"+string(rune('0'+i)), "secret") }
@@ -98,8 +99,8 @@ func (l *logBook) String() string {
 	return l.b.String()
 }
 
-// StoredCluster returns a cluster of one agent with its state in dir, and a configuration that
-// change can modify.
+// StoredCluster starts a cluster of one agent that keeps its state in dir, and returns it along
+// with its log. If change isn't nil, it can modify the agent's configuration.
 func StoredCluster(t *testing.T, dir string, change func(*agent.Config)) (*agenttest.Cluster, *logBook) {
 	book := &logBook{}
 	c := agenttest.New(t, 1, agenttest.Setup(func(_ int, a *agent.Agent) { a.Handle(&Gate{Let: make(chan struct{})}) }),

@@ -1,3 +1,4 @@
-// Package agentlab has the test helpers that the scenarios in agent/internal/scenarios share with those in package agent:
-// pools with keepers or removed hosts, clients, and small functions to call. It builds on package agenttest.
+// Package agentlab provides the test helpers that agent/internal/scenarios shares with the tests of
+// package agent: pools with keepers or removed hosts, clients, and small functions to call. It
+// builds on package agenttest.
 package agentlab

@@ -12,14 +12,15 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 )
 
-// EventLog has the events that each agent of a cluster has received.
+// EventLog records the events that each agent of a cluster has received.
 type EventLog struct {
 	mu     sync.Mutex
-	events [][]agent.Event // by agent, from 1
+	events [][]agent.Event // indexed by agent number, which starts at 1
 	At     [][]time.Time
 }
 
-// Listen records the matching events at each agent, from before its start.
+// Listen returns a setup that records in h every event matching pattern. It subscribes before each
+// agent starts.
 func Listen(h *EventLog, pattern string) agenttest.Setup {
 	return func(i int, a *agent.Agent) {
 		h.mu.Lock()
@@ -43,7 +44,7 @@ func (h *EventLog) Of(i int) []agent.Event {
 	return slices.Clone(h.events[i])
 }
 
-// EventNumbers returns the data of the events.
+// EventNumbers decodes the data of each event as an integer.
 func EventNumbers(t *testing.T, events []agent.Event) (ns []int) {
 	t.Helper()
 	for _, e := range events {
@@ -63,7 +64,7 @@ func UpTo(n int) (ns []int) {
 	return ns
 }
 
-// AwaitLine waits until a file has a line.
+// AwaitLine waits until the file at path contains the given line.
 func AwaitLine(t *testing.T, path, line string) {
 	t.Helper()
 	var text []byte

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ArrivingFiles returns the paths of the files of a job that a later task gets, or its error.
+// ArrivingFiles submits a task that takes the files of job matching pattern as its inputs. It
+// returns the paths that the task sees, separated by spaces, followed by its error, if any.
 func ArrivingFiles(t *testing.T, c *client.Client, job tasks.ID, pattern string) string {
 	t.Helper()
 	task := tasks.Task{Kind: tasks.Command, Shell: "find * ! -type d | LC_ALL=C sort", JobInputs: []tasks.JobInput{{Job: job, Pattern: pattern}}}
@@ -18,7 +19,7 @@ func ArrivingFiles(t *testing.T, c *client.Client, job tasks.ID, pattern string)
 	return strings.Join(strings.Fields(strings.ReplaceAll(out, "stdout:", "")), " ") + r.Error
 }
 
-// RunShell runs a shell line on a target, and returns the run when it has ended.
+// RunShell runs a shell command on target, waits for it to succeed, and returns the id of its run.
 func RunShell(t *testing.T, c *client.Client, target tasks.Target, line string, outputs ...string) tasks.ID {
 	t.Helper()
 	task := tasks.Task{Kind: tasks.Command, Shell: line, Outputs: outputs, PackOutputs: true}

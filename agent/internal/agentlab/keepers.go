@@ -19,14 +19,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// KeptPool is a secured pool. n1 and n2 are workers, and the others only masters.
+// KeptPool is a secured pool for testing keepers. n1 and n2 are workers, and the other agents are
+// only masters.
 type KeptPool struct {
 	*agenttest.Cluster
 	T *testing.T
 
 	Mu      sync.Mutex
-	Started map[int]int // by input: how often nap has begun
-	Last    time.Time   // when it began last
+	Started map[int]int // how often the function nap has started, by input
+	Last    time.Time   // when nap last started
 }
 
 func InKeptPool(t *testing.T, n int, test func(t *testing.T, p *KeptPool), opts ...any) {
@@ -38,7 +39,7 @@ func InKeptPool(t *testing.T, n int, test func(t *testing.T, p *KeptPool), opts 
 			p.Last = time.Now()
 			p.Mu.Unlock()
 			time.Sleep(time.Second)
-			if n < 0 { // too large for a message
+			if n < 0 { // return a result that is too large for a message
 				return strings.Repeat("x", 2*tasks.MaxValueBytes), nil
 			}
 			return "", nil
@@ -55,7 +56,7 @@ func InKeptPool(t *testing.T, n int, test func(t *testing.T, p *KeptPool), opts 
 	})
 }
 
-// Keep names the keepers, and waits until they lack nothing.
+// Keep makes hosts the pool's keepers, and waits until they are all up to date.
 func (p *KeptPool) Keep(hosts ...string) api.Keepers {
 	p.T.Helper()
 	if err := p.Agent(1).Keep(p.T.Context(), api.KeepRequest{Hosts: hosts}); err != nil {
@@ -69,7 +70,7 @@ func (p *KeptPool) AwaitKeepers(n int) (k api.Keepers) {
 	for range 300 {
 		k = p.Agent(1).Keepers(p.T.Context())
 		if k.Running && len(k.Keepers) == n && !slices.ContainsFunc(k.Keepers, func(k api.Keeper) bool { return k.Lacks != "" }) {
-			time.Sleep(time.Second) // the member pool links to the workers
+			time.Sleep(time.Second) // let the keepers' node "pool" connect to the workers
 			p.awaitAnnounced(k)
 			return k
 		}
@@ -79,12 +80,12 @@ func (p *KeptPool) AwaitKeepers(n int) (k api.Keepers) {
 	return k
 }
 
-// Leader returns the number of the agent that leads.
+// Leader returns the number of the agent that leads the keepers.
 func (p *KeptPool) Leader(k api.Keepers) int {
 	return int(k.Keepers[slices.IndexFunc(k.Keepers, func(k api.Keeper) bool { return k.State == api.KeeperLeader })].Name[1] - '0')
 }
 
-// SwitchOff ends a host without a word.
+// SwitchOff kills host i without telling its peers, as a power cut would.
 func (p *KeptPool) SwitchOff(i int) {
 	p.Net.Host(p.Host(i)).Vanish()
 	p.Kill(i)
@@ -132,7 +133,8 @@ func (p *KeptPool) AwaitDone(run tasks.ID, n int) {
 	}
 }
 
-// MoveApart gives all hosts a round trip, and closes their connections.
+// MoveApart sets the round-trip time between all hosts, and waits until their idle connections have
+// closed.
 func (p *KeptPool) MoveApart(roundTrip time.Duration) {
 	p.Delay(roundTrip / 2)
 	time.Sleep(2 * time.Minute) // longer than HTTP keeps an idle connection

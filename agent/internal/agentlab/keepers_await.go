@@ -42,10 +42,11 @@ func (p *KeptPool) awaitViews(check func([]membership.Member) error) {
 		}
 		return nil
 	})
-	synctest.Wait() // the agents act on their lists
+	synctest.Wait() // let the agents react to their member lists
 }
 
-// awaitAnnounced waits until all agents list the keepers of a report, and the member pool on the host of their leader.
+// awaitAnnounced waits until every agent lists the keepers in k, and sees the keepers' node "pool"
+// alive on the leader's host.
 func (p *KeptPool) awaitAnnounced(k api.Keepers) {
 	p.T.Helper()
 	leader := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.State == api.KeeperLeader })
@@ -66,7 +67,8 @@ func (p *KeptPool) awaitAnnounced(k api.Keepers) {
 	})
 }
 
-// AwaitLeader waits until a keeper runs the member pool, and all agents know that.
+// AwaitLeader waits until the keepers have a leader that runs their node "pool", and all agents
+// know it.
 func (p *KeptPool) AwaitLeader() {
 	p.T.Helper()
 	var k api.Keepers
@@ -97,7 +99,7 @@ func (p *KeptPool) AwaitOnlyKeepers(want ...string) {
 	})
 }
 
-// AwaitSets waits until all agents list n sets of keepers, each with a member pool that is alive.
+// AwaitSets waits until every agent sees n sets of keepers, each with a live node "pool".
 func (p *KeptPool) AwaitSets(n int) {
 	p.T.Helper()
 	p.awaitViews(func(members []membership.Member) error {

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// BackupCaller is a connection over the socket, of the agent's user if it is true.
+// BackupCaller simulates a client on the agent's socket. If it is true, the client is the user who
+// owns the agent.
 type BackupCaller bool
 
 func (BackupCaller) User() string { return "ann" }
@@ -29,7 +30,7 @@ func (p *KeptPool) BackUp(dir string) {
 	}
 }
 
-// StartsOf returns how often nap has begun with an input.
+// StartsOf returns how often the function nap has started with the given input.
 func (p *KeptPool) StartsOf(input int) int {
 	p.Mu.Lock()
 	defer p.Mu.Unlock()

@@ -22,7 +22,8 @@ var (
 	layerText = strings.Repeat("layer", 50_000)
 )
 
-// SubmitEnvironment uploads the blobs of a job and submits it. every is empty, or makes it a schedule.
+// SubmitEnvironment submits a job with a setup and an image, after uploading their blobs. If every
+// isn't empty, the job is a schedule with that interval.
 func (p *KeptPool) SubmitEnvironment(c *client.Client, every string) environmentJob {
 	p.T.Helper()
 	put := func(text string) string {
@@ -63,7 +64,8 @@ func (p *KeptPool) RetryEnvironment(c *client.Client, job environmentJob) enviro
 	return job
 }
 
-// WantEnvironment checks that a job waits for a worker with images, and that its setup has its file. It cancels the job.
+// WantEnvironment checks that job is waiting for a worker that runs images, and that the input file
+// of its setup is still recorded. It cancels the job.
 func (p *KeptPool) WantEnvironment(c *client.Client, job environmentJob) {
 	p.T.Helper()
 	ctx := p.T.Context()
@@ -86,7 +88,7 @@ func (p *KeptPool) WantEnvironment(c *client.Client, job environmentJob) {
 	})
 }
 
-// WantBlobs checks that open returns the contents of a job.
+// WantBlobs checks that open returns the right data for the job's setup file and image layer.
 func (p *KeptPool) WantBlobs(job environmentJob, open func(hash string) (io.ReadCloser, error)) {
 	p.T.Helper()
 	for hash, want := range map[string]string{job.lock: lockText, job.Layer: layerText} {

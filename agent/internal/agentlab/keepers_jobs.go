@@ -36,7 +36,7 @@ func (p *KeptPool) SubmitNap() (api.Submitted, error) {
 	return ClientOf(p.T, p.Cluster, 1).Submit(p.T.Context(), api.SubmitRequest{Task: NapTask(1)})
 }
 
-// WantNoKeepers checks that n1 keeps a job itself.
+// WantNoKeepers checks that n1 lists no keepers, and manages a detached job itself.
 func (p *KeptPool) WantNoKeepers() {
 	p.T.Helper()
 	if s, err := p.SubmitNap(); err != nil || s.From != "" {
@@ -47,14 +47,15 @@ func (p *KeptPool) WantNoKeepers() {
 	}
 }
 
-// RestartAlone switches n1 and its keeper n2 off, and starts n1.
+// RestartAlone kills n1 and its keeper n2, and restarts only n1.
 func (p *KeptPool) RestartAlone() {
 	p.Kill(1)
 	p.Kill(2)
 	p.Restart(p.T, 1)
 }
 
-// ReplaceAndEnd makes n4 the only keeper, and then ends the keepers. It does not need n1.
+// ReplaceAndEnd makes n4 the only keeper, and then turns keepers off altogether. It works while n1
+// is down.
 func (p *KeptPool) ReplaceAndEnd() {
 	p.T.Helper()
 	for _, r := range []api.KeepRequest{{Hosts: []string{"n4"}}, {None: true}} {
@@ -66,7 +67,8 @@ func (p *KeptPool) ReplaceAndEnd() {
 	time.Sleep(time.Minute)
 }
 
-// WantEndLearned checks that n1 has set its copy aside, and that n1 and n4 accept detached jobs.
+// WantEndLearned checks that n1 has learned that the pool no longer has keepers: it has set aside
+// its copy of their data, and both n1 and n4 accept detached jobs.
 func (p *KeptPool) WantEndLearned() {
 	p.T.Helper()
 	p.WantNoKeepers()

@@ -21,7 +21,8 @@ type RemovalPool struct {
 	File func(i int) string
 }
 
-// InRemovalPool runs a test with n agents, of which some have worker tokens.
+// InRemovalPool runs test in a pool of n agents. The agents listed in tokens have only a worker
+// token.
 func InRemovalPool(t *testing.T, n int, tokens []int, test func(t *testing.T, p *RemovalPool), options ...any) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &RemovalPool{t: t, Old: secret.New()}
@@ -69,7 +70,8 @@ func (p *RemovalPool) Rotate(i int, grace time.Duration) {
 	time.Sleep(15 * time.Second)
 }
 
-// WantPool checks that exactly the members have the secret of n1, and run its tasks.
+// WantPool checks that the given agents, and no others, have n1's current secret, and that they run
+// tasks for n1.
 func (p *RemovalPool) WantPool(members ...int) {
 	p.t.Helper()
 	current := p.Chain(1).Current()
@@ -87,7 +89,7 @@ func (p *RemovalPool) WantPool(members ...int) {
 	}
 }
 
-// Isolate cuts an agent off from others, and returns the function that ends that.
+// Isolate cuts agent i off from the others listed, and returns a function that reconnects it.
 func (p *RemovalPool) Isolate(i int, others ...int) (heal func()) {
 	for _, j := range others {
 		p.Cut(i, j)

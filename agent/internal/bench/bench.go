@@ -21,7 +21,7 @@ import (
 // workerWait is how long a bench waits for the first worker.
 const workerWait = 3 * time.Second
 
-// ErrRunning is returned by a bench while another one runs.
+// ErrRunning is returned by Runner.Run while another benchmark is in progress.
 var ErrRunning error = &api.Error{Code: api.CodeTooMany, Status: http.StatusServiceUnavailable,
 	Message: "another benchmark is running on this agent, and would distort the results; hint: wait for it to finish"}
 
@@ -32,11 +32,11 @@ type Agent interface {
 	Submit(ctx context.Context, s tasks.Submission) (*master.Run, error)
 	OpenBatch(target tasks.Target, options tasks.Options, limit int) (Batch, error)
 	PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error)
-	// ExpireBlob drops a payload that was measured.
+	// ExpireBlob discards a payload once it has been measured.
 	ExpireBlob(hash string)
 }
 
-// Batch is a run to which a bench adds tasks, see master.Batch.
+// Batch is a job to which a benchmark adds tasks one by one. Its methods are those of master.Batch.
 type Batch interface {
 	Add(ctx context.Context, t *tasks.Task) (tasks.ID, error)
 	Seal()
@@ -52,8 +52,9 @@ type Runner struct {
 // Running reports whether a bench is running.
 func (rn *Runner) Running() bool { return rn.running.Load() }
 
-// Run measures the pool through an agent, whose node has the id self. The caller has checked the request. Run ends
-// early with the cause of ctx, the error of report, or the error of a failed task.
+// Run measures the pool through agent a, whose node id is self, and passes each figure to report.
+// The caller must have validated r. Run stops early if ctx is done, report returns an error or a
+// task fails, and returns that error.
 func (rn *Runner) Run(ctx context.Context, a Agent, self string, r api.BenchRequest, report func(api.Figure) error) error {
 	if !rn.running.CompareAndSwap(false, true) {
 		return ErrRunning
@@ -75,7 +76,7 @@ func (rn *Runner) Run(ctx context.Context, a Agent, self string, r api.BenchRequ
 		{api.BenchFanout, noop, b.fanout},
 	}, func(g group) bool { return !slices.Contains(r.Only, g.name) })
 
-	for _, g := range groups { // otherwise the bench would fail only when it reaches a figure without a worker
+	for _, g := range groups { // fail now if a worker is missing, instead of halfway through
 		if err := b.findWorkers(ctx, g.task); err != nil {
 			return err
 		}
@@ -96,13 +97,14 @@ func (rn *Runner) Run(ctx context.Context, a Agent, self string, r api.BenchRequ
 	return nil
 }
 
-// The tasks of the benches. Running a task does not change it.
+// These are the tasks that the benchmarks run. They can be shared, since running a task doesn't
+// modify it.
 var (
 	noop    = &tasks.Task{Kind: tasks.Function, Name: function.Noop}
 	nothing = &tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
 )
 
-// group is a group of figures, and a task that its workers must run.
+// group is a set of related measurements. It needs a worker that can run task.
 type group struct {
 	name    string
 	task    *tasks.Task
@@ -112,16 +114,17 @@ type group struct {
 // bench is one call of Runner.Run.
 type bench struct {
 	agent  Agent
-	self   string           // the id of its node
-	r      api.BenchRequest // complete
+	self   string           // the id of the agent's node
+	r      api.BenchRequest // with the defaults filled in
 	report func(api.Figure) error
-	// others has the kinds of tasks that workers on other nodes run. Latency and payloads are
-	// measured on other nodes if possible, because a local task uses no network.
+	// others records, for each kind of task, whether a worker on another node can run it. Latency
+	// and payloads are measured on other nodes if possible, because a local task doesn't use the
+	// network.
 	others map[tasks.Kind]bool
 }
 
-// findWorkers returns an error if there is no worker for a task, and notes in others whether
-// another node has one.
+// findWorkers returns an error if no worker can run t. Otherwise, it records in b.others whether
+// one of those workers is on another node.
 func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 	if _, found := b.others[t.Kind]; found {
 		return nil
@@ -139,13 +142,13 @@ func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 	return nil
 }
 
-// all is the target that matches every measured worker.
+// all returns a target that matches every worker being measured.
 func (b *bench) all() tasks.Target {
 	return tasks.Target{All: b.r.Where == "", Where: b.r.Where}
 }
 
-// one is the target for a single measured worker that runs a kind of task, on another node
-// if there is one.
+// one returns a target for a single worker that can run tasks of kind k. It excludes this node if
+// another one will do.
 func (b *bench) one(k tasks.Kind) tasks.Target {
 	t := tasks.Target{Where: b.r.Where, N: 1}
 	if b.others[k] {

@@ -17,11 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Limits of a measurement without BenchRequest.N: it ends after the time, or when the number is
-// reached. A whole bench then takes about ten seconds on any pool.
+// Unless BenchRequest.N is set, a measurement ends when it reaches its time limit or its maximum
+// count. A whole benchmark then takes about ten seconds on any pool.
 const (
 	warmUp      = 100 * time.Millisecond // before each measurement
-	figureTime  = 2 * time.Second        // for a figure of functions or of commands
+	figureTime  = 2 * time.Second        // for each measurement of functions or commands
 	roundTime   = time.Second            // for payloads each way, and for fan-outs
 	maxCalls    = 20_000
 	maxPayloads = 3
@@ -31,8 +31,8 @@ const (
 // payloadFile is the name of the payload file in the work directory of its task.
 const payloadFile = "payload"
 
-// sample returns the results of once, sorted. If n is 0, it ends after the maximum number of calls, or
-// when the duration within has passed.
+// sample calls once n times, and returns the durations in sorted order. If n is 0, it stops after
+// most calls or once the time within has passed, whichever comes first.
 func sample(n, most int, within time.Duration, once func() (time.Duration, error)) (all []time.Duration, err error) {
 	start := time.Now()
 	for len(all) < cmp.Or(n, most) {
@@ -56,8 +56,8 @@ func (b *bench) figure(metric string, value float64, unit string, n int) error {
 	return b.report(api.Figure{Metric: metric, Value: math.Round(value*1000) / 1000, Unit: unit, N: n})
 }
 
-// call measures a task on one worker, and drops the files that it returns. If outputBytes is above 0, the
-// task must return one file of at least that size.
+// call times t on one worker, and discards its output files. If outputBytes is positive, the task
+// must return one file of at least that size.
 func (b *bench) call(ctx context.Context, t *tasks.Task, outputBytes int64) (time.Duration, error) {
 	target := b.one(t.Kind)
 	start := time.Now()
@@ -124,9 +124,9 @@ func (b *bench) throughput(ctx context.Context, metric string, t *tasks.Task) er
 	return b.figure(metric, float64(n)/took.Seconds(), "tasks/s", n)
 }
 
-// pump runs n tasks, as many at once as the request allows. It returns how many ended, and
-// the time from the start to the last end. If within is above 0, it cancels the remaining tasks
-// after that time; they do not count.
+// pump runs t n times, with as many tasks in flight as the request allows. It returns how many
+// tasks finished, and the time until the last of them did. If within is positive, the tasks that
+// remain after that time are canceled and not counted.
 func (b *bench) pump(ctx context.Context, t *tasks.Task, n int, within time.Duration) (ended int, took time.Duration, err error) {
 	batch, err := b.agent.OpenBatch(b.all(), b.submission(t, b.all()).Options, b.r.Inflight)
 	if err != nil {
@@ -156,7 +156,7 @@ func (b *bench) pump(ctx context.Context, t *tasks.Task, n int, within time.Dura
 
 	for res := range batch.Results(ctx) {
 		if over {
-			continue // until all tasks have stopped
+			continue // keep reading until all tasks have stopped
 		}
 
 		err = res.Err()
@@ -201,7 +201,7 @@ func (b *bench) fanout(ctx context.Context) error {
 		return took, err
 	}
 
-	if _, err := sample(3, 0, 0, once); err != nil { // the first run opens links
+	if _, err := sample(3, 0, 0, once); err != nil { // warm up, since the first run opens connections
 		return err
 	}
 

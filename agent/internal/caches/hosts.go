@@ -18,10 +18,11 @@ import (
 
 const (
 	hostsAtOnce    = 32
-	answerTimeout  = 5 * time.Minute // the removal of large images takes long
+	answerTimeout  = 5 * time.Minute // removing large images is slow
 	maxAnswerBytes = 2 << 20
 
-	// maxEntriesOfAllHosts bounds the answer for a large pool. The hosts get equal shares.
+	// maxEntriesOfAllHosts limits the total number of entries returned for a large pool. Each host
+	// gets an equal share.
 	maxEntriesOfAllHosts = 20 * schema.MaxCacheEntries
 )
 
@@ -58,7 +59,8 @@ func (s *Service) selectHosts(r schema.CacheRequest) ([]schema.Member, error) {
 	return slices.DeleteFunc(hosts, func(m schema.Member) bool { return !r.All && !m.Self }), nil
 }
 
-// ofHost returns the cache of one host, or why it is not known.
+// ofHost returns the cache of one host, with at most maxEntries entries. A failure is reported in
+// the result's Error field.
 func (s *Service) ofHost(ctx context.Context, host schema.Member, clears bool, maxEntries int) schema.HostCache {
 	cache, err := s.request(ctx, host, clears)
 	if err != nil {

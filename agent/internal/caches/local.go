@@ -30,7 +30,8 @@ type Service struct {
 	Log     *slog.Logger
 }
 
-// ServeHTTP answers another member. The route has checked its right to submit.
+// ServeHTTP lists or clears this host's cache for another member. The router has already checked
+// that the member may submit jobs.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if membercall.RefuseBrowser(w, r) {
 		return
@@ -46,7 +47,8 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	membercall.Answer(w, cache)
 }
 
-// local describes the cache of this host, without the host's id and name.
+// local describes this host's cache, after clearing it if clears is set. It leaves the host's id
+// and name empty.
 func (s *Service) local(clears bool) schema.HostCache {
 	var cache schema.HostCache
 	if clears {
@@ -72,7 +74,8 @@ func (s *Service) local(clears bool) schema.HostCache {
 	return cache
 }
 
-// joinPrograms makes one entry of the many files of snapshots.
+// joinPrograms merges the entries for snapshot files (from -image mine) into one, since there are
+// many of them.
 func joinPrograms(entries []budget.Entry) (joined []budget.Entry) {
 	all := budget.Entry{Kind: budget.Program}
 	count := 0

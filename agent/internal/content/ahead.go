@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/inprocess"
 )
 
-// Cache is the cache of a store in a directory, as a worker needs it for the inputs that it fetches ahead.
+// Cache is the view of a Store that a worker uses to manage the inputs it prefetches.
 type Cache struct {
 	*blob.Store
 	Dir string
@@ -17,10 +17,11 @@ type Cache struct {
 	values *inprocess.Table
 }
 
-// Cache returns the contents of this node for its worker. dir is that of the blobs.
+// Cache returns the worker's view of this store. dir is the directory that contains the blobs.
 func (s *Store) Cache(dir string) Cache { return Cache{s.Blobs, dir, &s.blocks, s.InProcess} }
 
-// Has reports whether a blob, a block or a value in a process is here.
+// Has reports whether this node has the named content, as a blob, a block or a value held in a
+// process.
 func (c Cache) Has(name string) bool {
 	_, isBlock := c.blocks.Get(name)
 	return isBlock || c.values.ProcessOf(name) != nil || c.Store.Has(name)

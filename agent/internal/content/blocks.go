@@ -20,10 +20,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
-// This file transfers the contents of package block.
+// This file transfers blocks, the contents that package block keeps in memory.
 
 const (
-	// blockPatience is how long the fetch of a block is repeated, and how long its sender may be silent.
+	// blockPatience is how long the fetch of a block is retried, and also how long its sender may
+	// be silent.
 	blockPatience = 30 * time.Second
 
 	usualBlockBytes = 1<<20 + 64<<10
@@ -33,10 +34,11 @@ var blockPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 2 * time.Sec
 
 type blockKey struct{}
 
-// AsBlock lets Put store a block, if that has room.
+// AsBlock returns a context that lets Put keep an upload in memory as a block, if the block store
+// has space for it.
 func AsBlock(ctx context.Context) context.Context { return context.WithValue(ctx, blockKey{}, true) }
 
-// Put stores the upload of a client.
+// Put stores a client's upload, and returns its name and size.
 func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, err error) {
 	if ctx.Value(blockKey{}) == nil || s.HasWorkerWithout(release.Blocks) {
 		return s.Blobs.Put(ctx, r, MaxBytes)
@@ -57,13 +59,15 @@ func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, 
 	return s.Blobs.Put(ctx, io.MultiReader(head, r), MaxBytes)
 }
 
-// HashBlock lets a worker that knows no blocks fetch one by the returned hash. Such a worker may join after Put.
+// HashBlock returns the hash of a block, by which a worker that doesn't support blocks can fetch
+// it. Such a worker may have joined after Put.
 func (s *Store) HashBlock(name string) string { return s.blocks.Hash(name) }
 
-// blobFromBlock stores the block with a hash, if there is one, as a blob until done is called.
+// blobFromBlock makes the block with the given hash available as a blob until done is called. It
+// does nothing if there is no such block.
 func (s *Store) blobFromBlock(ctx context.Context, hash string) (done func()) {
 	if data, found := s.blocks.WithHash(hash); found {
-		if _, _, err := s.Blobs.Put(ctx, bytes.NewReader(data), MaxBytes); err == nil { // else the request finds no blob
+		if _, _, err := s.Blobs.Put(ctx, bytes.NewReader(data), MaxBytes); err == nil { // on an error, the request just finds no blob
 			return func() { s.Blobs.Withdraw(hash) }
 		}
 	}
@@ -99,7 +103,8 @@ func (s *Store) serveBlock(w http.ResponseWriter, r *http.Request, name string) 
 	squeeze.Serve(w, r, func(w http.ResponseWriter) { w.Write(data) })
 }
 
-// fetchBlock keeps the block for the next call, which follows if this one fetches ahead. Cache.Evict removes it.
+// fetchBlock fetches a block from node, unless it is already here. It keeps the block, because a
+// prefetch is followed by a second call. Cache.Evict removes it.
 func (s *Store) fetchBlock(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 	if data, found := s.blocks.Get(c.Blob); found {
 		return openBlock{bytes.NewReader(data)}, nil
@@ -151,7 +156,7 @@ func (s *Store) downloadBlock(ctx context.Context, node, name string, data []byt
 		}
 		silence.Reset(blockPatience)
 	}
-	res.Body.Read(make([]byte, 1)) // the end frees the connection
+	res.Body.Read(make([]byte, 1)) // reading to EOF lets the connection be reused
 
 	if !block.Matches(name, data) {
 		return blob.ErrCorrupt

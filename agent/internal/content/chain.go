@@ -20,29 +20,31 @@ import (
 )
 
 const (
-	// receiversPath follows the URL of a blob in a report.
+	// receiversPath is appended to a blob's URL to form the URL for progress reports.
 	receiversPath = "/receivers"
-	// reportTimeout limits a report. A receiver that has not reported for this time is no source.
+	// reportTimeout is the timeout for sending a progress report. A receiver that hasn't reported
+	// for this long is no longer used as a source.
 	reportTimeout = 3 * blob.ReportInterval
-	// olderPeers is the number of sources for a worker that asks for no other number.
+	// olderPeers is how many sources a worker is given if it doesn't ask for more.
 	olderPeers = 2
 	// lingerTime is how long a receiver of a small blob stays a source. Its download may be too short to overlap with others.
 	lingerTime = 10 * time.Second
-	// nodeHeader names the sender of a request in a pool without a secret, see Store.Sender.
+	// nodeHeader identifies the sender of a request in a pool without a secret. Store.Sender reads
+	// it.
 	nodeHeader = "Scagent-Node"
 )
 
-// receiver is a node that downloads a blob of this one.
+// receiver is a node that is downloading one of this node's blobs.
 type receiver struct {
 	node string
 	addr netip.Addr // invalid if others cannot connect to it
-	left int64      // bytes
+	left int64      // bytes still to download
 	seen time.Time
 
 	size  int64     // bytes that were left at its first report
-	began time.Time // of that report
+	began time.Time // time of its first report
 
-	lingers bool // the blob is small, see lingerTime
+	lingers bool // the blob is small, so the node remains a source for lingerTime
 }
 
 func (r *receiver) active() bool { return r.left > 0 && time.Since(r.seen) < reportTimeout }
@@ -50,14 +52,15 @@ func (r *receiver) active() bool { return r.left > 0 && time.Since(r.seen) < rep
 // supplies reports whether the receiver is likely to have the blob, or to get it soon.
 func (r *receiver) supplies() bool { return r.active() || r.lingers && time.Since(r.seen) < lingerTime }
 
-// chains has the receivers of the blobs of this node.
+// chains tracks which nodes are downloading each of this node's blobs.
 type chains struct {
 	mu     sync.Mutex
 	byHash map[string][]*receiver // the earliest first
 	swept  time.Time              // when the ended chains were last removed
 }
 
-// sweepLocked removes the chains that have ended. A run may begin hundreds a second, so it does that only once a second.
+// sweepLocked removes the chains that have ended. A job may start hundreds of chains a second, so
+// it sweeps at most once a second.
 func (c *chains) sweepLocked() {
 	if time.Since(c.swept) < time.Second {
 		return
@@ -69,8 +72,9 @@ func (c *chains) sweepLocked() {
 	})
 }
 
-// refer reports whether other nodes can supply a small blob to a node, which has the address from. If not, the node
-// gets the blob from this one, sends no reports, and becomes a source.
+// refer reports whether other nodes can supply a small blob to member m, whose address is from. If
+// none can, m downloads the blob from this node without sending reports, and refer records it as a
+// source.
 func (c *chains) refer(hash string, m *membership.Member, from netip.Addr) (hasPeers bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +90,8 @@ func (c *chains) refer(hash string, m *membership.Member, from netip.Addr) (hasP
 	return hasPeers
 }
 
-// note records a report, and returns up to most sources for its node, which has the address from.
+// note records that member m, whose address is from, has left bytes of a blob to download. It
+// returns the nodes that m can download from, no more than most of them.
 func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left int64, most int) (peers []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,8 +115,9 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 	return sourcesOf(chain[:i], from, most)
 }
 
-// sourcesOf returns up to most sources for a node with the address from: its latest predecessors in the same subnet,
-// then those at the same site.
+// sourcesOf picks the sources for a node whose address is from, no more than most of them. It
+// prefers the node's most recent predecessors in the same subnet, followed by predecessors at the
+// same site.
 func sourcesOf(predecessors []*receiver, from netip.Addr, most int) (peers []string) {
 	for _, network := range networksOf(from) {
 		for _, r := range slices.Backward(predecessors) {
@@ -124,8 +130,9 @@ func sourcesOf(predecessors []*receiver, from netip.Addr, most int) (peers []str
 	return peers
 }
 
-// Progress describes the downloads of content by workers, or returns "" if none is moving. The speed is that
-// of the fastest worker, because the others of its chain have waited at first.
+// Progress describes how far the workers are with downloading c, or returns "" if no download is
+// making progress. It reports the speed of the fastest worker, because the others in its chain had
+// to wait at first.
 func (s *Store) Progress(c *tasks.Content) string {
 	s.chains.mu.Lock()
 	defer s.chains.mu.Unlock()
@@ -151,7 +158,7 @@ func (s *Store) Progress(c *tasks.Content) string {
 	return fmt.Sprintf("%d of %d hosts done, %.1f MB/s, %v left", done, done+active, speed/1e6, remaining)
 }
 
-// networksOf returns the usual prefixes of the subnet and of the site that have an address.
+// networksOf returns the subnet and the site that contain a, assuming the usual prefix lengths.
 func networksOf(a netip.Addr) []netip.Prefix {
 	if a.Is4() {
 		return []netip.Prefix{netip.PrefixFrom(a, 24), netip.PrefixFrom(a, 16)}
@@ -159,8 +166,8 @@ func networksOf(a netip.Addr) []netip.Prefix {
 	return []netip.Prefix{netip.PrefixFrom(a, 64), netip.PrefixFrom(a, 48)}
 }
 
-// serveReport answers a report with the ids of the sources. A chain has only nodes that know the hash,
-// so a request to a source reveals it to no other node.
+// serveReport handles a worker's progress report, and responds with the ids of its sources. Every
+// node in a chain already knows the hash, so a request to a source doesn't reveal it to anyone new.
 func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string) {
 	m, known := s.Sender(r)
 	left, err := strconv.ParseUint(r.URL.Query().Get("left"), 10, 63)
@@ -171,7 +178,7 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	case err != nil || left > MaxBytes:
 		http.Error(w, "expected left=BYTES", http.StatusBadRequest)
 	default:
-		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers name no number
+		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers don't send this parameter
 		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, olderPeers), blob.MaxPeers))
 		s.noteHolder(hash, m.ID, int64(left))
 
@@ -180,7 +187,8 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	}
 }
 
-// refersToPeers reports whether the caller should get a small blob from other nodes, see blob.PeersHeader.
+// refersToPeers reports whether the sender of r should get a small blob from other nodes instead of
+// this one. The sender opts in with blob.PeersHeader.
 func (s *Store) refersToPeers(r *http.Request, name string) bool {
 	if r.Header.Get(blob.PeersHeader) == "" {
 		return false
@@ -203,7 +211,8 @@ func sourceAddr(r *http.Request) netip.Addr {
 	return from.Addr().Unmap().WithZone("")
 }
 
-// named is a transport whose requests name their node, so that it can become a source.
+// named is a transport that adds this node's id to each request, so that the server can use the
+// node as a source.
 type named struct {
 	http.RoundTripper
 	node string
@@ -215,7 +224,8 @@ func (n named) RoundTrip(req *http.Request) (*http.Response, error) {
 	return n.RoundTripper.RoundTrip(req)
 }
 
-// reporter returns the Report for a blob of a node. After an error there are no peers.
+// reporter returns a function that reports the progress of a download to node, and returns the URLs
+// of the sources that node suggests. If the report fails, the function returns no sources.
 func (s *Store) reporter(node, hash string, transport *holderTransport) blob.Report {
 	return func(ctx context.Context, left int64) (peers []string) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)

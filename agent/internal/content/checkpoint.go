@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// Take stores the data of r, about size bytes, and holds it until Discard.
+// Take stores the data from r, and keeps it until Discard is called. size is an estimate of its
+// length.
 func (s *Store) Take(ctx context.Context, r io.Reader, size int64) (tasks.Content, error) {
 	hash, size, err := s.Blobs.Take(blob.WithSize(ctx, size), r, MaxBytes)
 	return tasks.Content{Blob: hash, Size: size}, err
@@ -17,7 +18,8 @@ func (s *Store) Take(ctx context.Context, r io.Reader, size int64) (tasks.Conten
 // Discard undoes one Hold or Take, and removes content that nobody else needs.
 func (s *Store) Discard(c *tasks.Content) { s.Blobs.Discard(c.Blob) }
 
-// FetchVersion copies content from a node, and holds it. Only the chunks travel that its earlier versions lack.
+// FetchVersion copies c from node, and keeps it as Hold does. It transfers only the chunks that are
+// missing from the earlier versions.
 func (s *Store) FetchVersion(ctx context.Context, node string, c *tasks.Content, earlier []string) error {
 	if node == s.Node {
 		return s.Blobs.Hold(c.Blob)

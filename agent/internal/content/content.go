@@ -32,14 +32,15 @@ const MaxBytes = 1 << 40
 // Path is the prefix of the URLs of contents.
 const Path = blob.Path
 
-// Store has the contents of this node, and fetches those of other nodes. Its exported fields are constant.
+// Store keeps this node's contents, and fetches contents from other nodes. Its exported fields are
+// constant.
 type Store struct {
 	Blobs   *blob.Store
 	Streams *stream.Store     // live standard input of tasks
 	Node    string            // the id of this node
-	Client  *http.Client      // to nodes, by id
-	Bulk    *http.Client      // the same, for large contents
-	Trusted http.RoundTripper // to nodes that prove more than a worker token
+	Client  *http.Client      // sends requests to other nodes, addressed by id
+	Bulk    *http.Client      // like Client, but for large contents
+	Trusted http.RoundTripper // only connects to nodes that have more than a worker token
 	Logger  *slog.Logger
 	// Request, Sender and WhilePresent are the methods of reach.Connector.
 	Request      func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
@@ -62,13 +63,14 @@ type Store struct {
 	wanted   wanted
 	pins     pins
 	blocks   block.Store
-	links    squeeze.Links // of the senders of blocks
-	borrowed bool          // Blobs was set before Open, and stays open
+	links    squeeze.Links // link speeds of the nodes that send us blocks
+	borrowed bool          // Blobs was set before Open, so Close leaves it open
 
-	gathering sync.Map // by holder: a channel with one token while a tree arrives
+	gathering sync.Map // by holder: a channel of capacity 1 that serializes gatherTree
 }
 
-// Open opens the stores of a state directory, except Blobs if that is set.
+// Open opens the blob store and the stream store in stateDir. If Blobs is already set, it is used
+// as it is.
 func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	s.borrowed = s.Blobs != nil
 	s.chains.byHash = map[string][]*receiver{}
@@ -111,7 +113,8 @@ func (s *Store) Close() error {
 	return errors.Join(errs...)
 }
 
-// Fetch opens content that a task of a node refers to by hash, for a runner.
+// Fetch opens the content c for a runner, downloading it if necessary. node is the master of the
+// task that refers to c.
 func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 	if c.Size == tasks.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
@@ -136,7 +139,8 @@ func (s *Store) fetchBlob(ctx context.Context, node string, c *tasks.Content) (*
 	client = &http.Client{Transport: transport}
 	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob, transport))
 
-	// A node cannot dial itself, and that error would hide the loss.
+	// If our own blob is gone, the fetch fails because a node can't dial itself. Report the lost
+	// blob instead of that error.
 	isOwnAndGone := err != nil && node == s.Node && !s.Blobs.Has(c.Blob)
 	if isOwnAndGone && ctx.Err() == nil && !errors.Is(err, blob.ErrNotFound) {
 		return nil, fmt.Errorf("%w: %s", blob.ErrNotFound, c.Blob)
@@ -171,9 +175,9 @@ func (s *Store) openStream(ctx context.Context, node, name string) (io.ReadClose
 	return res.Body, nil
 }
 
-// Keep takes ownership of an output file of a task. It reads a file of at most inline bytes
-// into memory, and moves a larger one to the blob store. There the file has a temporary name,
-// because only the master computes its hash.
+// Keep takes ownership of a task's output file. A file of at most inline bytes is read into memory,
+// and a larger one is moved to the blob store. It gets a temporary name there, because only the
+// master computes its hash.
 func (s *Store) Keep(path string, inline int64) (tasks.Content, error) {
 	b, _, err := home.ReadFile(path, inline+1)
 	if err != nil {
@@ -187,13 +191,14 @@ func (s *Store) Keep(path string, inline int64) (tasks.Content, error) {
 	return tasks.Content{Blob: name, Size: size}, err
 }
 
-// KeepValue is Keep for the result of a function that is too large for a message.
+// KeepValue stores a function result that is too large for a message. As with Keep, the blob gets a
+// temporary name.
 func (s *Store) KeepValue(value []byte) (tasks.Content, error) {
 	name, size, err := s.Blobs.StageBytes(value)
 	return tasks.Content{Blob: name, Size: size}, err
 }
 
-// Value returns the result of a function that arrived as a file.
+// Value reads a function result that was received as a blob.
 func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 	if c.Size > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("the result is too large (%d bytes, the limit is %d)", c.Size, tasks.MaxLargeValueBytes)
@@ -207,7 +212,8 @@ func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
-// Receive fetches an output file from the worker, holds it, and sets its hash.
+// Receive downloads the output file c from the worker node, keeps it as Hold does, and sets c.Blob
+// to its hash.
 func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content) error {
 	hash, size, err := s.receive(ctx, node, c)
 	if err != nil {
@@ -219,7 +225,7 @@ func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content) erro
 	return nil
 }
 
-// ReceiveTrusted is Receive from a worker that must prove more than a worker token.
+// ReceiveTrusted is like Receive, but refuses a worker that has only a worker token.
 func (s *Store) ReceiveTrusted(ctx context.Context, node string, c *tasks.Content) error {
 	if node == s.Node {
 		return s.Receive(ctx, node, c)
@@ -250,7 +256,7 @@ func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (has
 	return hash, c.Size, err
 }
 
-// Hold keeps content until Release.
+// Hold protects c from removal until Release is called.
 func (s *Store) Hold(c *tasks.Content) {
 	if c.Holder != "" {
 		s.want(c, 1)
@@ -269,7 +275,7 @@ func (s *Store) Hold(c *tasks.Content) {
 	}
 }
 
-// Sync returns when content is on the disk.
+// Sync returns once c has been flushed to disk.
 func (s *Store) Sync(c *tasks.Content) error {
 	if c.Size == tasks.StreamSize {
 		return nil // a stream ends with its writer
@@ -291,7 +297,96 @@ func (s *Store) Release(c *tasks.Content) {
 	}
 }
 
-// ServeHTTP serves the blobs and streams of this node to others.
+// ServeHTTP serves this node's blobs and streams to other nodes.
+//
+// GET /scagent/v1/blob/SHA256 returns a content by its hash, or a task's output by the 64
+// hexadecimal digits in the task's result. It supports ranges. The header Scagent-Crc32c gives the
+// CRC-32C of the whole content in hexadecimal. While the checksum is unknown, GET omits it and HEAD
+// waits for it. In the sections that follow, one-word routes such as GET marks are relative to
+// blob/SHA256/.
+//
+// # Temporary files
+//
+// A worker fetches an input that has a holder from that holder, just as it would from its master.
+//
+//   - A value that has stayed in its process becomes a blob when its name is first requested
+//     (inprocess.go). Since release 8.
+//   - The master forwards GET blob/SHA256 for such an input to the holder. It adds ?intact, which
+//     makes the holder check its copy first.
+//   - POST blob/tree with {"blobs":[HASH…],"only_names":BOOL} returns a tree of the intact blobs of
+//     up to 1 MiB, named by their hashes. The receiver requests the other blobs one by one.
+//   - POST /scagent/v1/pins with {"master":ID,"reset":BOOL,"add":[HASH…],"remove":[HASH…]} marks
+//     files as in use on their holder for an hour. A master sends its changes, and an empty change
+//     every 30 s. If reset is false and the holder has no pins for that master, it responds with
+//     409.
+//
+// # Fetching from other workers
+//
+// A worker can fetch an input from nodes other than its master:
+//
+//   - GET marks returns a mark for the end of each complete 4 MiB chunk, and one for the end of the
+//     content. A mark is the CRC-32C (u32) and the SHA-256 (32 bytes) of all bytes up to that
+//     point. For a task's output, the SHA-256 is zero.
+//   - POST receivers?left=BYTES tells the master how much the caller still needs. A worker sends it
+//     before its download, every second during it, and at the end. The response lists the ids of up
+//     to two nodes that can supply the input, one per line, or up to six with &peers=6. In a pool
+//     without a secret, the header Scagent-Node identifies the caller.
+//   - The Scagent-Holders headers of that response list up to three nodes that had the input
+//     earlier. Requests to them carry Scagent-Whole: 1, and get 404 unless the node has the
+//     complete content.
+//   - For an input of 128 KiB to 4 MiB, a worker first requests the blob or its ranges with
+//     Scagent-Peers: 1. It reports to receivers only if the response is 300, which means that other
+//     nodes can supply the input.
+//   - GET checked returns content that the node may still be receiving. Each chunk is sent once it
+//     has matched its mark, and the caller must compare it with the marks from its own master. The
+//     only supported range is bytes=N-. With Scagent-Unchecked: 1, the node sends the bytes as it
+//     receives them. The header Scagent-Has says how many bytes the node has.
+//
+// # Vouching
+//
+// With Scagent-Vouch: 1, a GET of the content, of marks or of checked asks the node to vouch for
+// its response. If it does, the response carries the same header. A node vouches for content that
+// it knows to match its hash, and for content that it is receiving only from nodes that vouch. If
+// such a download switches to another source, the node ends the response before sending any of that
+// source's data, and the caller asks again.
+//
+// The caller trusts the header only over TLS, and only from a node with the full secret. If the
+// marks and all the data carry it, the caller compares only the checksums. Since release 10.
+//
+// # Fetching only the missing parts
+//
+// Numbers in these routes are uvarints, and tasks/store/chunk defines the chunk boundaries. After a
+// 404 or 405, the caller fetches the whole content.
+//
+//   - GET outline returns the size, a byte that is 1 for a packed directory, and 16 evenly spaced
+//     samples of 64 bytes. Below 128 KiB, it returns the size and the content itself.
+//   - GET chunks returns the size and the XXH64 (u64) of each chunk. A size of 0 is a keep-alive,
+//     and has no checksum.
+//   - POST ranges takes, for each range, its distance from the end of the previous range and its
+//     size. The response contains the bytes of those ranges.
+//   - GET listing returns the names and hashes of the files in the content (see
+//     tasks/store/listing). Since release 8.
+//   - POST filechunks takes ranges as above, and returns a list of chunks for each. Since release
+//     8.
+//
+// # Files of a snapshot
+//
+// POST blob/packed takes a JSON list of files, each with its hash and its position in a pack
+// (packed.go). The response has one line of JSON for each file, in any order. The line is followed
+// by the file's frame if the node has the pack, or by its plain data if the node has the file or is
+// fetching it.
+//
+// A master refers a worker to another worker that asked for the file earlier, and tells it which
+// files the job's other tasks have waited for. The worker checks each file against its hash, and
+// asks the master for any that the other worker didn't supply. Since release 8.
+//
+// # Compression
+//
+// With Accept-Encoding: scagent-zstd, content is sent in blocks, whose layout is described in
+// package squeeze. Scagent-Plain-Length replaces Content-Length, and ranges count uncompressed
+// bytes. The request header Scagent-Link, which is slow or fast, says how quickly earlier responses
+// were received. Since release 10, Scagent-Blocks: large allows compressed blocks of 1 MiB instead
+// of 64 KiB.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	if block.IsName(name) {
@@ -342,8 +437,8 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	Copy(w, in)
 }
 
-// Copy copies a body as it arrives. If the body breaks off, Copy aborts the connection, so that the
-// client does not take the body for complete.
+// Copy streams from to the response w, flushing after each read. If reading fails, it aborts the
+// connection so that the client doesn't mistake the body for complete.
 func Copy(w http.ResponseWriter, from io.Reader) {
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
@@ -351,7 +446,7 @@ func Copy(w http.ResponseWriter, from io.Reader) {
 	b := make([]byte, 64<<10)
 	n := 0
 	for {
-		// The first iteration sends the head. An error means that the client is gone.
+		// The first iteration only sends the headers. An error means that the client is gone.
 		if _, err := w.Write(b[:n]); err != nil {
 			return
 		}

@@ -12,11 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxGathering is how many requests GatherTemp has open.
+// maxGathering is the maximum number of concurrent requests in GatherTemp.
 const maxGathering = 16
 
-// GatherTemp brings small temporary files into the cache, where they stay until the attempt of ctx ends. It stops at an
-// error, which Fetch then meets again.
+// GatherTemp prefetches small temporary files into the cache, where they stay until the attempt
+// that ctx belongs to ends. It gives up silently on an error, since Fetch will run into the same
+// error later.
 func (s *Store) GatherTemp(ctx context.Context, master string, files []tasks.Content) {
 	var trees errgroup.Group
 	trees.SetLimit(maxGathering)
@@ -37,8 +38,9 @@ func (s *Store) GatherTemp(ctx context.Context, master string, files []tasks.Con
 	singles.Wait()
 }
 
-// gatherTree stores the missing blobs of one holder. Attempts take turns, because they often need the same. The error is
-// that of ctx.
+// gatherTree fetches the blobs that this node lacks from one holder, in a single request. Calls for
+// the same holder take turns, because attempts often need the same files. The only error it returns
+// is ctx.Err().
 func (s *Store) gatherTree(ctx context.Context, holder string, hashes []string) error {
 	stored, _ := s.gathering.LoadOrStore(holder, make(chan struct{}, 1))
 	turn := stored.(chan struct{})
@@ -69,5 +71,5 @@ func (s *Store) gatherSingle(ctx context.Context, master string, c *tasks.Conten
 	if err != nil {
 		return err
 	}
-	return f.Close() // it stays for the run
+	return f.Close() // the file stays cached for the job's later tasks
 }

@@ -13,21 +13,23 @@ import (
 )
 
 const (
-	// holdersHeader has the ids of holders in the answer to a report. Older workers ignore it.
+	// holdersHeader, in the response to a progress report, lists the holders: nodes that already
+	// have the blob. Older workers ignore it.
 	holdersHeader = "Scagent-Holders"
-	// wholeHeader asks a holder for a blob only if that is complete. Otherwise two workers that have lost the blob could
-	// wait for each other.
+	// wholeHeader asks a holder to send a blob only if it has all of it. Otherwise, two workers
+	// that have lost the blob could wait for each other.
 	wholeHeader = "Scagent-Whole"
 
-	// maxHolders bounds the holders among the sources of a download.
+	// maxHolders is the maximum number of holders that a download uses as sources.
 	maxHolders = 3
-	// holderTimeout limits the wait for the head of a holder's answer.
+	// holderTimeout is how long to wait for a holder's response headers.
 	holderTimeout = 1500 * time.Millisecond
-	// silentTime is how long a holder that has not answered is no source.
+	// silentTime is how long a holder is skipped after it has failed to respond.
 	silentTime = time.Minute
 )
 
-// noteHolder updates the hints with a report.
+// noteHolder updates Hints from a progress report. A node counts as having the blob once it has no
+// bytes left to download.
 func (s *Store) noteHolder(hash, node string, left int64) {
 	if left == 0 {
 		s.Hints.Note(hints.KeyOf(hash), node)
@@ -61,7 +63,8 @@ func canSupply(m *membership.Member) bool {
 	return isDirect && !m.Self && m.Status == membership.Alive
 }
 
-// silentHolders has the holders that have not answered this node. So such a holder delays one download, not each.
+// silentHolders remembers the holders that recently failed to respond, so that each delays only one
+// download.
 type silentHolders struct {
 	mu    sync.Mutex
 	until map[string]time.Time
@@ -81,7 +84,8 @@ func (s *silentHolders) has(node string) bool {
 	return time.Now().Before(s.until[node])
 }
 
-// holderTransport is the transport of one download. It ends the requests to a holder early if the hint is wrong.
+// holderTransport is the transport for one download. A node listed as a holder may be gone or may
+// have lost the blob, so the transport makes requests to holders fail quickly.
 type holderTransport struct {
 	http.RoundTripper
 	silent  *silentHolders
@@ -105,7 +109,8 @@ func (t *holderTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.RoundTripper.RoundTrip(req)
 	}
 
-	// The body needs the context, which ends with that of the request.
+	// Don't cancel ctx on return, because the response body still needs it. It ends with the
+	// request's context.
 	ctx, cancel := context.WithCancel(req.Context())
 	limit := time.AfterFunc(holderTimeout, cancel)
 	defer limit.Stop()

@@ -2,14 +2,15 @@ package content
 
 // This file makes the values of package inprocess look like temporary files.
 
-// writeOut turns a value into a blob, if a process has it.
+// writeOut stores the named value as a blob, if it is currently held in a process.
 func (s *Store) writeOut(name string) {
 	if err := s.InProcess.WriteOut(name); err != nil {
 		s.Logger.Warn("agent: lost the result of a call", "err", err)
 	}
 }
 
-// EvictValues removes the values of calls that no run needs, from the processes and from the cache.
+// EvictValues removes call results that no job needs anymore, both from the processes that hold
+// them and from the cache.
 func (s *Store) EvictValues(names []string) {
 	s.InProcess.Drop(names)
 	s.Blobs.EvictWhenUnused(names)

@@ -14,8 +14,9 @@ import (
 // maxTempChecks is how many files Missing checks at once.
 const maxTempChecks = 8
 
-// Missing returns the hashes of the temporary files of which their holder has no intact copy. An error means that a holder
-// did not answer. Copies on other workers do not count, because the caller has not found them.
+// Missing returns the hashes of the temporary files that are lost or damaged on their holder. An
+// error means that a holder didn't respond. Copies on other workers are ignored, because the caller
+// has already failed to find them.
 func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []string, _ error) {
 	if len(files) > maxTempChecks {
 		files = s.withoutListed(ctx, files)
@@ -41,7 +42,8 @@ func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []s
 	return missing, err
 }
 
-// withoutListed returns the files that their holders do not list in a tree.
+// withoutListed asks each holder, in one request, which of the small files it has intact. It
+// returns the remaining files, which must be checked one by one.
 func (s *Store) withoutListed(ctx context.Context, files []tasks.Content) []tasks.Content {
 	files = slices.Clone(files)
 	for holder, hashes := range smallByHolder(files) {

@@ -8,48 +8,52 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// The files of a snapshot travel singly, many in one request. This file has the messages, packed_reader.go the side of the worker,
-// packed_serve.go that of the sender, and packed_askers.go what a master remembers.
+// The files of a snapshot are fetched individually, though one request can ask for many. This file
+// defines the messages. packed_reader.go is the worker's side, packed_serve.go is the sender's
+// side, and packed_askers.go tracks what a master remembers about requests.
 
-// packedName follows Path in the route of servePacked.
+// packedName is appended to Path to form the route of servePacked.
 const packedName = "packed"
 
 const (
-	// maxPackedFiles bounds the files of a request, and the hints in an answer.
+	// maxPackedFiles is the maximum number of files in a request, and of hints in a response.
 	maxPackedFiles = 1000
-	// maxPackedLineBytes is enough for them.
+	// maxPackedLineBytes limits a request, or a line of a response. It is enough for maxPackedFiles
+	// files.
 	maxPackedLineBytes = 1 << 20
 )
 
 type packedRequest struct {
 	Files []catalog.Packed `json:"files"`
 
-	MayRefer bool `json:"may_refer,omitempty"` // the answer may name other nodes
-	Check    bool `json:"check,omitempty"`     // a file was damaged, so the sender compares its pack with the hash
+	MayRefer bool `json:"may_refer,omitempty"` // the response may refer the caller to other nodes
+	Check    bool `json:"check,omitempty"`     // a file was damaged, so the sender should verify its pack
 
-	// Job names the run and the listing of a task that waits for the files. The master then notes them for the other tasks.
+	// Job is set if a task is waiting for the files, and consists of the task's run id and the
+	// snapshot's listing. The master then suggests the files to the job's other tasks.
 	Job string `json:"job,omitempty"`
-	// Hints is how many files of that job the caller has been told of.
+	// Hints is how many of the job's files the master has already suggested to the caller.
 	Hints int `json:"hints,omitempty"`
 }
 
 type packedForm string
 
-// The forms in which a file is answered.
+// These are the ways in which a response can provide a file.
 const (
-	asFrame     packedForm = "frame"     // its bytes in the pack follow
-	asPlain     packedForm = "plain"     // its data follows
-	asElsewhere packedForm = "elsewhere" // Node has it, or gets it soon
+	asFrame     packedForm = "frame"     // the file's compressed bytes from the pack follow
+	asPlain     packedForm = "plain"     // the file's uncompressed data follows
+	asElsewhere packedForm = "elsewhere" // packedLine.Node has the file, or will soon
 	asMissing   packedForm = "missing"
 )
 
-// packedLine precedes the bytes of a file. Without a form it has only hints, or keeps the connection alive.
+// packedLine is the JSON line that precedes each file in a response. A line without a Form only
+// carries hints, or keeps the connection alive.
 type packedLine struct {
-	File int        `json:"file,omitempty"` // the position in the request
+	File int        `json:"file,omitempty"` // index into the request's Files
 	Form packedForm `json:"form,omitempty"`
 	Node string     `json:"node,omitempty"`
 
-	Hints []catalog.Packed `json:"hints,omitempty"` // the next files that tasks of the job have read
+	Hints []catalog.Packed `json:"hints,omitempty"` // more files that the job's tasks have read
 }
 
 func writeLine(w io.Writer, line packedLine) error { return json.NewEncoder(w).Encode(line) }

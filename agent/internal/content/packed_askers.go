@@ -14,13 +14,13 @@ import (
 const (
 	// askersTime is how long a master remembers the requests for a pack or a job after the last one.
 	askersTime = 10 * time.Minute
-	// maxAskers is how many workers supply one file.
+	// maxAskers is the maximum number of workers remembered as sources for one file.
 	maxAskers = 32
-	// maxNotedFiles bounds the files of one pack or job.
+	// maxNotedFiles is the maximum number of files remembered for one pack or job.
 	maxNotedFiles = 50_000
 )
 
-// askers has the workers that have asked this node for the files of snapshots.
+// askers remembers which workers have asked this node for which snapshot files.
 type askers struct {
 	mu     sync.Mutex
 	byPack map[string]*packAskers
@@ -38,7 +38,7 @@ type asker struct {
 	addr netip.Addr
 }
 
-// jobFiles has the files for which the tasks of a job have waited.
+// jobFiles lists the snapshot files that a job's tasks have waited for.
 type jobFiles struct {
 	inOrder []catalog.Packed
 	noted   map[catalog.Packed]bool
@@ -59,8 +59,10 @@ func (a *askers) sweepLocked() {
 	maps.DeleteFunc(a.byJob, func(_ string, j *jobFiles) bool { return time.Since(j.used) > askersTime })
 }
 
-// refer returns an earlier asker at the site of a new one, or "". The askers of a file form a tree, and each waits only for an
-// earlier one. A new asker that others can reach joins it. supplies reports whether a node is still there.
+// refer picks a worker at the same site as from that asked for file earlier, and can therefore
+// supply it. It returns "" if there is none. The workers that ask for a file form a tree, in which
+// each waits only for an earlier one. If isReachable is set, from is added to that tree. supplies
+// reports whether a node is still available.
 func (a *askers) refer(file catalog.Packed, from asker, isReachable bool, supplies func(node string) bool) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -92,7 +94,8 @@ func (a *askers) refer(file catalog.Packed, from asker, isReachable bool, suppli
 	return ""
 }
 
-// exchange notes files that a task of a job waits for, and returns those from a position on.
+// exchange records the files that one of a job's tasks is waiting for. In return, it gives the
+// files recorded for that job so far, starting at index from.
 func (a *askers) exchange(job string, files []catalog.Packed, from int) []catalog.Packed {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -30,11 +30,12 @@ var errSilent = errors.New("the sender stopped responding")
 // packedFetch is one try to fetch some files.
 type packedFetch struct {
 	run       tasks.ID
-	isAwaited bool // by a task
-	check     bool // see packedRequest
+	isAwaited bool // a task is waiting for the files
+	check     bool // ask the sender to verify its pack
 }
 
-// fetch ends the arrival of each file. It asks the master, then the workers that it names, and for the rest the master again.
+// fetch downloads files, and marks each of them as finished or failed. It asks the master first,
+// then any workers that the master refers it to, and finally the master again for the rest.
 func (r *SnapshotReader) fetch(f *packedFetch, files []*arrival) {
 	first := packedRequest{MayRefer: !f.check, Check: f.check}
 	if f.isAwaited {
@@ -58,7 +59,7 @@ func (r *SnapshotReader) fetch(f *packedFetch, files []*arrival) {
 	}
 	peers.Wait()
 
-	r.fail(files, cmp.Or(err, blob.ErrNotFound)) // those that have not arrived
+	r.fail(files, cmp.Or(err, blob.ErrNotFound)) // only affects the files that are still missing
 }
 
 func (r *SnapshotReader) askPeer(node string, files []*arrival) {
@@ -96,7 +97,8 @@ func (r *SnapshotReader) noteHints(run tasks.ID, count int) {
 	r.hints[run] = max(r.hints[run], count)
 }
 
-// ask makes one request, and stores the files that come. It passes the lines without data to other.
+// ask sends node one request for files, and stores the files in the response. Lines that aren't
+// followed by data are passed to other.
 func (r *SnapshotReader) ask(node string, req packedRequest, files []*arrival, other func(packedLine)) error {
 	for _, a := range files {
 		req.Files = append(req.Files, a.Packed)
@@ -138,7 +140,8 @@ func (r *SnapshotReader) ask(node string, req packedRequest, files []*arrival, o
 	}
 }
 
-// requestPacked returns the body of the answer. A node cannot dial itself.
+// requestPacked sends req to node, and returns the response body. A request to this node is served
+// in-process, since a node can't dial itself.
 func (s *Store) requestPacked(ctx context.Context, node string, req *packedRequest) (io.ReadCloser, error) {
 	if node == s.Node {
 		body, w := io.Pipe()
@@ -147,7 +150,7 @@ func (s *Store) requestPacked(ctx context.Context, node string, req *packedReque
 		return body, nil
 	}
 
-	encoded, _ := json.Marshal(req) // the type causes no error
+	encoded, _ := json.Marshal(req) // can't fail for this type
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+Path+packedName, bytes.NewReader(encoded))
 	if err != nil {
 		return nil, err
@@ -164,7 +167,8 @@ func (s *Store) requestPacked(ctx context.Context, node string, req *packedReque
 	return res.Body, nil
 }
 
-// store reads the bytes of a file from an answer, and ends its arrival if they are right.
+// store reads one file from a response into the cache. If the file matches its hash and size, store
+// marks a as finished.
 func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm, answer io.Reader) error {
 	take := func(data io.Reader) error {
 		hash, size, err := r.s.Blobs.TakeProgram(blob.WithSize(ctx, a.Size), data, a.Size)
@@ -190,10 +194,11 @@ func (r *SnapshotReader) store(ctx context.Context, a *arrival, form packedForm,
 	return catalog.Decompress(&exactReader{answer, a.Stored}, take)
 }
 
-// errBrokenOff is not io.ErrUnexpectedEOF, which a decoder takes for a short frame.
+// errBrokenOff reports a truncated response. We can't use io.ErrUnexpectedEOF, because the decoder
+// would take that for a short frame.
 var errBrokenOff = errors.New("the response was cut off")
 
-// exactReader reads a number of bytes, and fails if fewer come.
+// exactReader reads exactly left bytes, and returns errBrokenOff if its source ends early.
 type exactReader struct {
 	from io.Reader
 	left int64
@@ -215,7 +220,8 @@ func (r *exactReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// watchedReader runs a timer while it waits.
+// watchedReader detects a stalled sender: the silence timer fires if a Read blocks for longer than
+// patience.
 type watchedReader struct {
 	from     io.Reader
 	silence  *time.Timer

@@ -15,19 +15,21 @@ import (
 )
 
 const (
-	// packedPatience is how long the fetch of a file is repeated while its master is in the pool.
+	// packedPatience is how long the fetch of a file is retried while its master is in the pool.
 	packedPatience = 30 * time.Second
-	// maxRefusals is how often a file may be missing or damaged.
+	// maxRefusals is how many times a file may turn out missing or damaged before the reader gives
+	// up.
 	maxRefusals = 3
-	// aheadBytes is the size of one request for files that no task waits for yet. A later one in it waits for the earlier ones.
+	// aheadBytes limits the size of one prefetch request. A task that needs one of its files has to
+	// wait for the files before it.
 	aheadBytes = 4 << 20
-	// maxAheadRequests is how many of them are open.
+	// maxAheadRequests is the maximum number of concurrent prefetch requests.
 	maxAheadRequests = 6
 )
 
 var packedPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// arrivals has the files of snapshots that are on their way to this node.
+// arrivals tracks the snapshot files that this node is currently downloading.
 type arrivals struct {
 	mu     sync.Mutex
 	byHash map[string]*arrival
@@ -49,7 +51,8 @@ func (as *arrivals) of(hash string) *arrival {
 	return as.byHash[hash]
 }
 
-// begin returns the arrival of a file, and whether the caller must fetch it.
+// begin returns the download in progress for file, or registers a new one. If isNew is true, the
+// caller must fetch the file.
 func (as *arrivals) begin(r *SnapshotReader, file catalog.Packed) (_ *arrival, isNew bool) {
 	as.mu.Lock()
 	defer as.mu.Unlock()
@@ -77,7 +80,8 @@ func (as *arrivals) finish(a *arrival, result error) {
 	a.end(result)
 }
 
-// SnapshotReader brings the files of one snapshot into the cache, and holds them until Close. It implements lazyfs.Source.
+// SnapshotReader fetches the files of one snapshot into the cache, and keeps them there until
+// Close. It implements lazyfs.Source.
 type SnapshotReader struct {
 	s               *Store
 	master, listing string
@@ -89,10 +93,11 @@ type SnapshotReader struct {
 
 	mu    sync.Mutex
 	held  map[string]bool  // by hash
-	hints map[tasks.ID]int // for each run, how many the master has sent
+	hints map[tasks.ID]int // how many hints the master has sent, by run
 }
 
-// OpenSnapshot returns a reader of the snapshot with a listing, which a master has.
+// OpenSnapshot returns a reader for the snapshot with the given listing, which fetches its files
+// from master.
 func (s *Store) OpenSnapshot(master, listing string) *SnapshotReader {
 	r := &SnapshotReader{s: s, master: master, listing: listing, held: map[string]bool{}, hints: map[tasks.ID]int{}}
 	r.aheadTurns = make(chan struct{}, maxAheadRequests)
@@ -100,7 +105,7 @@ func (s *Store) OpenSnapshot(master, listing string) *SnapshotReader {
 	return r
 }
 
-// Close stops the transfers, and leaves the files to the cache.
+// Close stops the transfers and releases the files, so that the cache may evict them.
 func (r *SnapshotReader) Close() {
 	r.mu.Lock()
 	r.cancel()
@@ -115,14 +120,14 @@ func (r *SnapshotReader) Close() {
 	clear(r.held)
 }
 
-// IsAway reports whether the pool misses the master.
+// IsAway reports whether the snapshot's master is currently absent from the pool.
 func (r *SnapshotReader) IsAway() bool {
 	m, isListed := r.s.Member(r.master)
 	return r.master != r.s.Node && (!isListed || !m.Status.Present())
 }
 
-// Path returns the path of a file in the cache, which it fetches if necessary. It waits as long as the master is away, because
-// only the worker knows how long a task may outlast that.
+// Path returns the path of file in the cache, fetching it if necessary. It keeps waiting while the
+// master is away, because only the worker knows how long a task may run without its master.
 func (r *SnapshotReader) Path(ctx context.Context, run tasks.ID, file catalog.Packed) (string, error) {
 	if !tasks.IsHash(file.Hash) || !tasks.IsHash(file.Pack) {
 		return "", catalog.ErrBad
@@ -163,14 +168,15 @@ func (r *SnapshotReader) Path(ctx context.Context, run tasks.ID, file catalog.Pa
 	}
 }
 
-// cachedPath holds a file that the cache has, and compares it with its hash.
+// cachedPath returns the path of file if the cache has an intact copy, and protects that copy from
+// eviction.
 func (r *SnapshotReader) cachedPath(file catalog.Packed) (path string, isCached bool) {
 	if r.s.Blobs.Hold(file.Hash) != nil {
 		return "", false
 	}
 
 	f, size, err := r.s.Blobs.Get(file.Hash)
-	if err != nil { // the file is gone with its holds
+	if err != nil { // the store has removed the file, along with its holds
 		r.forget(file.Hash)
 		return "", false
 	}
@@ -180,7 +186,8 @@ func (r *SnapshotReader) cachedPath(file catalog.Packed) (path string, isCached 
 	return f.Name(), size == file.Size
 }
 
-// keep takes over one hold.
+// keep takes over one Blobs.Hold from the caller, and releases it in Close. If the reader already
+// holds the file or is closed, it releases the hold at once.
 func (r *SnapshotReader) keep(hash string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -198,8 +205,9 @@ func (r *SnapshotReader) forget(hash string) {
 	delete(r.held, hash)
 }
 
-// await makes one try, or waits for that of another caller. It returns nil if the cache should have the file, or if the try
-// was that of another snapshot.
+// await tries once to fetch file, or waits for a download that is already in progress. It returns
+// nil if the file should be in the cache. It also returns nil if another snapshot's download
+// failed, so that the caller tries again.
 func (r *SnapshotReader) await(ctx context.Context, run tasks.ID, file catalog.Packed, isDamaged bool) error {
 	a, isNew := r.s.arrivals.begin(r, file)
 	if isNew {
@@ -237,7 +245,7 @@ func (r *SnapshotReader) fail(files []*arrival, err error) {
 	}
 }
 
-// FetchAhead fetches files in the background, with one try.
+// FetchAhead prefetches files in the background. It doesn't retry after a failure.
 func (r *SnapshotReader) FetchAhead(run tasks.ID, files []catalog.Packed) {
 	files = slices.DeleteFunc(slices.Clone(files), func(f catalog.Packed) bool {
 		return !tasks.IsHash(f.Hash) || r.s.Blobs.Has(f.Hash) || r.s.arrivals.of(f.Hash) != nil
@@ -256,7 +264,9 @@ func (r *SnapshotReader) FetchAhead(run tasks.ID, files []catalog.Packed) {
 	}
 }
 
-// fetchInTurn claims its files only when it can ask for them, so a task that needs one sooner does not wait for a turn.
+// fetchInTurn waits for one of the maxAheadRequests turns, and then prefetches files. It claims the
+// files only once it has its turn, so that a task that needs one sooner can fetch it without
+// waiting.
 func (r *SnapshotReader) fetchInTurn(run tasks.ID, files []catalog.Packed) {
 	select {
 	case r.aheadTurns <- struct{}{}:

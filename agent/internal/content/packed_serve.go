@@ -13,10 +13,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// keepAliveInterval is the time between two empty lines while a file has not arrived here.
+// keepAliveInterval is how often a response sends an empty packedLine while this node is still
+// downloading a requested file.
 const keepAliveInterval = 5 * time.Second
 
-// servePacked answers a packedRequest. The hash of a pack or of a file gives access to it, as for any blob.
+// servePacked handles a packedRequest. As with any blob, knowing the hash of a pack or file is
+// enough to read it.
 func (s *Store) servePacked(w http.ResponseWriter, r *http.Request) {
 	var req packedRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPackedLineBytes)).Decode(&req); err != nil || len(req.Files) > maxPackedFiles {
@@ -25,7 +27,7 @@ func (s *Store) servePacked(w http.ResponseWriter, r *http.Request) {
 	}
 
 	rc := http.NewResponseController(w)
-	rc.SetWriteDeadline(time.Time{}) // a file may be large, or on its way here
+	rc.SetWriteDeadline(time.Time{}) // a file may be large, or still downloading
 	w.Header().Set("Content-Type", "application/octet-stream")
 
 	a := &packedAnswer{s: s, req: &req, refer: s.referrer(r, &req), to: bufio.NewWriterSize(w, 64<<10), flush: rc.Flush}
@@ -34,7 +36,8 @@ func (s *Store) servePacked(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// referrer returns the function that names another source of a file for the caller, or "".
+// referrer returns a function that picks another node from which the sender of r can get a file.
+// The function returns "" if there is none.
 func (s *Store) referrer(r *http.Request, req *packedRequest) func(catalog.Packed) string {
 	m, isKnown := s.Sender(r)
 	if !isKnown || !req.MayRefer {
@@ -59,7 +62,7 @@ type packedAnswer struct {
 	refer func(catalog.Packed) string
 
 	to    *bufio.Writer
-	flush func() error // of the writer below
+	flush func() error // flushes the writer underneath to
 }
 
 func (a *packedAnswer) write(ctx context.Context) error {
@@ -67,7 +70,8 @@ func (a *packedAnswer) write(ctx context.Context) error {
 		return err
 	}
 
-	// A file that is on its way here does not delay the others, so workers cannot wait for each other in a circle.
+	// Send the files that we are still downloading last. They then don't delay the others, so
+	// workers can't end up waiting for each other in a cycle.
 	arrived := make(chan int, len(a.req.Files))
 	pending := 0
 	for i, file := range a.req.Files {
@@ -114,7 +118,7 @@ func (a *packedAnswer) awaitArrival(ctx context.Context, arrived <-chan int) (fi
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		case <-time.After(keepAliveInterval):
-			writeLine(a.to, packedLine{}) // Flush has the error
+			writeLine(a.to, packedLine{}) // the next Flush returns any error
 		}
 	}
 }
@@ -140,7 +144,8 @@ func (a *packedAnswer) writeFile(i int) error {
 	return writeLine(a.to, packedLine{File: i, Form: asMissing})
 }
 
-// openPack returns nil unless this node has the pack of a file.
+// openPack opens the pack that contains file. It returns nil if this node doesn't have the pack, or
+// if the file's position is outside it.
 func (a *packedAnswer) openPack(file catalog.Packed) *os.File {
 	if !tasks.IsHash(file.Pack) {
 		return nil

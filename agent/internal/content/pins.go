@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A master pins the contents that its jobs wait for at their holders, whose budgets then count them as in use. This file
-// is the side of the holder, and wanted.go that of the master.
+// A master pins the temporary files that its jobs need on the workers that hold them, so that those
+// workers' disk budgets treat the files as in use. This file is the holder's side, and wanted.go is
+// the master's.
 
 // PinsPath is the route of ServePins.
 const PinsPath = "/scagent/v1/pins"
@@ -21,7 +22,7 @@ const (
 	maxPinsBytes = 64 << 20
 )
 
-// pinChange changes and renews the pins of a master.
+// pinChange is a master's request to add or remove pins. It also renews the master's other pins.
 type pinChange struct {
 	Master string   `json:"master"`
 	Reset  bool     `json:"reset,omitempty"` // Add replaces the earlier pins
@@ -29,10 +30,11 @@ type pinChange struct {
 	Remove []string `json:"remove,omitempty"`
 }
 
-// errNoPins rejects a change without Reset, after a restart of the holder or after pinTime.
+// errNoPins rejects a change without Reset from a master that has no pins here. That happens after
+// the holder restarts, or after pinTime.
 var errNoPins = errors.New("this node has no pins of that master; send all of them")
 
-// pins has the pins on the contents of this node.
+// pins records which of this node's temporary files each master has pinned.
 type pins struct {
 	mu       sync.Mutex
 	byMaster map[string]*pinSet
@@ -57,7 +59,8 @@ func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// changePins renews the holds of all pinned blobs, because a lost one may have been made again.
+// changePins applies c. It renews the holds on all of the master's pinned blobs, because a blob
+// that was lost may have been recreated since.
 func (s *Store) changePins(c *pinChange) error {
 	p := &s.pins
 	p.mu.Lock()

@@ -19,18 +19,19 @@ const (
 	intactParameter = "intact"
 	// holderIdle is how long a holder may send no data.
 	holderIdle = 30 * time.Second
-	// slowHashRate is the bytes that even a slow holder hashes in a second.
+	// slowHashRate is how many bytes per second even a slow holder can hash.
 	slowHashRate = 20 << 20
 )
 
-// KeepTemp takes ownership of a file that stays on this node.
+// KeepTemp takes ownership of a temporary output file, which stays on this node.
 func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error) {
 	hash, size, err := s.Blobs.KeepTemp(ctx, path)
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 
-// fetchTemp is Fetch for a content with a holder. The error is a *tasks.TempError unless this node has caused it.
-// A sparse file stays sparse on Linux, but is transferred and charged to the cache at its full size.
+// fetchTemp fetches a temporary file from its holder, or failing that from another node. The error
+// is a *tasks.TempError unless this node caused it. A sparse file stays sparse on Linux, but is
+// transferred and charged to the cache at its full size.
 func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) (io.ReadCloser, error) {
 	ctx = blob.WithHoles(ctx)
 	f, err := s.fetchVerified(ctx, c.Holder, c)
@@ -40,7 +41,8 @@ func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) 
 
 	failure := tempError(c, err)
 
-	// The master knows the workers with copies. It may also reach a holder to which this node has no way.
+	// Fall back to the master, which knows the workers that have copies. It may also be able to
+	// reach a holder that this node can't.
 	others := []string{master}
 	if master == s.Node {
 		others = s.tempSources(c)
@@ -59,8 +61,8 @@ func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) 
 	return nil, failure
 }
 
-// fetchVerified fetches a content from a node while that is in the pool, and compares it with its hash. The checksums are enough
-// for a large file for which a trusted node vouches.
+// fetchVerified fetches c from node, and checks it against its hash. It gives up if node leaves the
+// pool. For a large file that a trusted node vouches for, only the checksums are compared.
 func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 	ctx, cancel := s.WhilePresent(ctx, node)
 	defer cancel()
@@ -76,7 +78,7 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 	return f, nil
 }
 
-// openOrFetch is fetchBlob, but sends no request to this node.
+// openOrFetch opens c locally if node is this node, and otherwise downloads it from node.
 func (s *Store) openOrFetch(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
 	if node == s.Node {
 		s.writeOut(c.Blob)
@@ -95,8 +97,8 @@ func tempError(c *tasks.Content, err error) *tasks.TempError {
 	return &tasks.TempError{Blob: c.Blob, Holder: c.Holder, Lost: lost, Err: err}
 }
 
-// openAtHolder opens a content at its holder, and stores nothing here. The error is a *tasks.TempError. The file is
-// readable until ctx ends.
+// openAtHolder opens c for reading directly from its holder, without storing it on this node. The
+// file is readable until ctx is done. Any error is a *tasks.TempError.
 func (s *Store) openAtHolder(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	if c.Holder == s.Node {
 		f, _, err := s.Blobs.Get(c.Blob)
@@ -118,8 +120,9 @@ func (s *Store) openAtHolder(ctx context.Context, c *tasks.Content) (io.ReadSeek
 	return f, nil
 }
 
-// passTemp answers the request of a worker that does not know holders, or cannot reach this one. This node serves no
-// marks for the content, so the worker compares it with its hash.
+// passTemp relays a temporary file to a worker that doesn't support holders, or can't reach this
+// file's holder. This node serves no marks (checksums) for the file, so the worker checks it
+// against its hash.
 func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Content) {
 	f, err := s.OpenTemp(r.Context(), c)
 	s.wanted.noteSupply(c, err)
@@ -133,7 +136,8 @@ func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Conten
 	http.ServeContent(w, r, "", time.Time{}, f)
 }
 
-// serveTemp handles the requests that concern holders, and reports whether it has answered.
+// serveTemp handles the requests for temporary files, and reports whether it has written a
+// response.
 func (s *Store) serveTemp(w http.ResponseWriter, r *http.Request, hash string) (answered bool) {
 	if hash == treeName && r.Method == http.MethodPost {
 		s.serveTree(w, r)
@@ -141,7 +145,7 @@ func (s *Store) serveTemp(w http.ResponseWriter, r *http.Request, hash string) (
 	}
 
 	if r.URL.RawQuery == intactParameter {
-		if f, _, err := s.Blobs.Get(hash); err == nil { // it removes a damaged blob
+		if f, _, err := s.Blobs.Get(hash); err == nil { // Get removes the blob if it is damaged
 			f.Close()
 		}
 		return false
@@ -163,10 +167,10 @@ type remoteFile struct {
 	cancel  context.CancelFunc
 
 	offset int64
-	body   io.ReadCloser // from offset on; nil until the next Read
+	body   io.ReadCloser // the data from offset on; nil until the next Read
 }
 
-// request asks for the content from the offset on.
+// request asks the holder for the content, starting at f.offset.
 func (f *remoteFile) request(method string) (io.ReadCloser, error) {
 	hashing := time.Duration(f.content.Size/slowHashRate) * time.Second
 	idle := time.AfterFunc(holderIdle+hashing, f.cancel)
@@ -184,7 +188,7 @@ func (f *remoteFile) request(method string) (io.ReadCloser, error) {
 		want = http.StatusPartialContent
 	}
 
-	res, err := f.s.Client.Transport.RoundTrip(req) // it follows no redirect
+	res, err := f.s.Client.Transport.RoundTrip(req) // unlike Do, this follows no redirects
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/hints"
 )
 
-// OpenTemp opens a content at its holder, or else at a worker that has a copy from a later task. It stores nothing here.
-// The error is the *tasks.TempError for the holder. The file is readable until ctx ends.
+// OpenTemp opens a temporary file for reading, without storing it on this node. It tries the holder
+// and the workers that got a copy for a later task. If they all fail, it returns the holder's
+// *tasks.TempError. The file is readable until ctx is done.
 func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (_ io.ReadSeekCloser, failure error) {
 	for _, node := range s.tempSources(c) {
 		f, err := s.openAtHolder(ctx, &tasks.Content{Blob: c.Blob, Size: c.Size, Holder: node})
@@ -28,7 +29,8 @@ func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (_ io.ReadSeekCl
 	return nil, failure
 }
 
-// tempSources returns the nodes to ask for a content. Its holder comes first, unless that has been silent.
+// tempSources returns the nodes to ask for c, in order. The holder comes first, or last if it
+// recently failed to respond.
 func (s *Store) tempSources(c *tasks.Content) (nodes []string) {
 	for _, id := range s.Hints.Holders(hints.KeyOf(c.Blob)) {
 		m, listed := s.Member(id)

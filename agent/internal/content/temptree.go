@@ -15,10 +15,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Small temporary files travel together, as a tree of blobs that their holder packs on request. A receiver asks singly
-// for each file that the tree lacks. That explains all failures, and serves holders up to release 5.
+// Small temporary files are transferred together, as a tree of blobs that their holder packs on
+// request. The receiver then asks separately for each file that the tree lacks. Those requests
+// report the cause of any failure, and also work with holders up to release 5.
 
-// treeName follows Path in the route of serveTree.
+// treeName is appended to Path to form the route of serveTree.
 const treeName = "tree"
 
 // maxTreeRequestBytes is enough for the hashes of all files that a job takes.
@@ -43,7 +44,8 @@ func (s *Store) serveTree(w http.ResponseWriter, r *http.Request) {
 	Copy(w, packed)
 }
 
-// packTree returns a tree with the requested blobs that are small, here and intact. Its goroutine ends with Close.
+// packTree returns a tree of the requested blobs, leaving out any that are large, missing or
+// damaged. The caller must close it to stop the goroutine that writes it.
 func (s *Store) packTree(req treeRequest) io.ReadCloser {
 	r, w := io.Pipe()
 	go func() { w.CloseWithError(s.writeTree(w, req)) }()
@@ -71,7 +73,7 @@ func (s *Store) addToTree(w *tree.Writer, hash string, onlyName bool) error {
 	}
 	f, size, err := s.Blobs.Get(hash)
 	if err != nil {
-		return nil // a request for this blob gets the reason
+		return nil // a separate request for this blob will report why
 	}
 	defer f.Close()
 
@@ -82,7 +84,7 @@ func (s *Store) addToTree(w *tree.Writer, hash string, onlyName bool) error {
 	case onlyName:
 		return w.Add(e)
 	}
-	_, err = w.File(e, f) // the receiver notices a change
+	_, err = w.File(e, f) // the receiver notices if the file has changed
 	return err
 }
 
@@ -96,7 +98,7 @@ func (s *Store) openTree(ctx context.Context, holder string, what treeRequest) (
 		return s.packTree(what), nil
 	}
 
-	body, _ := json.Marshal(what) // it has only texts
+	body, _ := json.Marshal(what) // can't fail for this type
 	req, err := http.NewRequest(http.MethodPost, "http://"+holder+Path+treeName, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -106,7 +108,7 @@ func (s *Store) openTree(ctx context.Context, holder string, what treeRequest) (
 	idle := time.AfterFunc(holderIdle, cancel)
 	defer idle.Stop()
 
-	res, err := s.Client.Transport.RoundTrip(req.WithContext(ctx)) // it follows no redirect
+	res, err := s.Client.Transport.RoundTrip(req.WithContext(ctx)) // unlike Do, this follows no redirects
 	if err != nil {
 		cancel()
 		return nil, err
@@ -120,7 +122,8 @@ func (s *Store) openTree(ctx context.Context, holder string, what treeRequest) (
 	return packed, nil
 }
 
-// readTree calls each with the blobs that a holder sends, until the first error.
+// readTree requests a tree from holder, and calls each for every blob in it. It stops silently at
+// the first error.
 func (s *Store) readTree(ctx context.Context, holder string, what treeRequest, each func(hash string, data []byte) error) {
 	packed, err := s.openTree(ctx, holder, what)
 	if err != nil {
@@ -142,7 +145,8 @@ func (s *Store) readTree(ctx context.Context, holder string, what treeRequest, e
 	})
 }
 
-// remoteTree is the answer of a holder. It fails if the holder is silent.
+// remoteTree is the body of a holder's response. A Read fails if the holder sends nothing for
+// holderIdle.
 type remoteTree struct {
 	body   io.ReadCloser
 	cancel context.CancelFunc
@@ -159,7 +163,8 @@ func (t *remoteTree) Close() error {
 	return t.body.Close()
 }
 
-// smallByHolder returns the hashes of the files that fit into a tree, each once for a holder.
+// smallByHolder returns the hashes of the files that are small enough for a tree, grouped by holder
+// and without duplicates.
 func smallByHolder(files []tasks.Content) map[string][]string {
 	byHolder := map[string][]string{}
 	for _, c := range files {

@@ -6,10 +6,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// unsuppliedTime is how long a failure to pass a content on explains the failure of an attempt.
+// unsuppliedTime is how long Unsupplied keeps reporting a failure to relay a temporary file.
 const unsuppliedTime = time.Minute
 
-// supply is the last try to pass a wanted content on to a worker.
+// supply is the outcome of the last attempt to relay a temporary file to a worker.
 type supply struct {
 	at  time.Time
 	err error
@@ -28,7 +28,8 @@ func (w *wanted) noteSupply(c *tasks.Content, err error) {
 	}
 }
 
-// Unsupplied returns why this node has just failed to pass a held temporary file on to a worker, or nil.
+// Unsupplied returns the cause if this node recently failed to relay the temporary file c to a
+// worker, and nil otherwise. It only knows about files that are protected by Hold.
 func (s *Store) Unsupplied(c *tasks.Content) *tasks.Cause {
 	w := &s.wanted
 	w.mu.Lock()

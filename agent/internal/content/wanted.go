@@ -17,21 +17,22 @@ import (
 )
 
 const (
-	// renewInterval is the longest time between two requests to a holder. One that has restarted gets its pins again
-	// within blob.FreshTime.
+	// renewInterval is the longest time between two pin requests to a holder. It ensures that a
+	// holder that has restarted gets its pins back within blob.FreshTime.
 	renewInterval = blob.FreshTime / 4
-	// pinDelay gathers the changes for one request.
+	// pinDelay is how long changes are collected before they are sent in one request.
 	pinDelay = 100 * time.Millisecond
-	// pinTimeout limits a request.
+	// pinTimeout is the timeout for one pin request.
 	pinTimeout = time.Minute
 )
 
-// pinPauses follow requests that have failed.
+// pinPauses is the backoff after a failed pin request.
 var pinPauses = backoff.Pauses{First: time.Second, Max: renewInterval}
 
-// wanted has the contents with holders that jobs of this node wait for. A goroutine for each holder pins them there.
+// wanted tracks the temporary files that this node's jobs need. One goroutine per holder keeps them
+// pinned there.
 type wanted struct {
-	ctx  context.Context // ends with close, under mu
+	ctx  context.Context // canceled by close, with mu held
 	stop context.CancelFunc
 	wg   startup.Group
 
@@ -39,7 +40,7 @@ type wanted struct {
 	byHolder map[string]*wantedSet
 }
 
-// wantedSet has the wanted contents of one holder.
+// wantedSet lists the temporary files that this node needs from one holder.
 type wantedSet struct {
 	byHash  map[string]wantedContent // guarded by wanted.mu
 	changed chan struct{}            // cap 1
@@ -56,7 +57,8 @@ func (w *wanted) open() {
 	w.byHolder = map[string]*wantedSet{}
 }
 
-// close leaves the pins at the holders, for the next start of this master.
+// close stops the goroutines. It leaves the pins on the holders, so that the files are still there
+// when this master restarts.
 func (w *wanted) close() {
 	w.mu.Lock()
 	if w.stop != nil {
@@ -80,7 +82,8 @@ func (w *wanted) find(hash string) (tasks.Content, bool) {
 	return tasks.Content{}, false
 }
 
-// want adds n holds to a content with a holder. It does not block.
+// want adds n, which may be negative, to the reference count of the temporary file c. The file is
+// pinned on its holder while the count is positive. want doesn't block.
 func (s *Store) want(c *tasks.Content, n int) {
 	w := &s.wanted
 	w.mu.Lock()
@@ -143,7 +146,8 @@ func (s *Store) keepPinned(holder string, set *wantedSet) {
 	}
 }
 
-// catchUp makes pinned equal to a set, and returns the change.
+// catchUp updates pinned to match set, and returns the difference as a change to send to the
+// holder.
 func (w *wanted) catchUp(pinned map[string]bool, set *wantedSet) *pinChange {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -189,13 +193,13 @@ func (s *Store) sendPins(holder string, c *pinChange) error {
 	ctx, cancel := context.WithTimeout(s.wanted.ctx, pinTimeout)
 	defer cancel()
 
-	body, _ := json.Marshal(c) // it has only texts
+	body, _ := json.Marshal(c) // can't fail for this type
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+holder+PinsPath, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 
-	res, err := s.Client.Transport.RoundTrip(req) // it follows no redirect
+	res, err := s.Client.Transport.RoundTrip(req) // unlike Do, this follows no redirects
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ type Conn struct {
 
 	moved atomic.Int64 // bytes that were read from or written to any stream
 
-	// sendBuffer has the only buffer for frames. A sender holds it while it writes to raw.
+	// sendBuffer contains the one buffer in which frames are encoded. It doubles as a lock: a
+	// sender takes the buffer out while it writes to raw.
 	sendBuffer chan []byte
 
 	// mu guards the fields below. It is not held over I/O.
@@ -37,10 +38,12 @@ type Conn struct {
 	next    uint32
 }
 
-// Acceptor serves a stream that the other end has opened, and closes it. ctx ends with the connection.
+// Acceptor serves a stream that the other end has opened, and must close it. ctx is canceled when
+// the connection ends.
 type Acceptor func(ctx context.Context, s *Stream)
 
-// New starts to read raw, and closes it when ctx ends. Only one end may open streams; its accept is nil.
+// New returns a Conn that starts reading from raw, and closes raw when ctx is done. Only one end
+// may open streams. That end passes nil for accept.
 func New(ctx context.Context, raw io.ReadWriteCloser, accept Acceptor) *Conn {
 	c := &Conn{raw: raw, accept: accept, sendBuffer: make(chan []byte, 1), streams: map[uint32]*Stream{}}
 	c.ctx, c.cancel = context.WithCancelCause(ctx)
@@ -64,7 +67,8 @@ func New(ctx context.Context, raw io.ReadWriteCloser, accept Acceptor) *Conn {
 // Done is closed when the connection has ended.
 func (c *Conn) Done() <-chan struct{} { return c.ctx.Done() }
 
-// Close ends the connection, and waits for the calls of the Acceptor. Bytes that have arrived can still be read.
+// Close ends the connection, and waits for all calls of the Acceptor to return. Data that was
+// already received can still be read.
 func (c *Conn) Close() {
 	c.cancel(ErrLost)
 	c.wg.Wait()
@@ -73,7 +77,7 @@ func (c *Conn) Close() {
 // Open starts a stream. It does not wait for an answer.
 func (c *Conn) Open() *Stream {
 	s := c.addNext()
-	c.send(frame{typ: frameOpen, stream: s.number}) // the stream reports a lost connection
+	c.send(frame{typ: frameOpen, stream: s.number}) // if the connection is lost, using the stream reports it
 	return s
 }
 

@@ -6,15 +6,16 @@ import (
 	"net"
 )
 
-// Join copies between s and conn until both directions have ended, or ctx has. It then closes both. The error is that
-// of the direction to conn. Unless that direction is complete, conn is reset.
+// Join copies data in both directions between s and conn until both directions have ended or ctx is
+// done, and then closes both. It returns the error from copying to conn. If that copy didn't
+// complete, conn is reset instead of closed normally.
 func (s *Stream) Join(ctx context.Context, conn net.Conn) error {
 	return s.JoinThrough(ctx, conn, conn)
 }
 
-// JoinThrough is Join with a reader that wraps conn.
+// JoinThrough is like Join, but reads from source, which is a wrapper around conn.
 func (s *Stream) JoinThrough(ctx context.Context, conn net.Conn, source io.Reader) error {
-	// The reset is the default, so that it also follows the death of this process.
+	// Make a reset the default, so that the peer also gets one if this process dies.
 	setLinger(conn, lingerReset)
 
 	stop := context.AfterFunc(ctx, func() {

@@ -5,10 +5,12 @@ import (
 	"time"
 )
 
-// stallInterval is long because the buffers of the kernel hide the progress of a slow reader.
+// stallInterval is how long AwaitStall waits for progress. It is long because the kernel's buffers
+// hide the progress of a slow reader.
 const stallInterval = time.Minute
 
-// AwaitStall returns after an interval in which no stream has moved a byte, or when ctx ends.
+// AwaitStall blocks until no stream has read or written anything for a whole stallInterval, or
+// until ctx is done.
 func (c *Conn) AwaitStall(ctx context.Context) {
 	for {
 		before := c.moved.Load()

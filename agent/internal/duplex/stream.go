@@ -24,9 +24,9 @@ type Stream struct {
 	// mu guards the fields below. It is not held over I/O. Lock order: Conn.mu, then Stream.mu.
 	mu         sync.Mutex
 	changed    sync.Cond
-	arrived    bytes.Buffer // at most windowBytes
-	ended      bool         // no more bytes arrive
-	uncredited int          // bytes that were read, and for which the writer has no credit yet
+	arrived    bytes.Buffer // received but not yet read; at most windowBytes
+	ended      bool         // the other end has finished writing
+	uncredited int          // bytes read that haven't been credited back to the writer yet
 	window     int          // bytes that may be written
 }
 
@@ -73,7 +73,8 @@ func closeError(reason []byte) error {
 	return Refusal(reason)
 }
 
-// Read returns all bytes that have arrived before it returns an error. That is io.EOF only after CloseWrite of the other end.
+// Read reads from the stream. It returns all the data that was received before it returns an error.
+// The error is io.EOF only if the other end called CloseWrite.
 func (s *Stream) Read(p []byte) (int, error) {
 	n, credits, err := s.awaitBytes(p)
 	s.conn.moved.Add(int64(n))
@@ -84,7 +85,8 @@ func (s *Stream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// awaitBytes fills p, and returns how many credits the writer has earned.
+// awaitBytes waits for data and copies it into p. It also returns how many credit frames the caller
+// must send to the writer.
 func (s *Stream) awaitBytes(p []byte) (n, credits int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +125,8 @@ func (s *Stream) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// awaitWindow reserves room for a frame of at most want bytes.
+// awaitWindow waits until the window is open, reserves up to want bytes of it for one frame, and
+// returns how many it reserved.
 func (s *Stream) awaitWindow(want int) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +146,7 @@ func (s *Stream) CloseWrite() error { return s.send(frameEnd, nil) }
 // Close ends both directions. The other end can still read what was written.
 func (s *Stream) Close() { s.Refuse("") }
 
-// Refuse is Close with a reason, which the other end gets as a Refusal.
+// Refuse closes the stream with a reason, which the other end receives as a Refusal error.
 func (s *Stream) Refuse(reason string) {
 	s.cancel(io.ErrClosedPipe)
 	s.conn.forget(s)

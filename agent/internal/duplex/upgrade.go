@@ -14,16 +14,18 @@ func SetUpgrade(h http.Header) {
 	h.Set("Upgrade", Protocol)
 }
 
-// HasUpgrade reports whether a request or an answer names the protocol.
+// HasUpgrade reports whether the Upgrade header in h is Protocol.
 func HasUpgrade(h http.Header) bool { return h.Get("Upgrade") == Protocol }
 
-// Upgraded returns the connection of an answer that has switched to the protocol.
+// Upgraded returns the connection behind res. ok is false if the response didn't switch to
+// Protocol.
 func Upgraded(res *http.Response) (raw io.ReadWriteCloser, ok bool) {
 	raw, ok = res.Body.(io.ReadWriteCloser)
 	return raw, ok && HasUpgrade(res.Header)
 }
 
-// Upgrade answers with the status 101 and the headers of w, and returns the connection. After an error it has written nothing.
+// Upgrade responds with status 101 and the headers set on w, and returns the hijacked connection.
+// If it returns an error, it has written nothing.
 func Upgrade(w http.ResponseWriter) (io.ReadWriteCloser, error) {
 	header := w.Header().Clone()
 	SetUpgrade(header)

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	answerTimeout  = 30 * time.Second // for a change that waits for no tasks
+	answerTimeout  = 30 * time.Second // for changes that don't wait for tasks to finish
 	maxAnswerBytes = 64 << 10
 )
 
-// These errors describe a host that was asked in vain.
+// These errors explain why a request to a host failed.
 var (
 	ErrAbsent = errors.New("its agent isn't responding; hint: try again when it is back")
 	ErrOld    = errors.New("its scagent is too old for this command; hint: upgrade and restart its agent")
@@ -61,7 +61,8 @@ func (s *Service) Change(ctx context.Context, r schema.HostsRequest) ([]schema.H
 	return outcomes, ctx.Err()
 }
 
-// withoutReplaced drops each failed host whose name a live one has taken, as after a reinstall, unless its id was given.
+// withoutReplaced drops each failed host that has the same name as a live one, as happens after a
+// reinstall. It keeps such a host if its id is in names.
 func withoutReplaced(hosts []schema.Member, names []string) []schema.Member {
 	isLive := map[string]bool{}
 	for _, m := range hosts {

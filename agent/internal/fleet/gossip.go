@@ -34,13 +34,14 @@ func (s *Service) awaitGossip(ctx context.Context, change schema.HostChange, out
 // shows reports whether the entry of a member reflects a change.
 func shows(m schema.Member, change schema.HostChange) bool {
 	if change.Data != nil {
-		// After an error, the data has been replaced, and both results are empty.
+		// Apply only fails if the data has been replaced since. Both results are then empty, which
+		// ends the wait.
 		known, _ := new(schema.DataChange).Apply(m.Data)
 		wanted, _ := change.Data.Apply(m.Data)
 		return bytes.Equal(known, wanted)
 	}
 
-	wantsTasks := m.Available || m.Reason != "" // a reason means that only the state of the host keeps tasks away
+	wantsTasks := m.Available || m.Reason != "" // with a reason, the host is willing but its state prevents tasks
 	isWorker := slices.Contains(m.Roles, string(membership.RoleWorker))
 	return !isWorker || wantsTasks == (!change.Drain && *change.Available.Available)
 }

@@ -22,7 +22,8 @@ func Hosts(pool *membership.Pool, members []schema.Member) []schema.Member {
 	return hosts
 }
 
-// Named returns the hosts with some names, ids or patterns. Each of these must match a host.
+// Named returns the hosts that match any of names, which may be host names, ids or patterns. It
+// returns an error if one of them matches no host.
 func Named(hosts []schema.Member, names []string) ([]schema.Member, error) {
 	for _, name := range names {
 		if !slices.ContainsFunc(hosts, func(m schema.Member) bool { return isNamed(m, name) }) {

@@ -28,7 +28,8 @@ const maxRequestBytes = 1 << 20
 
 var errOpenPool = errors.New("can't change another host in a pool without a secret; hint: to secure the pool, see: scagent help secret")
 
-// Service changes this host for other members, and asks them in turn. Its fields are constant.
+// Service applies other members' changes to this host, and sends this node's changes to other
+// hosts. Its fields are constant.
 type Service struct {
 	Conns   *reach.Connector
 	Members func() []schema.Member
@@ -40,7 +41,8 @@ type Service struct {
 	Apply func(context.Context, schema.HostChange) (*schema.Availability, error)
 }
 
-// ServeHTTP answers another member. In a pool with a secret, the route has checked its right to submit.
+// ServeHTTP applies a change that another member requests. In a pool with a secret, the router has
+// already checked that the member may submit jobs.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !s.Conns.Secured() {
 		http.Error(w, errOpenPool.Error(), http.StatusForbidden)
@@ -49,7 +51,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	var change schema.HostChange
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes))
-	decoder.DisallowUnknownFields() // a later release must not believe that we did what we do not know
+	decoder.DisallowUnknownFields() // so that a newer release doesn't think we applied a field we don't know
 	if err := cmp.Or(decoder.Decode(&change), change.Check()); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return

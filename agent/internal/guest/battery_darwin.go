@@ -10,6 +10,6 @@ func onBattery() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), Interval)
 	defer cancel()
 
-	out, _ := exec.CommandContext(ctx, "/usr/bin/pmset", "-g", "ps").Output() // an error: the source is not known
+	out, _ := exec.CommandContext(ctx, "/usr/bin/pmset", "-g", "ps").Output() // on an error, assume mains power
 	return bytes.Contains(out, []byte("'Battery Power'"))
 }

@@ -6,14 +6,16 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// contendedCPUs is how many processors other programs must use until they count as wanting the processor.
+// contendedCPUs is how many CPUs other programs must be using before they are considered to be
+// competing with the tasks.
 const contendedCPUs = 0.25
 
-// times are processor times since some start.
+// times is a snapshot of cumulative CPU times. Only the difference between two snapshots is
+// meaningful.
 type times struct {
 	cpus      int
-	all, busy time.Duration // of all processors of the host together
-	own       time.Duration // of the agent and its tasks
+	all, busy time.Duration // summed over all of the host's CPUs
+	own       time.Duration // used by the agent and its tasks
 }
 
 // othersSince returns the share of the processors that other programs have used.
@@ -27,9 +29,9 @@ func (t times) othersSince(before times) float64 {
 	return max(0, others.Seconds()/all.Seconds())
 }
 
-// Machine is the Host of a real agent. It belongs to one goroutine.
+// Machine implements Host by measuring the real machine. It isn't safe for concurrent use.
 type Machine struct {
-	Nets      *process.Nets // of the tasks
+	Nets      *process.Nets // tracks the tasks' processes
 	BusySlots func() int
 
 	last times // zero before the first reading
@@ -44,7 +46,8 @@ func (m *Machine) ReadHost() Reading {
 	return Reading{OnBattery: onBattery(), Others: others}
 }
 
-// readOthers returns the share of other programs since the last call, or 0 if it is not known.
+// readOthers returns the share of the CPUs that other programs have used since the last call, or 0
+// if it is unknown.
 func (m *Machine) readOthers() float64 {
 	now, err := hostTimes()
 	if err != nil {
@@ -65,6 +68,6 @@ func (m *Machine) readOthers() float64 {
 		return others
 	}
 
-	// Where the tasks cannot be measured, each counts as one processor.
+	// The tasks' CPU time can't be measured fully here, so assume that each busy slot uses one CPU.
 	return max(0, others-float64(m.BusySlots())/float64(now.cpus))
 }

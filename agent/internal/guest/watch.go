@@ -1,7 +1,9 @@
-// Package guest decides when a worker that yields to its host's user accepts no new tasks.
+// Package guest decides when a guest worker, which yields to the person using its host, stops
+// accepting new tasks.
 //
-// The worker pauses at once when the host is on battery. It also pauses when other programs have used more than half of the
-// processors for a minute. Each pause ends when its cause has been absent for a minute, so a host near the limit keeps its state.
+// The worker pauses as soon as the host is on battery. It also pauses when other programs have used
+// more than half of the CPUs for a minute. A pause ends only after its cause has been absent for a
+// minute, so that a host near the limit doesn't keep switching.
 package guest
 
 import (
@@ -15,7 +17,8 @@ const (
 	Interval = 5 * time.Second
 	// settleTime is how long a change must last until it counts.
 	settleTime = time.Minute
-	// busyShare is the part of the processors that other programs may use.
+	// busyShare is the share of the CPUs that other programs may use before the host counts as
+	// busy.
 	busyShare = 0.5
 )
 
@@ -30,12 +33,14 @@ type Host interface {
 	ReadHost() Reading
 }
 
-// Watch turns readings into the reason for a pause. The zero value has no pause.
+// Watch decides from a series of readings whether the worker should pause. The zero value is ready
+// to use, and isn't paused.
 type Watch struct {
 	onBattery, busy steady
 }
 
-// Update adds a reading, and returns fitness.OnBattery, fitness.HostBusy or "".
+// Update records a reading, and returns the reason to pause: fitness.OnBattery, fitness.HostBusy,
+// or "" if there is none.
 func (w *Watch) Update(now time.Time, r Reading) (reason string) {
 	w.busy.observe(now, r.Others > busyShare)
 
@@ -53,10 +58,11 @@ func (w *Watch) Update(now time.Time, r Reading) (reason string) {
 	return ""
 }
 
-// steady is a value that changes only after all observations for settleTime have differed from it.
+// steady is a debounced bool. It changes only after every observation for settleTime has disagreed
+// with it.
 type steady struct {
 	value  bool
-	agreed time.Time // the last observation of value
+	agreed time.Time // when an observation last agreed with value
 }
 
 func (s *steady) observe(now time.Time, observed bool) {

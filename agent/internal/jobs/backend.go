@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// Backend has the jobs of one agent. It is a part of the released server.Backend, and cannot grow; see Extensions.
+// Backend gives access to the jobs of one agent. It is part of the released server.Backend, so no
+// methods can be added to it. Newer methods are in Extensions.
 type Backend interface {
 	Dropper
 	Pager
@@ -20,42 +21,45 @@ type Backend interface {
 
 	Submit(ctx context.Context, s tasks.Submission) (*master.Run, error)
 	SubmitFollowed(ctx context.Context, s tasks.Submission) (*master.Run, *master.Follower, error)
-	// APIBatch begins a run to which tasks can be added, with a follower that receives the results. Detached runs have
-	// none.
+	// APIBatch starts a run to which tasks can be added, and returns it with a follower that
+	// receives the results. A detached run has no follower.
 	APIBatch(target tasks.Target, options tasks.Options, limit int) (schema.Batch, *master.Follower, error)
 	DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice, error)
-	Task(id tasks.ID) (tasks.Result, error) // tasks.ErrUnknown
+	Task(id tasks.ID) (tasks.Result, error) // may return tasks.ErrUnknown
 	Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result
-	// NewestTasks returns the last tasks after an id, and Tasks the first ones.
+	// NewestTasks returns the last limit tasks after the given id, whereas Tasks returns the first
+	// ones.
 	NewestTasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result
 	Runs(limit int) []master.Summary
-	Overview(run tasks.ID) (master.Summary, []tasks.Result, error)        // tasks.ErrUnknown
-	FindID(e tasks.Ending) ([]tasks.ID, error)                            // ids of tasks and runs that end so
-	Run(id tasks.ID) (*master.Run, error)                                 // tasks.ErrUnknown
+	Overview(run tasks.ID) (master.Summary, []tasks.Result, error)        // may return tasks.ErrUnknown
+	FindID(e tasks.Ending) ([]tasks.ID, error)                            // the task and run ids that end in e
+	Run(id tasks.ID) (*master.Run, error)                                 // may return tasks.ErrUnknown
 	Follow(id tasks.ID) (*master.Follower, error)                         // the events of a run or a task
-	Cancel(id tasks.ID, reason tasks.StopReason) (stopped int, err error) // a run or a task
-	Drop(id tasks.ID) (dropped int, err error)                            // the tasks of a run that have not started
+	Cancel(id tasks.ID, reason tasks.StopReason) (stopped int, err error) // id is a run or a task
+	Drop(id tasks.ID) (dropped int, err error)                            // cancels only the run's unstarted tasks
 
 	PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error)
 	OpenBlob(hash string) (f io.ReadSeekCloser, size int64, err error)
 }
 
-// Parts of Backend.
+// These interfaces are embedded in Backend.
 type (
 	// Dropper removes contents as soon as a client no longer needs them.
 	Dropper interface {
-		DropFiles(id tasks.ID) error // the output files of an ended task
-		DropBlob(hash string)        // cancels one PutBlob
+		DropFiles(id tasks.ID) error // removes the output files of a finished task
+		DropBlob(hash string)        // undoes one PutBlob
 	}
 	// Pager lists tasks from the newest to the oldest.
 	Pager interface {
 		// TasksBefore returns the last tasks before an id.
 		TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result
 	}
-	// Repeater keeps the submissions of its runs, see master.Master.Repeat.
+	// Repeater remembers how its runs were submitted, so that they can be retried. See
+	// master.Master.Repeat for details.
 	Repeater interface {
 		Repeat(id tasks.ID) (tasks.Submission, error)
-		// Unfinished is Repeat for a run of scagent map, with the index of each task.
+		// Unfinished returns the unsuccessful tasks of a run of scagent map, each with its index,
+		// so that they can be retried.
 		Unfinished(id tasks.ID) (*master.Repetition, error)
 	}
 )

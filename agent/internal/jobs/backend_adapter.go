@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Extensions has the methods that the service uses beyond Backend. The agent's own backend has all of them. The backend
-// of another program may lack any part.
+// Extensions lists the methods that the service uses in addition to Backend. The agent's own
+// backend implements all of them, but another program's backend may lack any of the embedded
+// interfaces.
 type Extensions interface {
 	sharedBackend
 	attemptBackend
@@ -27,7 +28,7 @@ type Extensions interface {
 	retentionBackend
 }
 
-// Parts of Extensions.
+// These interfaces are embedded in Extensions.
 type (
 	sharedBackend interface {
 		OwnedBy(owner ownership.Identity) Lister
@@ -37,29 +38,33 @@ type (
 		AttemptOutput(task tasks.ID, attempt uint32) ([]master.Event, error)
 	}
 	reusingBackend interface {
-		APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) // see master.Master.FindReusable
+		APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) // calls master.Master.FindReusable
 	}
 	rejoiningBackend interface {
 		APIBatchOf(*master.Batch) schema.Batch
 	}
 	tempBackend interface {
-		// OpenTemp opens a content at its holder. The error is a *tasks.TempError.
+		// OpenTemp opens a temporary file on the worker that holds it. Any error is a
+		// *tasks.TempError.
 		OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error)
-		// OpenTempTree returns a tree of blobs with the small contents that a holder has.
+		// OpenTempTree fetches small temporary files from the worker holder, packed as one tree of
+		// blobs.
 		OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error)
 	}
 	tokenBackend interface {
-		// TokenHosts returns the ids of the workers that prove only a worker token.
+		// TokenHosts returns the ids of the workers that have only a worker token, not the full
+		// secret.
 		TokenHosts(ctx context.Context) map[string]bool
 	}
 	silenceBackend interface {
-		// SilentWorkers returns the names of the silent workers of tasks or runs.
+		// SilentWorkers returns the names of the workers that were running the given tasks or runs
+		// and have stopped responding.
 		SilentWorkers(ids []tasks.ID) []string
 	}
 	releaseBackend interface {
-		ReleaseOf(run tasks.ID) release.Number // see master.Master.ReleaseOf
+		ReleaseOf(run tasks.ID) release.Number // calls master.Master.ReleaseOf
 	}
-	// retentionBackend has these methods of master.Master.
+	// retentionBackend exposes the master.Master methods of the same names.
 	retentionBackend interface {
 		Named(name string, owner ownership.Identity) []master.NamedJob
 		Removal(run tasks.ID) *tasks.Removal
@@ -67,12 +72,14 @@ type (
 	}
 )
 
-// limitBackend is a further optional part of a backend. Extensions is released, and cannot grow.
+// limitBackend is one more optional interface for a backend. It isn't in Extensions because that is
+// released, so no methods can be added to it.
 type limitBackend interface {
-	ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // see master.Master.ChangeLimit
+	ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) // calls master.Master.ChangeLimit
 }
 
-// fullBackend is the backend as the service sees it: a Backend with a default or an error for each missing extension.
+// fullBackend wraps a Backend so that the service can call every extension. A missing extension
+// returns a default value or an error.
 type fullBackend struct {
 	Backend
 	tokenBackend
@@ -80,7 +87,8 @@ type fullBackend struct {
 	releaseBackend
 	packBackend
 
-	// A missing part is nil here. Its method below returns an error, so an operation fails before it has any effect.
+	// These are nil if the backend doesn't implement them. Their accessor methods then return an
+	// error, so an operation fails before it has any effect.
 	shared    sharedBackend
 	attempt   attemptBackend
 	reusing   reusingBackend
@@ -116,14 +124,14 @@ func extension[T any](released any, fallback T) T {
 	return fallback
 }
 
-// backendDefaults stands in for the extensions that only add details to an answer.
+// backendDefaults substitutes for missing extensions that only add details to a response.
 type backendDefaults struct{}
 
 func (backendDefaults) TokenHosts(context.Context) map[string]bool { return nil }
 func (backendDefaults) SilentWorkers([]tasks.ID) []string          { return nil }
 func (backendDefaults) ReleaseOf(tasks.ID) release.Number          { return 0 }
 
-// ownedBy returns the lists of one owner.
+// ownedBy returns a Lister that lists only the given owner's jobs.
 func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {
 	if b.shared == nil {
 		return nil, schema.RejectParameter(schema.OwnerParameter, "note: this agent doesn't record owners")
@@ -131,7 +139,8 @@ func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {
 	return b.shared.OwnedBy(owner), nil
 }
 
-// cancellerFor returns the part that stops tasks, in the name of the caller if the backend tells users apart.
+// cancellerFor returns a Canceller that acts on behalf of the caller in ctx, if the backend
+// distinguishes between users.
 func (b *fullBackend) cancellerFor(ctx context.Context) Canceller {
 	if b.shared == nil {
 		return b.Backend
@@ -139,7 +148,8 @@ func (b *fullBackend) cancellerFor(ctx context.Context) Canceller {
 	return b.shared.CancellingAs(CallerOf(ctx))
 }
 
-// attempts returns the part that has the output of earlier attempts.
+// attempts returns the extension that provides the output of earlier attempts, or an error if the
+// backend lacks it.
 func (b *fullBackend) attempts() (attemptBackend, error) {
 	if b.attempt == nil {
 		return nil, schema.RejectParameter(schema.AttemptParameter, "note: this agent doesn't keep earlier attempts")
@@ -147,7 +157,8 @@ func (b *fullBackend) attempts() (attemptBackend, error) {
 	return b.attempt, nil
 }
 
-// earlierResults returns the part that finds reusable results.
+// earlierResults returns the extension that finds reusable results, or an error if the backend
+// lacks it.
 func (b *fullBackend) earlierResults() (reusingBackend, error) {
 	if b.reusing == nil {
 		return nil, schema.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
@@ -155,7 +166,8 @@ func (b *fullBackend) earlierResults() (reusingBackend, error) {
 	return b.reusing, nil
 }
 
-// limitChanger returns the part that changes a limit in all jobs of an owner.
+// limitChanger returns the extension that changes a limit in all of an owner's jobs, or an error if
+// the backend lacks it.
 func (b *fullBackend) limitChanger() (limitBackend, error) {
 	if b.limits == nil {
 		return nil, schema.BadRequest("this agent can't change a limit in all jobs at once; hint: change each job by its ID")
@@ -163,10 +175,11 @@ func (b *fullBackend) limitChanger() (limitBackend, error) {
 	return b.limits, nil
 }
 
-// canRejoin reports whether batches may outlast a restart.
+// canRejoin reports whether the backend lets a client reconnect to its batch after a restart.
 func (b *fullBackend) canRejoin() bool { return b.rejoining != nil }
 
-// rejoiner returns the part that gives a batch back to its client.
+// rejoiner returns the extension that reconnects a client to its batch, or an error if the backend
+// lacks it.
 func (b *fullBackend) rejoiner() (rejoiningBackend, error) {
 	if !b.canRejoin() {
 		return nil, schema.BadRequest("this agent doesn't support rejoin")
@@ -174,7 +187,8 @@ func (b *fullBackend) rejoiner() (rejoiningBackend, error) {
 	return b.rejoining, nil
 }
 
-// tempFiles returns the part that reaches the files which stay on workers.
+// tempFiles returns the extension that reads temporary files from workers, or an error if the
+// backend lacks it.
 func (b *fullBackend) tempFiles() (tempBackend, error) {
 	if b.temp == nil {
 		return nil, errors.ErrUnsupported
@@ -182,7 +196,7 @@ func (b *fullBackend) tempFiles() (tempBackend, error) {
 	return b.temp, nil
 }
 
-// beginBatch is APIBatch with an adapted batch.
+// beginBatch calls APIBatch, and wraps the batch in a fullBatch.
 func (b *fullBackend) beginBatch(target tasks.Target, options tasks.Options, limit int) (*fullBatch, *master.Follower, error) {
 	batch, f, err := b.APIBatch(target, options, limit)
 	if err != nil {

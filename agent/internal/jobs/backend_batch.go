@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The methods of master.Batch that the service uses beyond schema.Batch, which is released and cannot grow.
+// These are the methods of master.Batch that the service uses in addition to schema.Batch. That
+// interface is released, so they can't be added to it.
 type (
 	durableBatch interface {
 		Commit() error
@@ -25,7 +26,7 @@ type (
 	}
 )
 
-// fullBatch is a batch as the service sees it: a schema.Batch with a default for each missing method.
+// fullBatch wraps a schema.Batch, and supplies a default for each optional method that it lacks.
 type fullBatch struct {
 	schema.Batch
 	durableBatch

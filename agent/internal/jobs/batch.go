@@ -16,15 +16,17 @@ import (
 	"github.com/scagent/scagent/tasks/reuse"
 )
 
-// BatchRequest is a request for a batch. Its tasks come from a reader, each a schema.BatchTask as a line of JSON, because
-// there can be millions and most travel on to the keepers unchanged.
+// BatchRequest describes a batch, apart from its tasks. The tasks are passed separately as a
+// reader, with one schema.BatchTask in JSON per line, because there can be millions of them and
+// most are forwarded to the keepers unchanged.
 type BatchRequest struct {
 	schema.BatchRequest
 	Provenance
-	Notices bool // a follower gets messages for people too
+	Notices bool // also send the follower notices meant for people
 }
 
-// HandsOver reports whether the request is for SubmitBatch. An ephemeral batch is not stored, so it always needs its client.
+// HandsOver reports whether the batch is handed over to the agent to run without its client, and so
+// should go to SubmitBatch. An ephemeral batch isn't stored, so it always needs its client.
 func (r *BatchRequest) HandsOver() bool { return r.Detached && !r.Options.Ephemeral }
 
 // options returns the options of the batch.
@@ -59,8 +61,9 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	return options, nil
 }
 
-// SubmitBatch submits a batch that does not depend on the caller. The keepers get it if the pool has any. The tasks start
-// when all are stored, and none is left after an error.
+// SubmitBatch submits a detached batch, whose tasks it reads from lines. The batch goes to the
+// keepers if the pool has any. Its tasks start only once all of them are stored, and none remain
+// after an error.
 func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.Reader) (none Answer[schema.Submitted], _ error) {
 	req.Detached = true
 	if !req.HandsOver() {
@@ -89,7 +92,7 @@ func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.
 	return ownAnswer(first, nil)
 }
 
-// OpenBatch begins a batch of this agent whose tasks start as the caller adds them.
+// OpenBatch starts a batch on this agent, whose tasks run as soon as the caller adds them.
 func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, error) {
 	if req.Rejoin != nil {
 		return svc.rejoinBatch(&req)
@@ -122,7 +125,7 @@ func (svc *Service) openBatch(req *BatchRequest, options tasks.Options) (*Batch,
 	return svc.newBatch(req, run, f, &options), nil
 }
 
-// rejoinBatch gives a batch back to its client.
+// rejoinBatch reconnects a client to the batch given in req.Rejoin.
 func (svc *Service) rejoinBatch(req *BatchRequest) (*Batch, error) {
 	run, err := svc.backend.Run(req.Rejoin.Run)
 	if err != nil {
@@ -165,8 +168,9 @@ func submittedBatch(b *fullBatch, o *tasks.Options) schema.Submitted {
 	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
 }
 
-// commit starts a detached batch, and returns first or an earlier job with the same key. If err says why tasks are
-// missing, it cancels the batch.
+// commit starts the detached batch b, and returns its description, first. If an earlier job has the
+// same key, it returns that job's description instead. If err, the error from adding the tasks,
+// isn't nil, it cancels the batch.
 func commit(ctx context.Context, b *fullBatch, first schema.Submitted, err error) (schema.Submitted, error) {
 	if err == nil {
 		err = endUpload(ctx)
@@ -192,13 +196,14 @@ type Batch struct {
 	svc    *Service
 	run    *fullBatch
 	target tasks.Target
-	index  uint32 // of the next task
+	index  uint32 // index of the next task
 	events *batchEvents
 
 	handsOver bool
 }
 
-// Add adds tasks until the end of the lines, or until one is rejected. It waits while the batch is full.
+// Add reads tasks from lines and adds them, until it reaches the end or a task is rejected. It
+// blocks while the batch is full.
 func (b *Batch) Add(ctx context.Context, lines io.Reader) error {
 	err := b.add(ctx, lines)
 	if err != nil {
@@ -212,7 +217,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 	lines := bufio.NewScanner(from)
 	lines.Buffer(nil, MaxTaskBytes)
 
-	var held map[string]int64 // nil before the first task
+	var held map[string]int64 // sizes of the blobs that the batch holds, by hash; nil before the first task
 	lackedFiles := false
 	for lines.Scan() {
 		parsed, err := schema.ParseBatchTask(lines.Bytes())
@@ -265,14 +270,15 @@ func inputSizes(t *tasks.Task) map[string]int64 {
 		sizes[t.Tree.Blob] = t.Tree.Size
 	}
 
-	delete(sizes, "") // of inline contents
+	delete(sizes, "") // inline contents have no hash
 	return sizes
 }
 
 // RejectedIndex returns the index of the task at which Add has failed.
 func (b *Batch) RejectedIndex() int { return int(b.index) }
 
-// A batch is busy after a result with less than littleOutput bytes of output, while more than manyOpen results are to come.
+// Batch.Busy is true after a result with less than littleOutput bytes of output, if more than
+// manyOpen results are still to come.
 const (
 	manyOpen     = 500
 	littleOutput = 4 << 10
@@ -281,7 +287,7 @@ const (
 // Busy reports whether the last event of Next was one of many small results.
 func (b *Batch) Busy() bool { return b.events.busy }
 
-// Seal ends the input. The events end with the last result.
+// Seal declares that no more tasks will be added. The events then end after the last result.
 func (b *Batch) Seal() { b.run.Seal() }
 
 // Abandon cancels the unfinished tasks of a batch whose client is gone.
@@ -305,9 +311,9 @@ type batchEvents struct {
 	*master.Follower
 	storeEnd sync.Once
 
-	kept   bool         // see schema.BatchRequest
-	starts bool         // likewise
-	open   atomic.Int64 // added tasks whose results Next has not returned
+	kept   bool         // from schema.BatchRequest.Kept
+	starts bool         // from schema.BatchRequest.Starts
+	open   atomic.Int64 // number of added tasks whose results Next hasn't returned yet
 	busy   bool
 }
 
@@ -349,7 +355,7 @@ func (b *batchEvents) wants(t master.EventType) bool {
 	return !b.kept
 }
 
-// dropOutput removes the kept output.
+// dropOutput removes the stored stdout and stderr from s.
 func dropOutput(s *schema.TaskStatus) {
 	s.Stdout = nil
 	s.StdoutBase64 = nil

@@ -13,10 +13,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// maxDrafts limits RetryPreview.Drafts, so that their files fit into one request. The next retry gets the others.
+// maxDrafts limits RetryPreview.Drafts, so that the files of those tasks fit into one request. Any
+// others are left for the next retry.
 const maxDrafts = 100_000
 
-// SetList stores the whole list of a batch of this agent.
+// SetList stores the complete list of tasks for one of this agent's batches, so that a retry can
+// run the tasks that were never added.
 func (svc *Service) SetList(ctx context.Context, id tasks.ID, req schema.ListRequest) error {
 	run, err := svc.backend.Run(id)
 	if err != nil {
@@ -41,7 +43,9 @@ func (svc *Service) SetList(ctx context.Context, id tasks.ID, req schema.ListReq
 	return run.SetList(l)
 }
 
-// signDraft records whose paths a draft has. Keepers cannot verify that, so a detached batch has no drafts.
+// signDraft records which user the paths in t's draft belong to. A draft is a task whose files
+// haven't been uploaded. Keepers can't verify the user, so signDraft rejects drafts in a detached
+// batch.
 func (b *Batch) signDraft(t *tasks.Task) error {
 	if t.Draft == nil {
 		return nil
@@ -54,7 +58,8 @@ func (b *Batch) signDraft(t *tasks.Task) error {
 	return nil
 }
 
-// unfinished returns the tasks that a retry of a batch runs: the unsuccessful ones, and then the rest of its list.
+// unfinished returns the tasks that a retry of a batch should run: first the unsuccessful tasks,
+// and then the tasks in its stored list that were never added.
 func (svc *Service) unfinished(id tasks.ID) (*master.Repetition, error) {
 	again, err := svc.backend.Unfinished(id)
 	if err != nil || again.Rest == nil {
@@ -79,7 +84,7 @@ func (svc *Service) unfinished(id tasks.ID) (*master.Repetition, error) {
 	return again, nil
 }
 
-// readList yields the tasks of a list from a position on.
+// readList yields the tasks in the stored list l, starting at position from.
 func (svc *Service) readList(l *master.List, from int, yield func(uint32, tasks.Task) bool) error {
 	f, err := openContent(svc.backend, &l.Lines)
 	if err != nil {
@@ -120,7 +125,8 @@ func (svc *Service) readList(l *master.List, from int, yield func(uint32, tasks.
 	return nil
 }
 
-// completeDraft gives a task the files that it lacks, if the retry has them. Otherwise the task is going to fail again.
+// completeDraft adds the files that came with the retry to a draft, which is a task whose files
+// weren't uploaded. If the retry didn't bring them, the task is left to fail again.
 func (svc *Service) completeDraft(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
 	if !t.Draft.LacksFiles() {
 		return nil

@@ -8,13 +8,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Cancel stops a task, or all tasks of a job or run, in the name of the caller.
+// Cancel stops a task, or all the tasks of a job or run, on behalf of the caller.
 func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
 	cancel := func(c Canceller, id tasks.ID) (int, error) { return c.Cancel(id, reason) }
 	return svc.stop(ctx, ref, schema.CancelRequest{Reason: reason.String()}, cancel)
 }
 
-// CancelUnlessDetached is Cancel for the client that has submitted a job of this agent.
+// CancelUnlessDetached cancels one of this agent's jobs for the client that submitted it. It leaves
+// the job running if it has been detached since.
 func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
 	if run, err := svc.runOf(ref.ID); err == nil && run.WasDetached() {
 		return schema.Stopped{Detached: true}, nil
@@ -22,7 +23,7 @@ func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason ta
 	return svc.Cancel(ctx, ref, reason)
 }
 
-// Drop is Cancel for the tasks that have not started.
+// Drop cancels only the tasks that haven't started yet.
 func (svc *Service) Drop(ctx context.Context, ref Ref) (schema.Stopped, error) {
 	return svc.stop(ctx, ref, schema.CancelRequest{Queued: true}, Canceller.Drop)
 }
@@ -30,7 +31,8 @@ func (svc *Service) Drop(ctx context.Context, ref Ref) (schema.Stopped, error) {
 // stopper stops one run or task of this agent.
 type stopper func(c Canceller, id tasks.ID) (stopped int, err error)
 
-// stop sends req to another owner, or calls the stopper for each round.
+// stop forwards req if another node owns the job. Otherwise, it calls the stopper for each of the
+// job's rounds.
 func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest, stop stopper) (schema.Stopped, error) {
 	c := call{route: "POST /v1/tasks/{id}/cancel", ref: ref, body: req}
 	return atOwner(ctx, svc, c, func() (total schema.Stopped, _ error) {
@@ -39,7 +41,7 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest,
 			return total, err
 		}
 
-		// This comes first, because the cancellation closes the attempts of silent workers.
+		// Look this up first, because canceling closes the attempts of silent workers.
 		if names := svc.backend.SilentWorkers(parts); len(names) > 0 {
 			total.SilentWorkers = &names
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// Change changes a job, and returns its summary. The id of a task stands for its job if that has no other task.
+// Change applies change to a job, and returns the job's summary. If the job has only one task, id
+// may be that task's id.
 func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
 	c := call{route: "POST /v1/tasks/{id}/change", ref: Ref{ID: id}, body: change}
 	s, err := atOwner(ctx, svc, c, func() (schema.RunSummary, error) { return svc.change(ctx, id, change) })
@@ -39,7 +40,8 @@ func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (no
 	return s, svc.unknown(id, err)
 }
 
-// summaryOfChanged returns the summary of the job that a run begins, or else that of the run, which is a round.
+// summaryOfChanged returns the summary of the whole job if run is the first run of a retried job,
+// and the summary of run alone otherwise.
 func (svc *Service) summaryOfChanged(run *master.Run) (schema.RunSummary, error) {
 	if job := run.RetriedJob(); job != nil && job.First().ID() == run.ID() {
 		return svc.summaryOfJob(run.ID())

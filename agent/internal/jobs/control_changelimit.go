@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// ChangeLimit is master.Master.ChangeLimit for this agent, the keepers and the other copies of a
-// program. The zero owner stands for the caller.
+// ChangeLimit changes a limit in all of owner's jobs: on this agent, on the keepers, and on the
+// other copies of the same program. If owner is zero, it defaults to the caller. See
+// master.Master.ChangeLimit for details.
 func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (none schema.ChangedJobs, _ error) {
 	if limit == (tasks.Limit{}) {
 		return none, schema.BadRequest("the limit is missing: expected NAME=N or NAME=N/DURATION")

@@ -28,7 +28,8 @@ func (svc *Service) OpenFile(ctx context.Context, task tasks.ID, hash string) (i
 	return res.Body, nil
 }
 
-// OpenOwnFile is OpenFile for a task of this agent, whose files can be read from any offset.
+// OpenOwnFile opens a file produced by one of this agent's tasks. Unlike the result of OpenFile, it
+// supports seeking.
 func (svc *Service) OpenOwnFile(ctx context.Context, task tasks.ID, hash string) (io.ReadSeekCloser, error) {
 	maker, err := svc.makerOf(task, hash)
 	switch {
@@ -46,14 +47,16 @@ func (svc *Service) OpenOwnFile(ctx context.Context, task tasks.ID, hash string)
 	return f, err
 }
 
-// hasReturned reports whether a task has sent a file with a hash to its master.
+// hasReturned reports whether t has sent its master an output file or checkpoint with the given
+// hash.
 func hasReturned(t *tasks.Result, hash string) bool {
 	isFile := func(f tasks.OutputFile) bool { return f.Blob == hash }
 	return slices.ContainsFunc(t.Outputs, isFile) || t.Checkpoint != nil && t.Checkpoint.Blob == hash
 }
 
-// makerOf returns the result of a task, or of a task that has repeated it, with a file of a hash. It returns nil if there is
-// none. Of several results that have left the file on their workers, the newest counts.
+// makerOf returns the result that produced the file with the given hash, looking at task and its
+// retries. It returns nil if there is none. If several results left the file on their workers, it
+// returns the newest.
 func (svc *Service) makerOf(task tasks.ID, hash string) (*tasks.Result, error) {
 	first, err := svc.backend.Task(task)
 	if err != nil {
@@ -98,7 +101,7 @@ func (svc *Service) eachPart(ref Ref, do func(tasks.ID) error) error {
 		return err
 	}
 
-	for _, part := range slices.Backward(parts) { // the newest part fails first if it has not ended
+	for _, part := range slices.Backward(parts) { // newest first, so that an unfinished retry fails before anything is done
 		if err := do(part); err != nil {
 			return svc.unknown(part, err)
 		}

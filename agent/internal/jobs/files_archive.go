@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// PutTree stores the directory in a tar archive as a blob for tasks.Task.Tree. After an error nothing is stored.
+// PutTree converts a tar archive into a blob for use as tasks.Task.Tree, and stores it. If it
+// returns an error, nothing is stored.
 func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string, size int64, err error) {
 	from, to := io.Pipe()
 	converted := make(chan error, 1)
@@ -32,15 +33,16 @@ func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string
 	return hash, size, err
 }
 
-// Archive has the files that a task of this agent has made.
+// Archive is the output files of one of this agent's tasks, ready to be written as a tar archive.
 type Archive struct {
 	backend Backend
-	ended   time.Time          // the time of files that have none of their own
-	packed  *tasks.Content     // nil: the task has returned no tree
+	ended   time.Time          // modification time for files that don't have their own
+	packed  *tasks.Content     // the packed tree of outputs, or nil if there is none
 	files   []tasks.OutputFile // the other outputs
 }
 
-// OwnArchive returns the files of a task of this agent. The id of a run with one task stands for that task.
+// OwnArchive returns the output files of one of this agent's tasks. If a run has only one task, ref
+// may refer to the run.
 func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 	id, err := svc.newestTask(ref)
 	if err != nil {
@@ -56,7 +58,8 @@ func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 
 	a := &Archive{backend: svc.backend, ended: t.FinishedAt}
 	for _, out := range t.Outputs {
-		// An error cannot be reported once the archive has begun.
+		// Check every file now, because an error can't be reported once the archive has been
+		// started.
 		f, err := openContent(svc.backend, &out.Content)
 		if err != nil {
 			return nil, fmt.Errorf("the files of task %s aren't available, and may have been fetched already: %w", id, err)

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// OpenKeptResult opens a result of a project whose job the keepers have. Only the files travel that this agent lacks in the
-// projects that it has sent. name is that of the output. The result is nil if the caller must use OpenFile.
+// OpenKeptResult downloads and opens the output called name of a project job that the keepers
+// manage. It transfers only the files that this agent doesn't already have from projects that it
+// has uploaded. If it returns nil, the caller must use OpenFile instead.
 func (svc *Service) OpenKeptResult(ctx context.Context, task tasks.ID, hash, name string) io.ReadSeekCloser {
 	o := svc.cfg.Owners()
 	if o == nil || o.Blobs == nil || o.Keeping == nil {

@@ -9,21 +9,24 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ConsumerHeader has the id of the job for which a node asks about a run, if that job takes the files of the run.
+// ConsumerHeader is set on a request about a run when another job takes that run's files as inputs.
+// Its value is the id of the consuming job.
 const ConsumerHeader = "Scagent-Consumer"
 
-// AddConsumer records that a job of another node takes the files of a run or task of this agent.
+// AddConsumer records that consumer, a job on another node, uses the files of this agent's run or
+// task id.
 func (svc *Service) AddConsumer(id, consumer tasks.ID) {
 	if run, err := svc.runOf(id); err == nil { // an unknown run has no files to keep
 		run.AddConsumer(consumer)
 	}
 }
 
-// DropFetched is DropFiles for a client that only says that it has the files. They stay if an unsuccessful job may need them.
+// DropFetched removes the output files that a client has finished downloading. Unlike DropFiles, it
+// keeps them if an unsuccessful job may still need them.
 func (svc *Service) DropFetched(ctx context.Context, ref Ref) (schema.KeptFiles, error) {
 	c := call{route: "DELETE /v1/tasks/{id}/outputs", ref: ref, query: url.Values{schema.FetchedParameter: {"1"}}}
 	return atOwner(ctx, svc, c, func() (kept schema.KeptFiles, err error) {
-		if run, unknown := svc.runOf(ref.ID); unknown == nil { // files can outlast a task outside the journal
+		if run, unknown := svc.runOf(ref.ID); unknown == nil { // a task that isn't in the journal may be gone while its files remain
 			kept.For, err = run.KeepFetched(ctx, ref.ID)
 		}
 		if err != nil || !kept.For.IsZero() {
@@ -33,12 +36,14 @@ func (svc *Service) DropFetched(ctx context.Context, ref Ref) (schema.KeptFiles,
 	})
 }
 
-// Receipt is DropFetched, except that the files stay until their room is needed.
+// Receipt records that a client has downloaded the output files, so that they can be removed once
+// their disk space is needed. Like DropFetched, it keeps files that an unsuccessful job may still
+// need.
 func (svc *Service) Receipt(ctx context.Context, ref Ref, receipt schema.Receipt) (schema.KeptFiles, error) {
 	c := call{route: "POST /v1/tasks/{id}/receipt", ref: ref, body: receipt}
 	return atOwner(ctx, svc, c, func() (kept schema.KeptFiles, err error) {
 		run, err := svc.runOf(ref.ID)
-		if errors.Is(err, tasks.ErrUnknown) { // files can outlast a task outside the journal
+		if errors.Is(err, tasks.ErrUnknown) { // a task that isn't in the journal may be gone while its files remain
 			return kept, svc.dropFiles(ref)
 		} else if err != nil {
 			return kept, err

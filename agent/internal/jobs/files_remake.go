@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Remake checks temporary files of a job or a task, and has the lost ones made again. It does not wait for that.
+// Remake checks the given temporary files of a job or task, and starts recreating any that are
+// lost. It doesn't wait for them.
 func (svc *Service) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error) {
 	for _, hash := range blobs {
 		if !tasks.IsHash(hash) {

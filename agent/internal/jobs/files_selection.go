@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// OpenSelection opens a tree that a task has made, without the contents of the files that no pattern selects.
+// OpenSelection opens a tree that a task has produced. The result includes the contents of only the
+// files that match req.Patterns.
 func (svc *Service) OpenSelection(ctx context.Context, task tasks.ID, req schema.SelectionRequest) (io.ReadCloser, error) {
 	owner, err := svc.cfg.Locate(ctx, task)
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// tempOf returns the content with a hash that a task has left on its worker, or nil.
+// tempOf returns the temporary file with the given hash that t left on its worker, or nil if there
+// is none.
 func tempOf(t *tasks.Result, hash string) *tasks.Content {
 	for _, f := range t.Temp {
 		if f.Blob == hash {
@@ -46,7 +47,8 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 	return nil, &schema.Error{Code: schema.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
 }
 
-// OpenTempTree returns small temporary files of one result of a task, as a tree of blobs. The tree may lack any of them.
+// OpenTempTree returns small temporary files, all from one result of a task, as a tree of blobs.
+// Any of them may be missing from the tree.
 func (svc *Service) OpenTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
 	owner, err := svc.cfg.Locate(ctx, task)
 	if err != nil {
@@ -63,7 +65,7 @@ func (svc *Service) OpenTempTree(ctx context.Context, task tasks.ID, hashes []st
 	return res.Body, nil
 }
 
-// OpenOwnTempTree is OpenTempTree for a task of this agent.
+// OpenOwnTempTree is like OpenTempTree, but only for a task that this agent owns.
 func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
 	for _, hash := range hashes {
 		if !tasks.IsHash(hash) {
@@ -91,7 +93,7 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 	hashes = slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return !made[hash] })
 
 	packed, err := opener.OpenTempTree(ctx, maker.WorkerID, hashes)
-	if err != nil { // a request for one file gets the reason, or a copy
+	if err != nil { // the client's requests for single files will find a copy or report why
 		return emptyTree(), nil
 	}
 	return packed, nil

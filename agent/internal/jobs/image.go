@@ -15,23 +15,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// requestImages resolves the references of one request. It resolves each once, so that all tasks of a batch get the
-// same digest.
+// requestImages resolves the image references in one request. It resolves each reference only once,
+// so that all the tasks of a batch get the same digest.
 type requestImages struct {
 	svc      *Service
-	dryRun   bool         // no layer is fetched, and the agent need not have any
-	target   tasks.Target // of the tasks
+	dryRun   bool         // don't fetch layers, or require the agent to have them
+	target   tasks.Target // the workers that the tasks will run on
 	resolved map[string]*tasks.Image
 }
 
 type imagesKey struct{}
 
-// withImages returns the context for an operation that accepts tasks with images.
+// withImages returns a context that carries a new requestImages. Operations that accept tasks with
+// images need one.
 func (svc *Service) withImages(ctx context.Context, target tasks.Target, dryRun bool) context.Context {
 	return context.WithValue(ctx, imagesKey{}, &requestImages{svc: svc, target: target, dryRun: dryRun})
 }
 
-// imagesOf returns the images of a request. Outside withImages, the result resolves no reference.
+// imagesOf returns the requestImages that withImages put in ctx. If there is none, it returns one
+// that can't resolve references.
 func imagesOf(ctx context.Context) *requestImages {
 	if images, ok := ctx.Value(imagesKey{}).(*requestImages); ok {
 		return images
@@ -39,7 +41,8 @@ func imagesOf(ctx context.Context) *requestImages {
 	return &requestImages{}
 }
 
-// resolve returns the image of a reference, whose layers the agent then has.
+// resolve returns the image that reference refers to, and fetches its layers into the agent's
+// store.
 func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.Image, error) {
 	if image := ri.resolved[reference]; image != nil {
 		return image, nil
@@ -71,7 +74,8 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 	return image, nil
 }
 
-// maxImageErrorBytes has room for the reason of a registry and the remedy after it.
+// maxImageErrorBytes limits the length of an image error. It is enough for the registry's message
+// and the hint that follows it.
 const maxImageErrorBytes = 1500
 
 func badImage(err error) error {
@@ -121,7 +125,9 @@ func (c *converter) image(t *tasks.Task) (err error) {
 	return nil
 }
 
-// explainFullKeepers names the image in place of the field if a layer did not fit. Only keepers copy a layer during its check.
+// explainFullKeepers rewrites the error for a layer that didn't fit on disk, so that it mentions
+// the image instead of a JSON field. It blames the keepers because only they copy a layer while
+// checking it.
 func explainFullKeepers(err error, image, furtherRemedy string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
@@ -129,7 +135,8 @@ func explainFullKeepers(err error, image, furtherRemedy string) error {
 	return fmt.Errorf("the keepers can't store the image %s: %w; hint: or store the job on this host with -keep here%s", tasks.Line(image), errors.Unwrap(err), furtherRemedy)
 }
 
-// checkBeforePull returns an error if a task is invalid with any image.
+// checkBeforePull validates t with a placeholder image, so that an invalid task is rejected before
+// its image is pulled.
 func checkBeforePull(t tasks.Task) error {
 	t.Image = placeholderImage([]string{tasks.Platform})
 	return t.Validate()
@@ -142,14 +149,15 @@ func placeholderImage(platforms []string) *tasks.Image {
 	return &tasks.Image{Name: "any", Variants: variants}
 }
 
-// Platforms returns the platforms of the workers that match a target and run images. Without such workers it returns
-// those of all members, because the task will wait for one.
+// Platforms returns the platforms of the workers that match target and can run images. If there are
+// none, the task will wait for such a worker, so it returns the platforms of all members.
 func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (schema.Platforms, error) {
 	s := tasks.Submission{Target: target, Options: tasks.DefaultOptions()}
 	s.Options.WaitWorkers = 0
 	s.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
 
-	// The first run lists the workers, and the second one judges them.
+	// The first dry run discovers the workers' platforms. The second, with an image for all of
+	// those platforms, finds the workers that match.
 	known := svc.memberPlatforms()
 	var matching []string
 	for range 2 {
@@ -187,7 +195,7 @@ func (svc *Service) memberPlatforms() []string {
 	return platforms
 }
 
-// withPlatform adds a platform to a sorted list, unless it is empty or listed.
+// withPlatform inserts platform into a sorted list, unless it is empty or already there.
 func withPlatform(platforms []string, platform string) []string {
 	at, listed := slices.BinarySearch(platforms, platform)
 	if listed || platform == "" {

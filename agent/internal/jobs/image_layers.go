@@ -17,7 +17,7 @@ type layerStore struct{ svc *Service }
 // Layers returns the store for the layers of an image that the caller fetches itself.
 func (svc *Service) Layers() schema.LayerStore { return layerStore{svc} }
 
-// put stores a layer in the cache, if there is one.
+// put stores a layer in the layer cache, or as an ordinary blob if the agent has no such cache.
 func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	if cache := l.svc.cfg.Layers(); cache != nil {
 		return cache.PutCached(ctx, r, content.MaxBytes)
@@ -25,7 +25,8 @@ func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int
 	return l.svc.backend.PutBlob(ctx, r)
 }
 
-// renew returns the size of a layer, and keeps it for the next minutes. It copies a layer that only the keepers have.
+// renew protects a layer from eviction for the next few minutes, and returns its size. If only the
+// keepers have the layer, it copies it from them.
 func (l layerStore) renew(ctx context.Context, hash string) (size int64, err error) {
 	size, err = l.renewOwn(hash)
 	if errors.Is(err, blob.ErrNotFound) && l.copyFromKeepers(ctx, hash) {
@@ -46,7 +47,8 @@ func (l layerStore) renewOwn(hash string) (size int64, err error) {
 	return size, f.Close()
 }
 
-// copyFromKeepers reports whether it has copied a layer. After a failure the caller still has the registry.
+// copyFromKeepers tries to copy a layer from the keepers, and reports whether it succeeded. If it
+// didn't, the caller can still use the registry.
 func (l layerStore) copyFromKeepers(ctx context.Context, hash string) bool {
 	owners := l.svc.cfg.Owners()
 	for _, pool := range owners.presentPools() {
@@ -81,7 +83,7 @@ func (svc *Service) PutLayer(ctx context.Context, r io.Reader) (hash string, siz
 	return layerStore{svc}.put(ctx, r)
 }
 
-// RenewLayer returns the size of a layer, and keeps it for the next minutes.
+// RenewLayer protects a layer from eviction for the next few minutes, and returns its size.
 func (svc *Service) RenewLayer(ctx context.Context, hash string) (size int64, err error) {
 	size, err = layerStore{svc}.renew(ctx, hash)
 	if errors.Is(err, blob.ErrDamaged) { // the store has removed it

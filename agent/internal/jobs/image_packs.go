@@ -14,7 +14,8 @@ import (
 
 // The layers of a snapshot are accepted without a comparison with their hashes, see blob.Store.OpenUnchecked.
 
-// packBackend is the extension of a Backend for that.
+// packBackend is the optional interface of a Backend that looks up a snapshot's layers, called
+// packs, without checking them against their hashes.
 type packBackend interface {
 	// PackSize returns the size of a blob, or 0 if the agent lacks it.
 	PackSize(hash string) int64
@@ -22,7 +23,8 @@ type packBackend interface {
 
 func (backendDefaults) PackSize(string) int64 { return 0 }
 
-// KeepPack returns the size of a pack, and keeps it for the next minutes. link is the value of schema.LinkHeader.
+// KeepPack protects a pack (a layer of a snapshot) from eviction for the next few minutes, and
+// returns its size. link is the value of schema.LinkHeader, or empty.
 func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
 	store := svc.cfg.Layers()
 	switch {
@@ -49,7 +51,8 @@ func (l layerStore) KeepPack(_ context.Context, hash, path string) (bool, error)
 	return err == nil, err
 }
 
-// pack is blob for a layer of a snapshot.
+// pack checks that the agent has a snapshot's layer, and sets its size. Unlike blob, it doesn't
+// verify the hash of a layer that is already here.
 func (c *converter) pack(to *tasks.Content, field string) error {
 	if sizer, ok := c.b.(packBackend); ok && tasks.IsHash(to.Blob) {
 		if to.Size = sizer.PackSize(to.Blob); to.Size > 0 {
@@ -59,7 +62,8 @@ func (c *converter) pack(to *tasks.Content, field string) error {
 	return c.blob(to, field)
 }
 
-// smallerSnapshot returns the further remedy for a snapshot that does not fit, or "".
+// smallerSnapshot returns a hint on how to shrink a snapshot that doesn't fit, or "" if it has none
+// to give.
 func (c *converter) smallerSnapshot(v *tasks.ImageVariant) string {
 	if !v.Snapshot {
 		return ""

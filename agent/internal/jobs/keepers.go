@@ -18,19 +18,23 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// With keepers, detached jobs belong to the member pool, see package keeper. An agent forwards their submissions to
-// it, and adds its jobs to lists. The member pool fetches the contents of a submission from that agent before it answers.
+// In a pool with keepers, detached jobs belong to the keepers' node, a member named "pool" that
+// runs on their leader (see package keeper). An agent forwards detached submissions to that node,
+// and includes its jobs in lists. The keepers' node fetches a submission's files from the agent
+// before it responds.
 
 const (
 	// poolPatience is how long a request waits for the next leader of the keepers.
 	poolPatience = 8 * time.Second
-	// poolTimeout bounds a question to the member pool, whose host may be gone without a word.
+	// poolTimeout is the timeout for a small request to the keepers' node, whose host may have
+	// vanished without notice.
 	poolTimeout = time.Second
-	// poolListTimeout bounds a list of the member pool.
+	// poolListTimeout is the timeout for fetching a list from the keepers' node.
 	poolListTimeout = 5 * time.Second
 )
 
-// awaitPool returns the id of the member pool as soon as it answers, or "" if the pool has no keepers.
+// awaitPool waits until the keepers' node responds, and returns its id. It returns "" if the pool
+// has no keepers, and an error if they have no leader in time.
 func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
 	if o.Keeping == nil {
 		return "", nil
@@ -59,20 +63,23 @@ func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
 	return node, nil
 }
 
-// get asks a node, and decodes the answer unless out is nil. The distance of the node extends the timeout.
+// get sends a GET request to node, and decodes the response into out unless out is nil. The timeout
+// is extended for a distant node.
 func (o *Owners) get(ctx context.Context, node, path string, timeout time.Duration, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout+o.travelTime(node))
 	defer cancel()
 	return o.Pool.Call(ctx, http.MethodGet, node, OwnedPrefix+path, nil, out)
 }
 
-// poolFor returns the id of the member pool if a new detached job belongs to it, else that of Owners.KeyOwner, or "". o may be nil.
+// poolFor returns the id of the node that should store a new detached job, or "" for this node.
+// That is the keepers' node if there are keepers. Otherwise, Owners.KeyOwner decides for a job with
+// a key or a limit. o may be nil.
 func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (string, error) {
 	if o == nil || options.Keep == schema.KeepHere {
 		return "", nil
 	}
 
-	// A node that has passed a job on has searched already.
+	// If another node forwarded the job, it has already searched for keepers.
 	if o.AwaitSearch != nil && options.AppliesToPool() && senderOf(ctx) == nil {
 		o.AwaitSearch(ctx, deadlineOf(ctx))
 		if err := ctx.Err(); err != nil {
@@ -98,12 +105,12 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 	return "", nil
 }
 
-// TakesJobs reports whether a member accepts the jobs of this node, as the member pool does.
+// TakesJobs reports whether node accepts jobs from this node, as the keepers' node does.
 func (o *Owners) TakesJobs(ctx context.Context, node string) bool {
 	return node != "" && o.get(ctx, node, "/v1/ready", poolTimeout, nil) == nil
 }
 
-// siblings returns Owners.Siblings. o may be nil.
+// siblings returns the ids of the other copies of this program, from Owners.Siblings. o may be nil.
 func (o *Owners) siblings() []string {
 	if o == nil || o.Siblings == nil {
 		return nil
@@ -111,7 +118,8 @@ func (o *Owners) siblings() []string {
 	return o.Siblings()
 }
 
-// submitToPool sends a submission to the member pool, and returns the answer if it is a success.
+// submitToPool sends a submission to the keepers' node, whose id is pool. It turns an unsuccessful
+// response into an error.
 func (o *Owners) submitToPool(ctx context.Context, pool string, c call, body io.Reader) (*http.Response, error) {
 	res, err := o.ask(ctx, o.Pool.Transport, pool, c.request(), body)
 	if err != nil {
@@ -120,23 +128,25 @@ func (o *Owners) submitToPool(ctx context.Context, pool string, c call, body io.
 	return successOf(res, nil)
 }
 
-// poolOwns reports whether a task or run may belong to the member pool.
+// poolOwns reports whether a task or run may belong to the keepers.
 func (o *Owners) poolOwns(id tasks.ID) bool {
 	members := o.Members()
 	pool, kept := o.poolOf(members)
-	if pool.ID == "" { // this node has not met it yet
+	if pool.ID == "" { // this node hasn't seen the keepers' node yet
 		return kept && !slices.ContainsFunc(members, func(m membership.Member) bool { return strings.HasPrefix(m.ID, id.Owner()) })
 	}
 	return strings.HasPrefix(pool.ID, id.Owner())
 }
 
-// queryPool gets a path of a member pool.
+// queryPool sends a GET request for path to the keepers' node with the id pool, and decodes the
+// response.
 func queryPool[T any](ctx context.Context, o *Owners, pool, path string) (answer T, err error) {
 	err = o.get(ctx, pool, path, poolListTimeout, &answer)
 	return answer, err
 }
 
-// askPools returns the answer of each member pool that has one.
+// askPools sends a GET request for path to the node of each set of keepers, and returns the
+// successful responses.
 func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) {
 	for _, pool := range o.presentPools() {
 		if answer, err := queryPool[T](ctx, o, pool, path); err == nil {
@@ -146,8 +156,10 @@ func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) 
 	return answers
 }
 
-// listOfPool joins the lists of each member pool and sibling. The list is incomplete if one does not answer. If they reject a
-// parameter that is not optional, that is the error, because the list would silently lack their jobs.
+// listOfPool fetches a list from each set of keepers and from each other copy of this program, and
+// concatenates the results. If one of them doesn't respond, the list is marked as incomplete. If
+// one rejects a parameter that isn't optional, that error is returned, because the list would
+// otherwise silently lack its jobs.
 func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Values) (all List[T], err error) {
 	pools := o.presentPools()
 	all.Incomplete = len(pools) == 0 && o.hasKeepers()
@@ -166,10 +178,12 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 	return all, nil
 }
 
-// optionalParameters only refine a list. Older keepers list runs in place of jobs, and know an owner only by its present name.
+// optionalParameters only refine a list, so they can be dropped for older keepers that reject them.
+// Such keepers list runs instead of jobs, and know an owner only by its current name.
 var optionalParameters = []string{schema.JobParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}
 
-// queryList gets a list of a member pool, without the optional parameters that it rejects.
+// queryList fetches a list from the node with the id pool. If that node rejects an optional
+// parameter, queryList retries without it.
 func queryList[T any](ctx context.Context, o *Owners, pool, path string, query url.Values) ([]T, error) {
 	query = maps.Clone(query)
 	for {
@@ -183,7 +197,7 @@ func queryList[T any](ctx context.Context, o *Owners, pool, path string, query u
 	}
 }
 
-// byAge sorts a list with ids of several nodes, the oldest first.
+// byAge sorts list by the age of its ids, oldest first. The ids may come from different nodes.
 func byAge[T any](list []T, id func(*T) tasks.ID) []T {
 	slices.SortFunc(list, func(a, b T) int { return id(&a).CompareAge(id(&b)) })
 	return list

@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// offerBatchToKeepers sends a detached batch to the keepers, and returns their answer. It returns nil if the batch stays here.
+// offerBatchToKeepers sends a detached batch to the keepers, and returns their response. It returns
+// nil if this agent should store the batch itself.
 func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, lines io.Reader) (*http.Response, error) {
 	owners := svc.cfg.Owners()
 	pool, err := owners.poolFor(ctx, &req.Options)
@@ -49,17 +50,18 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 	return res, err
 }
 
-// blockBytes is the usual size of the parts in which a batch travels.
+// blockBytes is the usual size of the pieces in which a batch is sent to the keepers.
 const blockBytes = 32 << 10
 
-// batchBody is a batch on its way to the keepers. It resolves the images that tasks name by a reference, and passes all
-// other lines on without parsing them. After an error the body is incomplete, so the keepers drop the batch.
+// batchBody is the request body that forwards a batch to the keepers. It resolves image references
+// in tasks, and passes all other lines on without parsing them. After an error the body is
+// incomplete, so the keepers drop the batch.
 type batchBody struct {
 	converter converter
-	blocks    *bufio.Scanner // of whole lines
+	blocks    *bufio.Scanner // yields blocks of complete lines
 	held      *heldBlobs
 	unread    bytes.Buffer
-	err       atomic.Pointer[error] // package http reports it like a broken connection
+	err       atomic.Pointer[error] // saved because net/http would report it as a broken connection
 }
 
 func (b *batchBody) Read(p []byte) (int, error) {
@@ -92,7 +94,7 @@ func (b *batchBody) fill() error {
 // imageReference matches the tasks that may name an image by a reference.
 var imageReference = text.MustCompile(`"image"\s*:\s*"`)
 
-// resolve returns a line with the layers of its image in place of a reference.
+// resolve replaces the image reference in a task's line, if there is one, with the image's layers.
 func (b *batchBody) resolve(line []byte) ([]byte, error) {
 	if !imageReference.MatchString(string(line)) {
 		return line, nil
@@ -103,14 +105,15 @@ func (b *batchBody) resolve(line []byte) ([]byte, error) {
 		return nil, err
 	}
 
-	c := b.converter // it counts the bytes of one task
+	c := b.converter // a copy, because a converter counts the bytes of one task
 	if err := c.settle(&t.Task); err != nil {
 		return nil, err
 	}
 	return encode(t), nil
 }
 
-// scanWholeLines is a bufio.SplitFunc for all complete lines that have arrived.
+// scanWholeLines is a bufio.SplitFunc that returns all the complete lines received so far as one
+// token.
 func scanWholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	end := len(data)
 	if !atEOF {

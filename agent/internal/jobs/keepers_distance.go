@@ -2,7 +2,8 @@ package jobs
 
 import "time"
 
-// travelTime returns what the distance of a node adds to the time limit of a request.
+// travelTime returns how much to add to the timeout of a request to node, to allow for its network
+// latency.
 func (o *Owners) travelTime(node string) time.Duration {
 	if o.TravelTime == nil {
 		return 0
@@ -10,8 +11,8 @@ func (o *Owners) travelTime(node string) time.Duration {
 	return o.TravelTime(node)
 }
 
-// leaderPatience returns how long a request waits for the next leader of the keepers. One question goes to the lost
-// leader, and one to the next.
+// leaderPatience returns how long a request waits for the keepers to elect a new leader. It allows
+// for the latency of two requests, one to the lost leader and one to the new leader.
 func (o *Owners) leaderPatience() time.Duration {
 	if o.TravelTime == nil {
 		return poolPatience

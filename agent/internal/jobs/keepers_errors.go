@@ -42,7 +42,8 @@ func (o *Owners) CheckAskKeepers() error {
 	}
 }
 
-// awaitOwningPool waits for the member pool on behalf of a request about a task that it may own.
+// awaitOwningPool waits until the keepers' node responds, for a request about a task that it may
+// own. Its error mentions that task.
 func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 	if err := o.CheckAskKeepers(); err != nil {
 		return err
@@ -53,7 +54,7 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 	}
 
 	verb := "is"
-	if pool, _ := PoolOf(o.Members()); pool.ID == "" { // the id of the task cannot be compared
+	if pool, _ := PoolOf(o.Members()); pool.ID == "" { // without the node's id, we can't tell whether it owns the task
 		verb = "may be"
 	}
 	return &schema.Error{
@@ -64,7 +65,8 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 	}
 }
 
-// explainLostLeader replaces an error that names the member pool as a node that has gone. It keeps other errors.
+// explainLostLeader rewrites an error saying that the keepers' node is unavailable, so that it
+// speaks of the keepers' leader instead. Other errors are returned unchanged.
 func explainLostLeader(err error, method string, id tasks.ID) error {
 	var e *schema.Error
 	if !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {
@@ -83,7 +85,8 @@ func explainLostLeader(err error, method string, id tasks.ID) error {
 	}
 }
 
-// findKeptID returns the id of the keepers that has an ending, if there is one. It asks the next leader too.
+// findKeptID asks the keepers for the task or run id that ends in ending, if there is one. If their
+// leader doesn't respond, it asks the next leader.
 func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, error) {
 	if err := o.CheckAskKeepers(); err != nil {
 		return nil, err
@@ -108,10 +111,11 @@ func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, err
 	}
 }
 
-// errLeaderSilent says that a member pool has not answered a question about an id.
+// errLeaderSilent means that the keepers' node didn't respond to the lookup of an id.
 var errLeaderSilent = errors.New("their leader stopped responding; hint: try again")
 
-// askForID returns the ids with an ending that the present members pool have.
+// askForID asks the node of each reachable set of keepers for an id that ends in ending, and
+// returns the ids found.
 func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, err error) {
 	pools := o.presentPools()
 	silent := len(pools) == 0 && o.hasKeepers()

@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// PoolOf returns the member pool, which may have failed. kept reports whether the member list shows keepers. If two sets
-// of keepers have met, pool is the one that gets the new jobs.
+// PoolOf returns the keepers' node, the member named "pool", even if it has failed. kept reports
+// whether members shows that the pool has keepers. If two sets of keepers have met, it returns the
+// node that gets new jobs.
 func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
 	if pools := PoolsOf(members); len(pools) > 0 {
 		return pools[0], true
@@ -18,7 +19,8 @@ func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
 	})
 }
 
-// PoolsOf returns the member pool of each set of keepers, the present ones first. All hosts use the same order.
+// PoolsOf returns the node of each set of keepers, with the present ones first. The order is the
+// same on all hosts.
 func PoolsOf(members []membership.Member) (pools []membership.Member) {
 	for _, m := range members {
 		if m.Traits.Has(membership.Replicated) && m.Status != membership.Left {
@@ -38,13 +40,15 @@ func PoolsOf(members []membership.Member) (pools []membership.Member) {
 	return pools
 }
 
-// poolOf is PoolOf that also counts the keepers that this host remembers.
+// poolOf is like PoolOf, but kept is also true if this host remembers keepers that aren't in
+// members.
 func (o *Owners) poolOf(members []membership.Member) (pool membership.Member, kept bool) {
 	pool, kept = PoolOf(members)
 	return pool, kept || o.RemembersKeepers != nil && o.RemembersKeepers()
 }
 
-// presentPools returns the ids of the members pool that can be asked.
+// presentPools returns the ids of the keepers' nodes that are present, one for each set of keepers.
+// o may be nil.
 func (o *Owners) presentPools() (ids []string) {
 	if o == nil || o.Keeping == nil {
 		return nil

@@ -5,18 +5,19 @@ import (
 	"sync"
 )
 
-// maxReplayBytes is the length of the longest list of tasks that is sent again to the next leader.
-// A longer submission fails if the leader changes.
+// maxReplayBytes is the size of the largest task list that can be resent to a new leader. A larger
+// submission fails if the leader changes.
 const maxReplayBytes = 16 << 20
 
-// replay lets several requests read one body from its beginning. A request that has failed may still be reading.
+// replay lets several requests each read the same body from its beginning. It is safe for
+// concurrent use, since a request that has failed may still be reading.
 type replay struct {
 	// mu guards the fields below. It is held while source is read.
 	mu     sync.Mutex
 	source io.Reader
-	read   int64  // from source
+	read   int64  // bytes read from source
 	kept   []byte // all that was read, or nil if that exceeds maxReplayBytes
-	err    error  // of source
+	err    error  // the error that source returned
 }
 
 // open returns a reader of the whole body, or an error if its beginning is gone.

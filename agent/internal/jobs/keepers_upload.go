@@ -17,28 +17,30 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// A submission may only go to the next leader of the keepers if the last one cannot have accepted it. So the request has a
-// ticket. Before a leader copies the first file, it opens the ticket at the sender. It then accepts the job only after the
-// sender has let it close the ticket. The sender repeats a request whose ticket is open, and revokes the ticket first.
-// Older leaders open no ticket.
+// A submission may be resent to the keepers' next leader only if the previous leader can't have
+// accepted it. To know that, the sender attaches a ticket to the request. Before a leader copies
+// the first file, it opens the ticket at the sender. It then accepts the job only after the sender
+// has allowed it to close the ticket. If a request fails while its ticket is open, the sender
+// revokes the ticket and repeats the request. Older leaders don't open tickets.
 //
-// All tickets of a new job end with the same text, which leaders from release 7 on store with it. They know the repetition by
-// that, so they get it also if the ticket is closed.
+// All the tickets for one new job end in the same request id, which leaders from release 7 on store
+// with the job. They use it to recognize a repeated request, so the sender repeats a request to
+// them even if the ticket is closed.
 
 const (
 	// UploadPath is the prefix of the URLs of tickets. PUT opens one, and DELETE closes it.
 	UploadPath = "/scagent/v1/upload/"
-	// TicketHeader has the ticket of a submission or a retry.
+	// TicketHeader carries the ticket of a submission or a retry.
 	TicketHeader = "Scagent-Ticket"
 
 	requestSeparator = "."
 	maxRequestBytes  = 64
 
-	// maxUploadTries is how many leaders get one submission.
+	// maxUploadTries is the maximum number of leaders to which one submission is sent.
 	maxUploadTries = 5
 )
 
-// tickets has the tickets of the requests in progress.
+// tickets tracks whether the ticket of each submission in progress is open.
 type tickets struct {
 	mu     sync.Mutex
 	isOpen map[string]bool
@@ -78,7 +80,8 @@ func (ts *tickets) revoke(ticket string) (wasOpen bool) {
 	return wasOpen
 }
 
-// ServeTicket answers the leader of the keepers, below UploadPath. The route has the wildcard ticket.
+// ServeTicket lets the keepers' leader open or close a ticket. It must be registered below
+// UploadPath, with a path wildcard named ticket.
 func (o *Owners) ServeTicket(w http.ResponseWriter, r *http.Request) {
 	if valid := o.tickets.set(r.PathValue("ticket"), r.Method == http.MethodPut); !valid {
 		http.Error(w, "the sender abandoned this submission", http.StatusNotFound)
@@ -87,10 +90,12 @@ func (o *Owners) ServeTicket(w http.ResponseWriter, r *http.Request) {
 
 type sendFunc = func(context.Context) (*http.Response, error)
 
-// uploadNew is upload for a new job. It also outlasts a leader that may have accepted the job.
+// uploadNew calls send to submit a new job to the keepers, and retries if their leader is lost.
+// Unlike upload, it retries even when the lost leader may have accepted the job, provided that the
+// keepers can recognize the repeated request.
 func (o *Owners) uploadNew(ctx context.Context, pool string, send sendFunc) (res *http.Response, err error) {
 	request := rand.Text()
-	var uncertain error // of the first try that may have stored the job
+	var uncertain error // the error of the first try that may have stored the job
 
 	for range maxUploadTries {
 		knewRequests := true
@@ -117,14 +122,16 @@ func (o *Owners) uploadNew(ctx context.Context, pool string, send sendFunc) (res
 	return res, nil
 }
 
-// knowsRequests reports whether the leader and all that could follow it know a repeated request.
+// knowsRequests reports whether the leader, and every keeper that could succeed it, is new enough
+// to recognize a repeated request.
 func (o *Owners) knowsRequests(pool string) bool {
 	return o.Keeping != nil && !slices.ContainsFunc(o.Members(), func(m membership.Member) bool {
 		return (m.ID == pool || m.Traits.Has(membership.Keeper)) && !ReleaseOf(&m).Has(release.RepeatedRequests)
 	})
 }
 
-// mayBeStored reports whether the leader was lost at a time when it could accept the job.
+// mayBeStored reports whether err means that the leader was lost at a point where it may already
+// have accepted the job.
 func mayBeStored(err error) bool {
 	var e *schema.Error
 	if !errors.As(err, &e) || e.NotAccepted {
@@ -133,7 +140,8 @@ func mayBeStored(err error) bool {
 	return e.Code == schema.CodeNoMajority || e.Code == schema.CodeClosing
 }
 
-// upload calls send, which submits a job to the keepers. It calls it again if their leader is lost while the files travel.
+// upload calls send to submit a job to the keepers. It calls send again if their leader is lost
+// while it is still copying the job's files.
 func (o *Owners) upload(ctx context.Context, send sendFunc) (*http.Response, error) {
 	return o.uploadAs(ctx, "", send)
 }
@@ -178,7 +186,7 @@ func isLeaderLost(err error) bool {
 
 // heldBlobs keeps the contents of a submission on this node, however long the keepers take to copy them.
 type heldBlobs struct {
-	store *blob.Store // nil: nothing is held
+	store *blob.Store // if nil, nothing is held
 
 	mu     sync.Mutex
 	hashes map[string]bool // nil after release
@@ -188,12 +196,13 @@ func (o *Owners) newHeldBlobs() *heldBlobs {
 	return &heldBlobs{store: o.Blobs, hashes: map[string]bool{}}
 }
 
-// holdNamed holds the blobs that a text in JSON names. It does not parse the text, because a batch may have millions of tasks.
+// holdNamed holds every blob whose hash appears in the JSON text. It scans the text instead of
+// parsing it, because a batch may have millions of tasks.
 func (h *heldBlobs) holdNamed(text []byte) {
 	const hashLength = 2 * sha256.Size
 
 	for {
-		_, text, _ = bytes.Cut(text, []byte(`blob":`)) // the names of all such fields end so
+		_, text, _ = bytes.Cut(text, []byte(`blob":`)) // every field that contains a hash has a name ending in "blob"
 		text = bytes.TrimLeft(text, ` "`)
 		if len(text) < hashLength {
 			return
@@ -209,7 +218,7 @@ func (h *heldBlobs) hold(hash string) {
 	if h.store == nil || h.hashes == nil || h.hashes[hash] {
 		return
 	}
-	if err := h.store.Hold(hash); err == nil { // the keepers report a missing blob
+	if err := h.store.Hold(hash); err == nil { // if the blob is missing, the keepers report it
 		h.hashes[hash] = true
 	}
 }

@@ -12,10 +12,12 @@ import (
 
 // This file has the leader's side of the tickets in keepers_upload.go.
 
-// minSpreadBytes is the size from which the other keepers get a file while the ticket is open. That costs a round trip.
+// minSpreadBytes is the minimum size of a file that is copied to the other keepers while the ticket
+// is still open. Doing so costs a round trip.
 const minSpreadBytes = 256 << 10
 
-// SetTicket gives the request with a context of WithSender its ticket, which may be empty.
+// SetTicket records the ticket of a forwarded request in ctx, which must come from WithSender. The
+// ticket may be empty.
 func SetTicket(ctx context.Context, ticket string) {
 	s := senderOf(ctx)
 	s.ticket = ticket
@@ -25,13 +27,13 @@ func SetTicket(ctx context.Context, ticket string) {
 	}
 }
 
-// openTicket promises the sender that the job is not accepted before endUpload.
+// openTicket promises the sender that the job won't be accepted until endUpload has succeeded.
 func (s *sender) openTicket(ctx context.Context) error {
 	if s.ticket == "" || s.ticketIsOpen {
 		return nil
 	}
 
-	s.ticketIsOpen = true // also after an error, because the request may have arrived
+	s.ticketIsOpen = true // even after an error, since the sender may have received the request
 	return s.callTicket(ctx, http.MethodPut)
 }
 
@@ -42,7 +44,8 @@ func (s *sender) callTicket(ctx context.Context, method string) error {
 	return nil
 }
 
-// endUpload must succeed before a job is accepted. It closes the ticket of the request, if any, and no later file opens it.
+// endUpload closes the request's ticket, if it has one, and keeps later files from reopening it. It
+// must succeed before a job is accepted.
 func endUpload(ctx context.Context) error {
 	s := senderOf(ctx)
 	if s == nil {
@@ -55,7 +58,7 @@ func endUpload(ctx context.Context) error {
 
 	for _, hash := range s.large {
 		err := s.spread(hash)
-		if errors.Is(err, blob.ErrFull) { // the master makes room, or reports that
+		if errors.Is(err, blob.ErrFull) { // the master will free up space, or report the error
 			break
 		}
 		if err != nil {
@@ -71,7 +74,8 @@ func endUpload(ctx context.Context) error {
 	return nil
 }
 
-// noteCopied notes a blob that the sender has supplied.
+// noteCopied records a blob that was copied from the sender, so that endUpload passes it on to the
+// other keepers if it is large.
 func (s *sender) noteCopied(hash string, size int64) {
 	if s.spread != nil && size >= minSpreadBytes {
 		s.large = append(s.large, hash)

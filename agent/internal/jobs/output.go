@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// CutHeader has Output.CutBytes in an answer of the API. Live output has no such header.
+// CutHeader carries Output.CutBytes in an API response. It is absent for live output.
 const CutHeader = "Scagent-Cut-Bytes"
 
 // ErrLagged is the error of an Output that has lost bytes while it was read.
@@ -23,8 +23,8 @@ var ErrLagged = master.ErrLagged
 // OutputOptions select output of a task. The zero value selects the standard output so far.
 type OutputOptions struct {
 	Stderr  bool
-	Follow  bool   // new output follows, until the task ends
-	Attempt uint32 // 0: the newest; others exclude Follow
+	Follow  bool   // keep reading new output until the task ends
+	Attempt uint32 // 0 means the newest; other values can't be combined with Follow
 }
 
 func (o OutputOptions) stream() wire.Stream {
@@ -37,11 +37,11 @@ func (o OutputOptions) stream() wire.Stream {
 // Output is one stream of a task. The caller closes it.
 type Output struct {
 	io.ReadCloser
-	Live     bool  // Read waits for the task
-	CutBytes int64 // missing in the middle; unknown for live output
+	Live     bool  // Read blocks until the task writes more
+	CutBytes int64 // bytes missing from the middle; unknown for live output
 }
 
-// Output opens the output of a task. The id of a run with one task stands for that task.
+// Output opens the output of a task. If a run has only one task, ref may refer to the run.
 func (svc *Service) Output(ctx context.Context, ref Ref, o OutputOptions) (*Output, error) {
 	owner, err := svc.cfg.Locate(ctx, ref.ID)
 	if err != nil {
@@ -61,7 +61,7 @@ func (svc *Service) Output(ctx context.Context, ref Ref, o OutputOptions) (*Outp
 	return svc.taskOutput(ctx, task, o)
 }
 
-// output is Service.Output for another owner.
+// output requests a task's output from the node that owns it.
 func (r *Remote) output(ctx context.Context, ref Ref, o OutputOptions) (*Output, error) {
 	q := attemptQuery(o.Attempt)
 	q.Set("stream", streamNames[o.stream()])
@@ -164,7 +164,7 @@ func (l *liveOutput) Read(p []byte) (int, error) {
 		if l.ctx == NoWait && errors.Is(err, context.Canceled) {
 			return 0, io.EOF
 		}
-		if l.ctx == NoWait && ev.Cut > 0 { // the caller was promised all bytes
+		if l.ctx == NoWait && ev.Cut > 0 { // the caller was told that nothing is cut
 			return 0, master.ErrLagged
 		}
 		if err != nil {

@@ -68,13 +68,14 @@ func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
 		return nil, svc.unknown(ref.ID, err)
 	}
 
-	// The events begin at the first task with this attempt, so that a request without one gets an error.
+	// Load the first task that has this attempt now, so that we can return an error if there is
+	// none.
 	a := &attemptEvents{backend: backend, attempt: n}
 	a.nextTask, a.stop = iter.Pull(results)
 	a.load()
 
 	switch {
-	case a.err == io.EOF && first.Schedule: // it has no attempts, and the client turns to its last run
+	case a.err == io.EOF && first.Schedule: // a schedule has no attempts; the client will ask for its last run
 	case a.err == io.EOF:
 		return nil, errNoAttempt(ref.ID, n)
 	case a.err != nil:
@@ -84,7 +85,8 @@ func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
 	return &Events{Submitted: first, source: a}, nil
 }
 
-// attemptEvents are the events of one attempt of several tasks. It holds those of one task at a time.
+// attemptEvents yields the events of the same attempt number for several tasks. It loads one task's
+// events at a time.
 type attemptEvents struct {
 	backend  attemptBackend
 	attempt  uint32
@@ -139,7 +141,8 @@ func (svc *Service) resultsOf(ref Ref) (iter.Seq[tasks.Result], error) {
 	return slices.Values([]tasks.Result{res}), err
 }
 
-// eventsOfAttempt returns the output of attempt n of a task, and then its result if this attempt has counted.
+// eventsOfAttempt returns the output events of attempt n of a task. If that attempt produced the
+// task's final result, a result event follows.
 func eventsOfAttempt(backend attemptBackend, res *tasks.Result, n uint32) ([]master.Event, error) {
 	events, err := backend.AttemptOutput(cmp.Or(res.Retry, res.ID), n)
 	if err != nil {
@@ -150,7 +153,7 @@ func eventsOfAttempt(backend attemptBackend, res *tasks.Result, n uint32) ([]mas
 		events = append(events, master.Event{Type: master.EventResult, Worker: res.Worker, WorkerID: res.WorkerID, Attempt: n, Result: res})
 	}
 
-	// A task that was repeated has the id and the index of its place in the job.
+	// Report a retried task under its original id and index in the job.
 	for i := range events {
 		events[i].Task = res.ID
 		events[i].Retry = res.Retry

@@ -13,27 +13,29 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Events has the events of the tasks of a job, in order for each task. Only one goroutine may use it, and must close it.
+// Events is a stream of the events of a job's tasks. The events of each task are in order. It isn't
+// safe for concurrent use, and the caller must close it.
 type Events struct {
 	Submitted schema.Submitted
 	source    eventSource
 }
 
-// eventSource has the methods of Events for one origin of events.
+// eventSource is the implementation behind Events, which depends on where the events come from.
 type eventSource interface {
 	Next(ctx context.Context) (schema.StreamEvent, error)
 	Close()
 }
 
-// Next waits for the next event, and returns io.EOF after the last one. The wait for another node ends only with the
-// context of the operation that has returned e.
+// Next waits for the next event, and returns io.EOF after the last one. If the events come from
+// another node, ctx is ignored, and only the context of the operation that returned e can interrupt
+// the wait.
 func (e *Events) Next(ctx context.Context) (schema.StreamEvent, error) { return e.source.Next(ctx) }
 
 // Close ends the events. The tasks continue.
 func (e *Events) Close() { e.source.Close() }
 
-// Received returns the lines of JSON that another node sends, from the first on, or nil for the events of this agent. A
-// caller reads them in place of calling Next.
+// Received returns the raw JSON lines that another node is sending, starting with the first, for a
+// caller to read instead of calling Next. It returns nil if the events come from this agent.
 func (e *Events) Received() io.Reader {
 	if r, ok := e.source.(*receivedEvents); ok {
 		return io.MultiReader(bytes.NewReader(r.first), r.decoder.Buffered(), r.body)
@@ -41,7 +43,8 @@ func (e *Events) Received() io.Reader {
 	return nil
 }
 
-// NoWait is a context that has ended. With it, Next returns only those events of this agent that are available.
+// NoWait is a context that is already canceled. Pass it to Events.Next to get only the events that
+// this agent has ready, without blocking.
 var NoWait = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -57,7 +60,7 @@ type follower interface {
 // ownEvents are events of this agent.
 type ownEvents struct {
 	follower
-	past bool // they end with the last stored event
+	past bool // stop after the last stored event instead of waiting for more
 }
 
 func (o ownEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
@@ -110,7 +113,7 @@ func streamEvent(ev *master.Event) schema.StreamEvent {
 // receivedEvents are events of another node.
 type receivedEvents struct {
 	body    io.ReadCloser
-	decoder *json.Decoder // of body
+	decoder *json.Decoder // reads from body
 	first   json.RawMessage
 }
 

@@ -15,12 +15,13 @@ import (
 type FollowOptions struct {
 	Past  bool   // only the events so far
 	Muted bool   // no output
-	View  string // see schema.ViewHeader
-	// Attempt, unless it is 0, selects the output so far of one attempt, and its result. It excludes the other fields.
+	View  string // the value of schema.ViewHeader
+	// Attempt, if not 0, selects one attempt's output so far and its result. It can't be combined
+	// with the other fields.
 	Attempt uint32
 }
 
-// query returns the options for another owner.
+// query encodes the options for a request to the node that owns the job.
 func (o FollowOptions) query() url.Values {
 	q := attemptQuery(o.Attempt)
 	if o.Past {
@@ -81,7 +82,7 @@ func (svc *Service) followRun(id tasks.ID, o FollowOptions) (*Events, error) {
 	switch {
 	case o.Muted:
 		f.Mute()
-	case o.Past: // tasks do not wait for a client that reads stored events
+	case o.Past: // so that the tasks don't wait for a client that only reads stored events
 		f.Close()
 	}
 	return &Events{Submitted: first, source: svc.viewOf(ownEvents{f, o.Past}, first.Run, o)}, nil
@@ -103,7 +104,8 @@ func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowO
 	return &Events{Submitted: first, source: svc.viewOf(ownEvents{f, o.Past}, first.Run, o)}, nil
 }
 
-// followDuplicate returns the events of the job that has the key of a submission. first describes its first run.
+// followDuplicate returns the events of the existing job that has the same key as a new submission.
+// first describes that job's first run.
 func (svc *Service) followDuplicate(first schema.Submitted) (*Events, error) {
 	job, err := svc.jobOf(first.Run)
 	if job == nil {

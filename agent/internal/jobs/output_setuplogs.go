@@ -28,7 +28,8 @@ func (svc *Service) SetupLogs(ctx context.Context, id tasks.ID) ([]tasks.SetupLo
 	})
 }
 
-// setupLogsOf returns the logs of a run. For a task that has had workers, it returns only theirs.
+// setupLogsOf returns the setup logs of a run. If id is a task that has been assigned to workers,
+// it returns only the logs from those workers.
 func (svc *Service) setupLogsOf(id tasks.ID) ([]tasks.SetupLog, error) {
 	run, err := svc.runOf(id)
 	if err != nil {

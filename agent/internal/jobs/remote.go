@@ -15,10 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// maxErrorBytes limits an error of another node.
+// maxErrorBytes is how much of another node's error response is read.
 const maxErrorBytes = 256 << 10
 
-// bodyHeaders are the headers that travel with the body of a Request.
+// bodyHeaders are the headers that are forwarded only along with the body of a Request.
 var bodyHeaders = []string{
 	"Content-Type",
 	schema.WaitHeader,
@@ -35,18 +35,19 @@ type Request struct {
 	Method string
 	Path   string      // escaped
 	Query  string      // escaped
-	Header http.Header // only Range, schema.ViewHeader and the headers that describe a body travel
+	Header http.Header // only Range, schema.ViewHeader and the headers that describe a body are sent
 	Body   []byte
 }
 
 // Remote is another node that owns a task or run.
 type Remote struct {
 	owners *Owners
-	nodes  []string // the candidates, see Owners.Send
+	nodes  []string // the possible owners; almost always just one (see Owners.Send)
 	id     tasks.ID
 }
 
-// Send returns the answer of the owner, which may be an error in JSON. The caller closes its body.
+// Send sends req to the owner and returns its response, which may contain an error in JSON. The
+// caller must close the body.
 func (r *Remote) Send(ctx context.Context, req Request) (*http.Response, error) {
 	o := r.owners
 	res, err := o.Send(ctx, req, r.nodes, r.id)
@@ -86,7 +87,8 @@ func (o *Owners) Send(ctx context.Context, req Request, nodes []string, id tasks
 	return nil, err
 }
 
-// ask sends a request with a body to one node. The message of a *schema.Error continues a sentence about the node.
+// ask sends a request with a body to one node. If it returns a *schema.Error, the message is a
+// phrase that should follow the node's name, such as "isn't responding".
 func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r Request, body io.Reader) (*http.Response, error) {
 	req, err := o.newRequest(ctx, node, r, body)
 	if err != nil {
@@ -117,7 +119,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 	return res, nil
 }
 
-// newRequest returns a request as it travels to a node.
+// newRequest builds the HTTP request that forwards r to node.
 func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io.Reader) (*http.Request, error) {
 	target := "http://" + node + OwnedPrefix + r.Path
 	if r.Query != "" {

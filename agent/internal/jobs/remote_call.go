@@ -16,16 +16,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// call is an operation as a request for the owner of a job.
+// call describes an operation as an HTTP API request, in case another node owns the job.
 type call struct {
 	route  string // such as "GET /v1/runs/{id}"
 	ref    Ref
 	query  url.Values
 	header http.Header
-	body   any // nil, or a value for JSON
+	body   any // encoded as JSON, unless it is nil
 }
 
-// request returns the call as it travels.
+// request converts the call to a Request.
 func (c call) request() Request {
 	method, pattern, _ := strings.Cut(c.route, " ")
 
@@ -57,7 +57,8 @@ func encode(v any) []byte {
 	return line.Bytes()
 }
 
-// do sends a call, and returns the answer if it is a success. An owner that is too old for rounds has none.
+// do sends c to the owner, and turns an unsuccessful response into an error. If the owner is too
+// old to support retry rounds, its jobs have none, so do asks again for just the run.
 func (r *Remote) do(ctx context.Context, c call) (*http.Response, error) {
 	res, err := successOf(r.Send(ctx, c.request()))
 	if c.ref.Rounds && schema.RejectsJobParameter(err) {
@@ -90,7 +91,7 @@ func brokenAnswer(err error) error {
 	return &schema.Error{Code: schema.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
 }
 
-// Rejection is an error that another node has answered. It wraps a *schema.Error.
+// Rejection is an error response from another node. It wraps a *schema.Error.
 type Rejection struct {
 	JSON []byte // the schema.ErrorBody, with any fields that this release does not know
 	err  *schema.Error
@@ -100,7 +101,8 @@ func (r *Rejection) Error() string { return r.err.Error() }
 
 func (r *Rejection) Unwrap() error { return r.err }
 
-// Answer is a result that the keepers may have made. Its JSON then has all their fields, even those that T lacks.
+// Answer is the result of an operation that the keepers may have performed. If they did, it
+// marshals to their original JSON, including any fields that T lacks.
 type Answer[T any] struct {
 	Value    T
 	received []byte // nil for a result of this agent

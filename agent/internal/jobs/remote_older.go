@@ -16,12 +16,13 @@ import (
 // Each release rejects the fields, parameters and routes that it does not know. An agent passes such a rejection of
 // another node on to its client, with the name of that node. The command then knows which host needs the upgrade.
 
-// isRejection reports whether a status may be the answer to an unknown part of a request.
+// isRejection reports whether a node might respond with status to a field, parameter or route that
+// it doesn't know.
 func isRejection(status int) bool {
 	return status == http.StatusBadRequest || status == http.StatusNotFound || status == http.StatusMethodNotAllowed
 }
 
-// attribute adds the name of the node that has answered to its error.
+// attribute records in err the name of the node that returned it.
 func (o *Owners) attribute(err error, node string) error {
 	var e *schema.Error
 	if errors.As(err, &e) {
@@ -30,7 +31,8 @@ func (o *Owners) attribute(err error, node string) error {
 	return err
 }
 
-// attributeAnswer is attribute for an error in the body of an answer. It keeps unknown fields.
+// attributeAnswer adds node's name to the JSON error in the body of res, preserving any unknown
+// fields.
 func (o *Owners) attributeAnswer(res *http.Response, node string) {
 	body, _ := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes)) // an incomplete error does not parse
 	res.Body.Close()
@@ -65,7 +67,8 @@ func ReleaseOf(m *membership.Member) release.Number {
 	})
 }
 
-// checkLeaderReads returns an error if the member pool would accept options, but give them another meaning.
+// checkLeaderReads returns an error if the keepers' leader is so old that it would accept options
+// but interpret them differently.
 func (o *Owners) checkLeaderReads(pool string, options *schema.OptionsSpec) error {
 	if !calendar.DaysChangedSinceRelease3(options.Every) {
 		return nil

@@ -26,48 +26,55 @@ const OwnedPrefix = "/scagent"
 
 const notInPool = "is not in the pool right now; note: its tasks continue when it is back"
 
-// Owners finds the nodes that keep jobs. Its exported fields are released as those of server.Owners.
+// Owners finds the node that stores a job, and sends requests to it. Its exported fields are
+// released API, because server.Owners exposes them.
 type Owners struct {
 	Self      string // the id of this node
 	Master    *master.Master
 	Members   func() []membership.Member
-	Transport http.RoundTripper // to nodes that may submit; the hosts of URLs are node ids
-	MayAsk    func() error      // returns why this node must not ask others
+	Transport http.RoundTripper // connects to nodes that may submit; use node ids as URL hosts
+	MayAsk    func() error      // returns an error if this node isn't allowed to query others
 
 	Keeping Keeping // nil in a pool that cannot have keepers
 	// RemembersKeepers reports whether this host knows of keepers, which the member list may lack. It may be nil.
 	RemembersKeepers func() bool
-	// AwaitSearch returns when this node knows whether its pool has keepers, or has given up. It leaves some time before
-	// deadline, unless that is zero. It may be nil.
+	// AwaitSearch blocks until this node knows whether its pool has keepers, or has given up
+	// searching. If deadline isn't zero, it returns some time before it. It may be nil.
 	AwaitSearch func(ctx context.Context, deadline time.Time)
-	// Pool is Transport for the member pool, which answers a submission only when it has the files.
+	// Pool is used instead of Transport for the keepers' node, which responds to a submission only
+	// once it has copied the files.
 	Pool Peers
 	// Blobs has the contents of this node. It may be nil.
 	Blobs *blob.Store
-	// Spread returns when a majority of the keepers has a blob. It is nil unless this node is the member pool.
+	// Spread blocks until a majority of the keepers have a blob. It is nil unless this is the
+	// keepers' node.
 	Spread func(hash string) error
 
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
-	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime. nil: nothing.
+	// TravelTime returns how much to add to timeouts for a distant node, as
+	// membership.Pool.TravelTime does. If it is nil, nothing is added.
 	TravelTime func(node string) time.Duration
-	// ResolveImage is Config.ResolveImage for the member pool.
+	// ResolveImage is used as Config.ResolveImage on the keepers' node.
 	ResolveImage schema.ImageResolver
-	// Present ranges over the present members without a copy. It may be nil.
+	// Present iterates over the present members without copying the list. It may be nil.
 	Present func() iter.Seq[*membership.Member]
 	// Removed returns the name of the owner of a task if that host was removed from the pool. It may be nil.
 	Removed func(task tasks.ID) (name string, removed bool)
-	// KeyOwner returns the node that gets a new job with a key or a limit in a pool without keepers, or "" for this one. It may be nil.
+	// KeyOwner chooses the node that stores a new job with a key or a limit, in a pool without
+	// keepers. It returns "" for this node. It may be nil.
 	KeyOwner func(ctx context.Context, key string) (node string, err error)
-	// Siblings returns the nodes whose jobs count as those of this one in lists: the copies of a program. It may be nil.
+	// Siblings returns the ids of the other copies of this program, whose jobs are listed along
+	// with this node's. It may be nil.
 	Siblings func() []string
-	// WaitHere continues a sentence if a task, or one of a run, waits on this node's worker. It may be nil.
+	// WaitHere returns text to append to an error message if the task, or a task of the run, is
+	// waiting on this node's worker. It may be nil.
 	WaitHere func(tasks.ID) string
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 
-	links   squeeze.Links // to the owners
-	tickets tickets       // of submissions to the keepers
+	links   squeeze.Links // link speeds of the owners, for compression
+	tickets tickets       // for submissions to the keepers that are in progress
 }
 
 // Keeping lists and changes the keepers.
@@ -76,7 +83,8 @@ type Keeping interface {
 	Keep(ctx context.Context, r schema.KeepRequest) error
 }
 
-// Locate returns the owner of a task or run, or nil if that is this agent. It waits for the next leader of the keepers.
+// Locate returns the owner of a task or run, or nil if that is this agent. If the keepers may own
+// it and have no leader, Locate waits for one.
 func (o *Owners) Locate(ctx context.Context, id tasks.ID) (*Remote, error) {
 	if o.isOnlyOwner(id) {
 		return nil, nil
@@ -107,8 +115,8 @@ func (o *Owners) Locate(ctx context.Context, id tasks.ID) (*Remote, error) {
 	return &Remote{owners: o, nodes: owners, id: id}, nil
 }
 
-// isOnlyOwner reports whether an id names this node and no other present member. It copies no member list, because a
-// run on all hosts causes requests for each of them.
+// isOnlyOwner reports whether this node is the only present member that could own id. It avoids
+// copying the member list, because a job that runs on all hosts causes requests for each host.
 func (o *Owners) isOnlyOwner(id tasks.ID) bool {
 	owner := id.Owner()
 	if o.Present == nil || !strings.HasPrefix(o.Self, owner) {
@@ -146,8 +154,8 @@ func (o *Owners) away(id tasks.ID, status int, why string) error {
 	return &schema.Error{Code: schema.CodeOwnerAway, Status: status, Message: text}
 }
 
-// checkRemoved returns an error if the owner of a task was removed from the pool. The task is unknown then, so that clients
-// and jobs do not wait for it.
+// checkRemoved returns an error if the task's owner was removed from the pool. The error says that
+// the task is unknown, so that clients and jobs don't wait for it.
 func (o *Owners) checkRemoved(id tasks.ID) error {
 	if o.Removed == nil {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// maxPeerBytes limits an answer of another node that is read as a whole.
+// maxPeerBytes limits the size of a response from another node that is read into memory.
 const maxPeerBytes = 256 << 20
 
 // Peers sends requests to other nodes.
@@ -24,8 +24,9 @@ type Peers struct {
 	Header    http.Header       // is sent with each request
 }
 
-// Call sends a request to a node. in is nil, an io.Reader or a value for JSON. out is nil, a func(io.Reader) error
-// that reads the answer, or a pointer for JSON. An answer that is no success becomes an *Error.
+// Call sends a request to node, and turns an unsuccessful response into a *schema.Error. in is the
+// request body: nil, an io.Reader, or a value to encode as JSON. out receives the response: it is
+// nil, a func(io.Reader) error that reads the body, or a pointer to decode JSON into.
 func (p Peers) Call(ctx context.Context, method, node, path string, in, out any) error {
 	body, isReader := in.(io.Reader)
 	if !isReader && in != nil {
@@ -61,16 +62,16 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	return err
 }
 
-// refusalOf returns the *Error of an answer that is no success.
+// refusalOf converts an unsuccessful response into a *schema.Error.
 func refusalOf(res *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)) // the status is enough
 	e := &schema.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
-	json.Unmarshal(b, &schema.ErrorBody{Error: e}) // the port rejects requests in plain text
+	json.Unmarshal(b, &schema.ErrorBody{Error: e}) // may fail, since the port rejects some requests in plain text
 	e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
 	return e
 }
 
-// Origin returns a node as a source of blobs, which it serves below a path.
+// Origin returns a source for the blobs that node serves below path.
 func (p Peers) Origin(node, path string) *blob.Origin {
 	return &blob.Origin{Transport: p.Transport, Header: p.Header, Host: node, Path: path, Refusal: refusalOf}
 }
@@ -78,7 +79,7 @@ func (p Peers) Origin(node, path string) *blob.Origin {
 // answerBody is the body that Call passes to a function.
 type answerBody struct {
 	io.Reader
-	size int64 // -1: unknown
+	size int64 // -1 if unknown
 }
 
 // sizeOfAnswer returns the size of a body that Call has passed, or -1.

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Forget removes an ended job of this agent, with its rounds. The id of a task stands for its job if that has no other task.
+// Forget removes one of this agent's finished jobs, including its retries. If the job has only one
+// task, id may be that task's id.
 func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRequest) (none schema.Forgotten, _ error) {
 	run, err := svc.runOf(id)
 	if err != nil {
@@ -30,7 +31,8 @@ func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRe
 	return schema.Forgotten{Run: first.ID()}, svc.unknown(id, first.Forget(ctx, caller, req.Force))
 }
 
-// removalOf is master.Master.Removal.
+// removalOf returns when and why a run's files were removed, or nil if the backend knows of no
+// removal.
 func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
 	if svc.backend.retention == nil {
 		return nil
@@ -38,13 +40,14 @@ func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
 	return svc.backend.retention.Removal(run)
 }
 
-// ExplainRemoval adds to an error about missing files of a job or a task when and why they went, if that is known.
+// ExplainRemoval extends an error about the missing files of a job or task, to say when and why
+// they were removed. It returns err unchanged if that isn't known.
 func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) error {
 	if err == nil || schema.ErrorOf(err).Code != schema.CodeUnknownBlob {
 		return err
 	}
 
-	job, _ := svc.Get(ctx, Job(id)) // after an error, the first one is all that is known
+	job, _ := svc.Get(ctx, Job(id)) // if this fails, err is returned unchanged
 	if job.Removed == nil {
 		return err
 	}
@@ -54,7 +57,8 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 	return &explained
 }
 
-// Storage returns the room of this agent, and that of the keepers if they answer. The list is never nil.
+// Storage returns the state of this agent's job storage, followed by the keepers' if they respond.
+// The result is never nil.
 func (svc *Service) Storage(ctx context.Context) []schema.Storage {
 	all := []schema.Storage{}
 	if svc.backend.retention != nil {
@@ -66,7 +70,8 @@ func (svc *Service) Storage(ctx context.Context) []schema.Storage {
 	return append(all, slices.Concat(askPools[[]schema.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
 }
 
-// checkNotForgotten returns an error if the job that has the key of a submission has no results to follow.
+// checkNotForgotten returns an error if run, an earlier job with the same key as a new submission,
+// has been removed and so has no results to follow.
 func (svc *Service) checkNotForgotten(run tasks.ID) error {
 	removal := svc.removalOf(run)
 	if _, err := svc.backend.Run(run); removal == nil || !errors.Is(err, tasks.ErrUnknown) {

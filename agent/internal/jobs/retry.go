@@ -16,13 +16,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// Retry is a request for a further round of a job. What it sets replaces that of the job.
+// Retry is a request to run a job's unsuccessful tasks again, as a new round. Any field that is set
+// overrides the job's own setting.
 type Retry struct {
 	schema.RetryRequest
 	Provenance
 }
 
-// Retry runs the unsuccessful tasks of a job once more, or a schedule now. The job belongs to this agent or to the keepers.
+// Retry runs a job's unsuccessful tasks again, or runs a schedule immediately. The job must belong
+// to this agent or to the keepers.
 func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.Submitted], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, false)
 	if res, err := svc.retryAtKeepers(ctx, id, req, nil); res != nil || err != nil {
@@ -33,7 +35,7 @@ func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[s
 	return ownAnswer(first, svc.ExplainRemoval(ctx, id, req.explain(id, err)))
 }
 
-// DryRetry is DryRun for a retry.
+// DryRetry reports which workers a retry would use, without starting it.
 func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.DryRun], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, true)
 	if res, err := svc.retryAtKeepers(ctx, id, req, url.Values{"dry_run": {"1"}}); res != nil || err != nil {
@@ -44,7 +46,8 @@ func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answe
 	return ownAnswer(workers, req.explain(id, err))
 }
 
-// explain gives the error for a round without tasks its code.
+// explain converts the error for a retry that has no tasks to run into an API error with the right
+// code.
 func (r *Retry) explain(id tasks.ID, err error) error {
 	if r.RoundOnly && errors.Is(err, master.ErrNothingToRepeat) {
 		message := "nothing to retry: every task of " + id.Short() + " has succeeded or is already being retried"
@@ -53,7 +56,8 @@ func (r *Retry) explain(id tasks.ID, err error) error {
 	return err
 }
 
-// LocateRetry returns the member pool if it keeps a job, or else nil. No other owner accepts the retries of other agents.
+// LocateRetry returns the keepers' node if it owns the job, and nil otherwise. No other owner
+// accepts retries from other agents.
 func (svc *Service) LocateRetry(ctx context.Context, id tasks.ID) (*Remote, error) {
 	owners := svc.cfg.Owners()
 	if owners == nil || !owners.poolOwns(id) {
@@ -150,9 +154,10 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 	return svc.dryRun(ctx, s)
 }
 
-// withFirstTask returns a submission that stands for all tasks of a batch.
+// withFirstTask returns s with the batch's first task, changed as the retry asks. That task
+// represents the whole batch in a dry run.
 func withFirstTask(s tasks.Submission, batch *master.Repetition, c *retryChanges) tasks.Submission {
-	s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
+	s.Target.N = 0 // a batch stores N as 1, which a submission can't combine with worker names
 	for i, t := range batch.Tasks {
 		replaceCommand(&t, i, c.Argv, c.syntax)
 		s.Task = t
@@ -164,8 +169,8 @@ func withFirstTask(s tasks.Submission, batch *master.Repetition, c *retryChanges
 	return s
 }
 
-// checkNamedWorkers returns an error if all workers that the retry of a batch names are too old for it. For any other
-// reason, the round waits.
+// checkNamedWorkers returns an error if a batch's retry targets workers by name, and all of them
+// are too old to run it. If they can't run it for any other reason, the round just waits.
 func (svc *Service) checkNamedWorkers(ctx context.Context, s tasks.Submission, batch *master.Repetition, c *retryChanges) error {
 	if len(s.Target.On) == 0 {
 		return nil
@@ -182,7 +187,8 @@ func (svc *Service) checkNamedWorkers(ctx context.Context, s tasks.Submission, b
 	return err
 }
 
-// nextRound returns the changed submission of a retry. For a batch, it returns the unchanged tasks too.
+// nextRound returns the submission for a retry, with the changes in c applied. For a batch, it also
+// returns the tasks, to which the changes haven't been applied yet.
 func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges) (s tasks.Submission, batch *master.Repetition, err error) {
 	batch, err = svc.unfinished(id)
 	switch {
@@ -208,7 +214,8 @@ func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges)
 	return s, batch, err
 }
 
-// nextRun is nextRound for a job that is not a batch.
+// nextRun returns the submission for the retry of a job that isn't a batch, with the changes in c
+// applied.
 func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (tasks.Submission, error) {
 	s, err := svc.repeat(id, c.target)
 	if err != nil {
@@ -230,8 +237,9 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 	return s, nil
 }
 
-// retryWait returns how long a retry waits for the workers without which it is rejected. The job's own limit does not
-// suit a caller that waits for an answer: that of a detached job is a week.
+// retryWait returns how long a retry waits for its workers before it is rejected. The job's own
+// limit, which is a week for a detached job, is too long for a caller that is waiting for a
+// response.
 func retryWait(target tasks.Target) time.Duration {
 	if len(target.On) > 0 {
 		return time.Second // enough for a worker that is joining
@@ -239,7 +247,7 @@ func retryWait(target tasks.Target) time.Duration {
 	return tasks.DefaultOptions().WaitWorkers
 }
 
-// repeat returns the submission for a retry of a job that is no batch.
+// repeat returns the submission with which to retry a job that isn't a batch.
 func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Submission, err error) {
 	if run, _ := svc.runOf(id); run != nil && change != nil {
 		s, err = run.Repeat(id, change)
@@ -256,7 +264,8 @@ func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Su
 	return s, svc.unknown(id, err)
 }
 
-// filesGone explains the error about a missing input of a task that is to be repeated.
+// filesGone replaces a "blob not found" error during a retry with one saying that the job's
+// uploaded files are gone. Other errors are returned unchanged.
 func filesGone(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err

@@ -14,15 +14,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// retryChanges is a Retry whose files the backend has.
+// retryChanges is a Retry that is ready to apply: any files that it refers to are in the backend.
 type retryChanges struct {
 	Retry
-	target     *master.TargetChange // nil: the target stays
-	files      *replacedInputs      // nil: there are none for all tasks
-	setupFiles *replacedInputs      // nil: there are none
-	project    *tasks.Task          // see newProject
+	target     *master.TargetChange // nil if the target is unchanged
+	files      *replacedInputs      // replacement inputs for all tasks, or nil
+	setupFiles *replacedInputs      // replacement inputs for the setup, or nil
+	project    *tasks.Task          // the replacement project, from newProject
 
-	syntax replacement.Syntax // of a batch, after changeBatchOptions
+	syntax replacement.Syntax // a batch's placeholder syntax; set by changeBatchOptions
 }
 
 // changeTarget applies the changes of a retry to the target of a batch or a schedule. It rejects a target that no worker
@@ -53,7 +53,8 @@ func (c *retryChanges) targetOfRound(batch *master.Repetition) (t tasks.Target, 
 	return t, err
 }
 
-// isExcepted reports whether except certainly covers all workers of a name or pattern.
+// isExcepted reports whether except is certain to exclude every worker that name matches. name may
+// be a pattern.
 func isExcepted(name string, except []string) bool {
 	if tasks.IsNamePattern(name) {
 		return slices.Contains(except, name)
@@ -77,8 +78,10 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 	return nil
 }
 
-// lacksConfig reports whether an image looks as commands of release 4 send it. A reference gets its configuration later.
-// An image that really has no ENTRYPOINT, CMD, WORKDIR or USER looks the same, so a retry with -entrypoint refuses it too.
+// lacksConfig reports whether an image seems to have been uploaded without its configuration, as
+// the scagent command of release 4 does. It is false for an unresolved reference, which gets its
+// configuration later. An image that really has no ENTRYPOINT, CMD, WORKDIR or USER looks the same,
+// so a retry with -entrypoint refuses it too.
 func lacksConfig(image *tasks.Image) bool {
 	return len(image.Variants) > 0 && !slices.ContainsFunc(image.Variants, func(v tasks.ImageVariant) bool {
 		hasCommand := len(v.Entrypoint) > 0 || len(v.Cmd) > 0
@@ -86,7 +89,7 @@ func lacksConfig(image *tasks.Image) bool {
 	})
 }
 
-// changesOf checks and stores the files of a retry.
+// changesOf prepares a retry request to be applied, by checking and storing its files.
 func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, err error) {
 	c = &retryChanges{Retry: req}
 	if len(c.On) > 0 || c.Where != "" || len(c.Except) > 0 {
@@ -109,7 +112,7 @@ func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c
 	}
 
 	old := s.Task
-	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
+	s.Task.Inputs = slices.Clone(s.Task.Inputs) // don't modify a schedule's stored task
 	if c.Argv != nil {
 		setCommand(&s.Task, rawtext.UnescapeAll(c.Argv))
 	}
@@ -135,7 +138,7 @@ func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options)
 	return c.changeOptions(o)
 }
 
-// changeOptions clears values, and then sets the given ones.
+// changeOptions resets the options listed in c.Clear, and then applies c.Options.
 func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
 	for _, name := range c.Clear {
 		switch name {
@@ -145,7 +148,7 @@ func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
 			o.Retry = 0
 		case schema.ClearPriority:
 			o.Priority = 0
-		case schema.ClearSetupTimeout: // see changeSetupTimeout
+		case schema.ClearSetupTimeout: // handled by changeSetupTimeout
 		default:
 			return schema.BadRequest("invalid value %.80q in clear: expected timeout_seconds, setup_timeout_seconds, retry or priority", name)
 		}
@@ -173,7 +176,8 @@ func (svc *Service) changeInput(ctx context.Context, t *tasks.Task, index uint32
 	return svc.changeTask(ctx, t, c.TaskFiles[index], c)
 }
 
-// changeTask applies the changes of a retry to any task that has its new command. ownFiles may be nil.
+// changeTask applies a retry's changes to t, except for the command, which the caller has already
+// replaced. ownFiles are replacement files for this task alone, and may be nil.
 func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, ownFiles *schema.RetryFiles, c *retryChanges) error {
 	t.By = schema.UserOf(ctx)
 	if err := c.changeImage(t); err != nil {

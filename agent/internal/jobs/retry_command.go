@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// setCommand makes a task of any kind run a command.
+// setCommand turns t, whatever its kind, into a task that runs argv.
 func setCommand(t *tasks.Task, argv []string) {
 	t.Kind = tasks.Command
 	if t.URL != "" {
@@ -28,8 +28,8 @@ func setCommand(t *tasks.Task, argv []string) {
 	t.Content = nil
 }
 
-// replaceCommand gives the task of an input another command, in which replacement strings stand for the input.
-// Without argv the task keeps its command.
+// replaceCommand replaces the command of a map's task with argv, filling in replacement strings
+// such as {} from the task's input. If argv is nil, the task keeps its command.
 func replaceCommand(t *tasks.Task, index uint32, argv []string, syntax replacement.Syntax) {
 	if argv == nil {
 		return
@@ -55,7 +55,8 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string, syntax replaceme
 	setCommand(t, filled)
 }
 
-// namesFile reports whether a task has a name among its inputs. For a name within its tree, the command is the evidence.
+// namesFile reports whether name is one of t's input files. It doesn't look inside t's tree: if
+// there is one, it assumes that name is in it if name is an argument of t's command.
 func namesFile(t *tasks.Task, name string) bool {
 	isNamed := func(in tasks.Input) bool { return in.Name == path.Clean(name) }
 	return slices.ContainsFunc(t.Inputs, isNamed) || t.Tree != nil && slices.Contains(t.Argv, name)

@@ -14,22 +14,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// replacedInputs are the new inputs of a retry.
+// replacedInputs is a set of input files that a retry adds, replaces or removes.
 type replacedInputs struct {
 	ctx   context.Context
 	b     Backend
 	files tasks.Task // only its Inputs and its Tree are set
 
-	// isDir has the name of each new input, and whether it is a directory. Removed inputs count as files.
+	// isDir maps the name of each new input to whether it is a directory. Removed inputs are
+	// included as files.
 	isDir map[string]bool
-	// merged has the trees that were made for tasks, by the bytes or the hash of their old trees. Most tasks share one.
+	// merged caches the result of mergedTree, keyed by the old tree's hash or inline bytes. Most
+	// tasks share the same tree.
 	merged map[string]*tasks.Content
 
-	divided map[string]dividedInputs // for tasks whose setups have files, see applyWithSetup
-	removal *replacedInputs          // see applyToSetup
+	divided map[string]dividedInputs // cached results of divide, for applyWithSetup
+	removal *replacedInputs          // removes the same files but adds none; cached by applyToSetup
 }
 
-// newReplacedInputs checks and stores the files of a request. For nil it returns nil.
+// newReplacedInputs checks and stores the replacement files of a retry. It returns nil if files is
+// nil.
 func newReplacedInputs(ctx context.Context, b Backend, files *schema.RetryFiles) (*replacedInputs, error) {
 	if files == nil {
 		return nil, nil
@@ -58,8 +61,9 @@ func newReplacedInputs(ctx context.Context, b Backend, files *schema.RetryFiles)
 	return r, err
 }
 
-// keeps reports whether an old input stays. An old file in a new directory stays unless that directory has its name too,
-// because it may have come from another -in.
+// keeps reports whether the old input called name survives the retry. Replacing a directory doesn't
+// remove an old file that the new directory lacks, because that file may have come from another
+// -in.
 func (r *replacedInputs) keeps(name string) bool {
 	if _, replaced := r.isDir[name]; replaced {
 		return false
@@ -107,7 +111,8 @@ func (r *replacedInputs) mergedTree(old *tasks.Content) (*tasks.Content, error) 
 		return &tasks.Content{Blob: merged.Blob, Size: merged.Size}, nil
 	}
 
-	// The new entries come first, because they have the directories of old files that stay.
+	// Write the new entries first, because they include the parent directories of old files that
+	// are kept.
 	merged, err := r.storeTree(func(w *tree.Writer) error {
 		if err := r.copyTree(w, r.files.Tree, func(string) bool { return true }); err != nil {
 			return err
@@ -137,7 +142,7 @@ func (r *replacedInputs) storeTree(add func(*tree.Writer) error) (*tasks.Content
 	return &tasks.Content{Blob: hash, Size: size}, err
 }
 
-// writeTree writes a tree with the entries of add.
+// writeTree writes a tree to the writer to, calling add to supply its entries.
 func writeTree(to io.Writer, add func(*tree.Writer) error) error {
 	buffered := bufio.NewWriter(to)
 	w := tree.NewWriter(buffered)
@@ -151,7 +156,7 @@ func writeTree(to io.Writer, add func(*tree.Writer) error) error {
 	return buffered.Flush()
 }
 
-// copyTree adds entries of a tree, which may be nil, to w.
+// copyTree adds to w the entries of the tree c for which keep returns true. c may be nil.
 func (r *replacedInputs) copyTree(w *tree.Writer, c *tasks.Content, keep func(name string) bool) error {
 	if c == nil {
 		return nil
@@ -179,7 +184,8 @@ func openContent(b Backend, c *tasks.Content) (io.ReadCloser, error) {
 	return f, err
 }
 
-// eachTreeEntry calls do with each entry of a tree, which may be nil, and with the reader that has its content.
+// eachTreeEntry calls do for each entry of the tree c, along with the reader from which to get the
+// entry's data. c may be nil.
 func eachTreeEntry(b Backend, c *tasks.Content, do func(*tree.Entry, *tree.Reader) error) error {
 	if c == nil {
 		return nil

@@ -26,7 +26,8 @@ import (
 // maxSentFiles limits RetryPreview.Files and RetryPreview.Checkpoint.
 const maxSentFiles = 10_000
 
-// PreviewRetry describes the tasks that Retry would run, for a batch optionally with their inputs.
+// PreviewRetry describes the tasks that Retry would run. For a batch, withInputs adds the input of
+// each task.
 func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bool) (schema.RetryPreview, error) {
 	keepers, err := svc.LocateRetry(ctx, id)
 	if err != nil {
@@ -47,7 +48,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		return svc.previewRun(id)
 	}
 	if errors.Is(err, master.ErrNothingToRepeat) && !withInputs {
-		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // no task of a schedule fails, but a retry runs it
+		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // a schedule has no failed tasks, but a retry runs it now
 			return previewSchedule(run), nil
 		}
 	}
@@ -77,7 +78,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 	return preview, again.Err
 }
 
-// previewSchedule is previewRetry for the schedule of a batch.
+// previewSchedule returns the retry preview for a scheduled batch.
 func previewSchedule(run *master.Run) schema.RetryPreview {
 	preview := schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}
 	for result := range run.Each() {
@@ -105,7 +106,7 @@ func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) 
 	return preview, filesGone(err)
 }
 
-// appendCheckpointPaths appends the paths of the checkpoint of t that the list lacks.
+// appendCheckpointPaths appends t's checkpoint paths to list, skipping any that are already in it.
 func appendCheckpointPaths(list []string, t *tasks.Task) []string {
 	if t.Checkpoint == nil || len(list) >= maxSentFiles {
 		return list
@@ -130,8 +131,8 @@ type sentFiles struct {
 	b       Backend
 	sources tasks.Sources
 	list    []schema.SentFile
-	index   map[string]int  // in the list, by name
-	trees   map[string]bool // that were read, by their bytes or their hash
+	index   map[string]int  // position in list, by file name
+	trees   map[string]bool // trees already read, by hash or inline bytes
 }
 
 func newSentFiles(b Backend, sources string) *sentFiles {
@@ -169,7 +170,7 @@ func (s *sentFiles) addFiles(inputs []tasks.Input, packed *tasks.Content) error 
 	return eachTreeEntry(s.b, packed, s.addEntry)
 }
 
-// addContent adds a file that travels by itself.
+// addContent adds a file that was uploaded on its own, not as part of a tree.
 func (s *sentFiles) addContent(name string, c *tasks.Content) {
 	hash := c.Blob
 	if hash == "" {
@@ -181,7 +182,7 @@ func (s *sentFiles) addContent(name string, c *tasks.Content) {
 
 // addEntry adds a file whose content is in a tree.
 func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
-	defer s.markInTree(e.Name) // also a large file, which has travelled apart
+	defer s.markInTree(e.Name) // also for a large file, whose data was uploaded separately
 
 	hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart
 	if !hasContent || len(s.list) == maxSentFiles {

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// newProject checks and stores the parts of a request. It returns a task with only the project and its parts, or nil for nil.
+// newProject checks and stores the new copy of the project that came with a retry. It returns a
+// task in which only Project and Inputs (the project's parts) are set, or nil if sent is nil.
 func newProject(ctx context.Context, b Backend, sent *schema.RetryProject) (*tasks.Task, error) {
 	if sent == nil {
 		return nil, nil
@@ -27,7 +28,8 @@ func newProject(ctx context.Context, b Backend, sent *schema.RetryProject) (*tas
 	return &t, (&converter{ctx: ctx, b: b}).settle(&t)
 }
 
-// changeProject gives a task the new parts, where it had the old ones.
+// changeProject replaces t's project with the retry's new copy, if there is one. The new parts go
+// where the old ones were, in the inputs of the task or of its setup.
 func (c *retryChanges) changeProject(t *tasks.Task) error {
 	if c.project == nil {
 		return nil

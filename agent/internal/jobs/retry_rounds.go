@@ -23,8 +23,8 @@ func (svc *Service) runOf(id tasks.ID) (*master.Run, error) {
 	return svc.backend.Run(t.Run)
 }
 
-// jobOf returns the job that an id stands for, or nil. The caller then treats the id as that of a plain run or task,
-// and so also finds out if it is unknown.
+// jobOf returns the job that id refers to, or nil if there is none. For nil, the caller treats id
+// as a plain run or task, which also reveals whether it is unknown.
 func (svc *Service) jobOf(id tasks.ID) (*master.Job, error) {
 	run, err := svc.runOf(id)
 	if err != nil {
@@ -35,7 +35,8 @@ func (svc *Service) jobOf(id tasks.ID) (*master.Job, error) {
 	return job, svc.unknown(id, err)
 }
 
-// retriedJob is jobOf if the Ref includes rounds and the job has any. Otherwise it returns nil.
+// retriedJob returns the job that ref refers to, if ref.Rounds is set and the job has been retried.
+// Otherwise it returns nil.
 func (svc *Service) retriedJob(ref Ref) (*master.Job, error) {
 	if !ref.Rounds {
 		return nil, nil
@@ -50,11 +51,12 @@ func (svc *Service) retriedJob(ref Ref) (*master.Job, error) {
 
 // hasRetries reports whether an id stands for a job, or for one task of a job, that was retried.
 func (svc *Service) hasRetries(id tasks.ID) bool {
-	job, _ := svc.jobOf(id) // nil after an error
+	job, _ := svc.jobOf(id) // job is nil after an error
 	return job != nil && len(job.Parts()) > 1
 }
 
-// partsOf returns the runs or tasks that a Ref stands for, the oldest first.
+// partsOf returns the ids that ref covers, oldest first: a run or task, followed by its retries if
+// ref.Rounds is set.
 func (svc *Service) partsOf(ref Ref) ([]tasks.ID, error) {
 	job, err := svc.retriedJob(ref)
 	if job == nil {
@@ -74,7 +76,7 @@ func (svc *Service) newestJobs(lister Lister, limit int) []schema.RunSummary {
 	}
 }
 
-// foldRounds returns the summaries of the jobs that runs belong to.
+// foldRounds converts run summaries into job summaries, merging each run with its retries.
 func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
 	retried := map[tasks.ID]bool{}
 	for i := range runs {
@@ -87,7 +89,7 @@ func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
 	for _, s := range runs {
 		switch {
 		case retried[s.Run] || !s.RetryOf.IsZero():
-		case s.Unsuccessful() > 0 && (s.Open() || neverStarted(&s)): // its rounds may be missing in the list
+		case s.Unsuccessful() > 0 && (s.Open() || neverStarted(&s)): // it may have retries that aren't in runs
 			retried[s.Run] = true
 		default:
 			list = append(list, summaryOf(s))
@@ -102,8 +104,8 @@ func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
 	return list
 }
 
-// newestResults returns a list of tasks without those that were repeated. Their repetitions have their ids. list returns
-// up to n tasks. The result is never nil.
+// newestResults lists tasks, showing each retried task only once, with its newest result under its
+// original id. list must return up to n tasks. The result is never nil.
 func (svc *Service) newestResults(limit int, list func(n int) []tasks.Result) []schema.TaskStatus {
 	for n := limit; ; n *= 2 {
 		all := list(n)
@@ -122,8 +124,9 @@ func (svc *Service) newestResults(limit int, list func(n int) []tasks.Result) []
 	}
 }
 
-// pageOfJobs is newestResults for a list with after or before. Each task stays at the place of its first id, so a retry
-// between two pages moves no task. states are those of the newest results. The list is never nil.
+// pageOfJobs lists one page of tasks with their newest results, for a request with After or Before.
+// Tasks are ordered by their original ids, so a retry between two pages doesn't move any. states
+// filters by the newest result. The result is never nil.
 func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]tasks.State, int) []tasks.Result) []schema.TaskStatus {
 	firstStates := states
 	if len(states) > 0 { // a task in one of these states may have a newer result
@@ -149,7 +152,8 @@ func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]task
 	}
 }
 
-// briefInJob is briefOf for a task of a job, which is nil if it has no rounds.
+// briefInJob returns t's status without its output, including the rounds in which it ran. job is
+// nil if t's job was never retried.
 func briefInJob(t tasks.Result, job *master.Job) schema.TaskStatus {
 	s := briefOf(t)
 	if job != nil {
@@ -158,8 +162,9 @@ func briefInJob(t tasks.Result, job *master.Job) schema.TaskStatus {
 	return s
 }
 
-// newestResultOf returns the newest result of a task of a job, which may be nil. ok is false if the task repeats
-// another, or if the job was removed meanwhile.
+// newestResultOf returns the newest result of task t, taking the retries of job into account. job
+// may be nil. ok is false if t is itself a retry of another task, or if the job has been removed
+// meanwhile.
 func (svc *Service) newestResultOf(t tasks.Result, job *master.Job) (newest tasks.Result, ok bool) {
 	if job == nil {
 		return t, true
@@ -180,7 +185,8 @@ func (svc *Service) newestResultOf(t tasks.Result, job *master.Job) (newest task
 	return t, true
 }
 
-// retriedJobOfRun returns the job that a run belongs to, or nil if that has no rounds. known has earlier answers.
+// retriedJobOfRun returns the job that the run id belongs to, or nil if that job was never retried.
+// It caches its results in known.
 func (svc *Service) retriedJobOfRun(id tasks.ID, known map[tasks.ID]*master.Job) *master.Job {
 	job, ok := known[id]
 	if ok {
@@ -197,7 +203,7 @@ func (svc *Service) retriedJobOfRun(id tasks.ID, known map[tasks.ID]*master.Job)
 // neverStarted reports whether all tasks of a run were cancelled before any began.
 func neverStarted(s *master.Summary) bool { return s.Cancelled == s.Tasks() && s.StartedAt.IsZero() }
 
-// summaryOfJob returns the summary of the job with a first run.
+// summaryOfJob returns the summary of the job whose first run has the given id.
 func (svc *Service) summaryOfJob(first tasks.ID) (schema.RunSummary, error) {
 	job, err := svc.jobOf(first)
 	if job == nil {
@@ -216,7 +222,7 @@ func (svc *Service) summaryOfJob(first tasks.ID) (schema.RunSummary, error) {
 	return out, nil
 }
 
-// optionalIDs returns nil for an empty list.
+// optionalIDs returns a pointer to ids, or nil if ids is empty.
 func optionalIDs(ids []tasks.ID) *[]tasks.ID {
 	if len(ids) == 0 {
 		return nil

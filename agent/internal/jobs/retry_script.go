@@ -16,7 +16,8 @@ func fileRunBy(t *tasks.Task) string {
 	return t.Name
 }
 
-// renewInterpreter makes s need the interpreter of its script instead of that of the old task. Other needs stay.
+// renewInterpreter updates s.Needs after a retry has replaced the script, so that s requires the
+// new script's interpreter instead of the old one's. Other needs are kept.
 func (svc *Service) renewInterpreter(s *tasks.Submission, old *tasks.Task) {
 	if s.Task.Content == old.Content {
 		return
@@ -30,7 +31,8 @@ func (svc *Service) renewInterpreter(s *tasks.Submission, old *tasks.Task) {
 	}
 }
 
-// interpreterOf is file.Interpreter for a task of any kind. It finds none in a script that it cannot read.
+// interpreterOf returns the interpreter that a worker needs for t's script. found is false if t
+// runs no script, the script can't be read, or file.Interpreter finds none.
 func (svc *Service) interpreterOf(t *tasks.Task) (name string, found bool) {
 	if t.Kind != tasks.File || t.Content == nil {
 		return "", false

@@ -10,10 +10,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// applyShared gives a task the setup, the variables and the files that a retry has for all tasks.
+// applyShared applies the changes that a retry makes to all of its tasks: the setup, the
+// environment variables and the files.
 func (c *retryChanges) applyShared(t *tasks.Task) error {
 	if t.Setup != nil {
-		own := *t.Setup // a schedule keeps its own
+		own := *t.Setup // don't modify a schedule's stored setup
 		own.Inputs = slices.Clone(own.Inputs)
 		t.Setup = &own
 	}
@@ -88,8 +89,9 @@ func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
 	return dividedInputs{setup: r, task: r.removal}.apply(t)
 }
 
-// applyWithSetup is apply for a task whose setup may have files of its own. A new input goes to the setup if that has
-// its name or its directory. r may be nil.
+// applyWithSetup gives t the new inputs, dividing them between the task and its setup if the setup
+// has files of its own. An input goes to the setup if the setup already has that name or a
+// directory above it. r may be nil.
 func (r *replacedInputs) applyWithSetup(t *tasks.Task) error {
 	if r == nil || t.Setup == nil || !t.Setup.Apart {
 		return r.apply(t)
@@ -108,7 +110,8 @@ func (r *replacedInputs) applyWithSetup(t *tasks.Task) error {
 	return parts.apply(t)
 }
 
-// scriptOf returns the name of the file that a task runs, if the task has it apart from its setup. Otherwise it returns "".
+// scriptOf returns the name of the script that t runs, provided that it is one of the task's own
+// files and not its setup's. Otherwise it returns "".
 func scriptOf(t *tasks.Task) string {
 	if t.Callee == nil {
 		return t.Name
@@ -119,8 +122,9 @@ func scriptOf(t *tasks.Task) string {
 	return ""
 }
 
-// dividedInputs are new inputs in two parts. Both parts remove the old files of all new names, so that no old file of
-// the task hides a new one of its setup.
+// dividedInputs is a retry's new inputs, split into the setup's and the task's. Each half removes
+// the old files with any of the new names, so that an old file of the task can't hide a new file of
+// its setup.
 type dividedInputs struct{ setup, task *replacedInputs }
 
 func (d dividedInputs) apply(t *tasks.Task) error {
@@ -176,7 +180,7 @@ func (r *replacedInputs) divide(s *tasks.Setup, script string) (d dividedInputs,
 	return d, err
 }
 
-// only returns r without the new inputs whose names are not selected.
+// only returns a copy of r that adds only the new inputs for which selected returns true.
 func (r *replacedInputs) only(selected func(name string) bool) (*replacedInputs, error) {
 	files := tasks.Task{Inputs: slices.DeleteFunc(slices.Clone(r.files.Inputs), func(in tasks.Input) bool { return !selected(in.Name) })}
 
@@ -193,7 +197,8 @@ func (r *replacedInputs) only(selected func(name string) bool) (*replacedInputs,
 	return r.with(files), err
 }
 
-// with returns inputs that remove the same old files as r, and add others.
+// with returns a replacedInputs that removes the same old files as r, but adds files instead of r's
+// new inputs.
 func (r *replacedInputs) with(files tasks.Task) *replacedInputs {
 	return &replacedInputs{ctx: r.ctx, b: r.b, files: files, isDir: r.isDir, merged: map[string]*tasks.Content{}}
 }

@@ -16,20 +16,23 @@ const MaxTaskBytes = 16 << 20
 
 // Config connects a Service to the pool. With the zero Config it knows only the jobs of its Backend.
 type Config struct {
-	// Locate returns the owner of a job, or nil for this agent; see Owners.Locate. Default: nil for each job.
+	// Locate returns the owner of a job, or nil if that is this agent, as Owners.Locate does. By
+	// default, all jobs are taken to be this agent's.
 	Locate func(ctx context.Context, id tasks.ID) (*Remote, error)
-	// Owners returns the way to the keepers, or nil. Default: all new jobs stay with this agent.
+	// Owners returns the Owners through which the keepers are reached, or nil. By default, this
+	// agent stores all new jobs itself.
 	Owners func() *Owners
-	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
+	// Layers returns the store that caches image layers and large inputs, or nil. By default, they
+	// are stored as ordinary blobs.
 	Layers func() *blob.Store
-	// Temporary says that no later agent opens that store.
+	// Temporary means that no later agent will open the Layers store.
 	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is rejected.
 	ResolveImage schema.ImageResolver
 }
 
-// Service has the operations on jobs. It has no state of its own, and is safe for concurrent use. The context of an
-// operation names its caller, see WithCaller.
+// Service implements the operations on jobs. It has no state of its own, and is safe for concurrent
+// use. Each operation gets its caller from the context (see WithCaller).
 type Service struct {
 	backend *fullBackend
 	cfg     Config
@@ -49,17 +52,18 @@ func New(backend Backend, cfg Config) *Service {
 	return &Service{backend: adaptBackend(backend), cfg: cfg}
 }
 
-// Ref names the subject of an operation.
+// Ref identifies the run, task or job that an operation applies to.
 type Ref struct {
 	ID tasks.ID // of a run or a task
-	// Rounds lets the ids of a first run stand for its retries too.
+	// Rounds makes the id of a job's first run, or of one of its tasks, cover the retries too.
 	Rounds bool
 }
 
 // Job returns the Ref of a job with all its rounds, or of one task of that job.
 func Job(id tasks.ID) Ref { return Ref{ID: id, Rounds: true} }
 
-// atOwner runs an operation where a job is kept. It calls here for a job of this agent, and sends c to any other owner.
+// atOwner runs an operation on the node that stores the job. If that is this agent, it calls here.
+// Otherwise, it sends c to the owner and decodes the response.
 func atOwner[T any](ctx context.Context, svc *Service, c call, here func() (T, error)) (none T, _ error) {
 	owner, err := svc.cfg.Locate(ctx, c.ref.ID)
 	if err != nil {
@@ -73,14 +77,15 @@ func atOwner[T any](ctx context.Context, svc *Service, c call, here func() (T, e
 	return answer.Value, err
 }
 
-// unknown replaces tasks.ErrUnknown by an error that names the id.
+// unknown replaces tasks.ErrUnknown with an error for users that mentions id. Other errors are
+// returned unchanged.
 func (svc *Service) unknown(id tasks.ID, err error) error {
 	if !errors.Is(err, tasks.ErrUnknown) {
 		return err
 	}
 
 	text := "no job on " + ownerName(svc.backend.APIMembers(), id) + " matches " + id.String()
-	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task follows its run
+	if removal := cmp.Or(svc.removalOf(id), svc.removalOf(id.Plus(-1))); removal != nil { // a single task's id is its run's id plus 1
 		text += "; note: it was removed " + removal.String()
 	} else {
 		text += "; note: old jobs are removed automatically"

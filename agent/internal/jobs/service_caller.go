@@ -14,19 +14,21 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// The caller of an operation is USER@HOST, see tasks.Options.Owner. The agent that receives a request from a client names
-// the caller, and passes the name on with the request. Other nodes cannot check it.
+// The caller of an operation is identified as USER@HOST, like tasks.Options.Owner. The agent that
+// receives a request from a client determines the caller, and forwards that name with the request.
+// Other nodes can't verify it.
 
-// Headers of requests to other nodes. Names are escaped as in a query.
+// These headers are sent with requests to other nodes. Names in them are query-escaped.
 const (
 	AskerHeader  = "Scagent-Node" // the id of the node that asks
 	UserHeader   = "Scagent-User"
 	CallerHeader = "Scagent-Caller"
 
-	FirstHostHeader = "Scagent-First-Host" // an older leader ignores it, and then only reuses less
+	FirstHostHeader = "Scagent-First-Host" // an older leader ignores it, and just reuses fewer results
 )
 
-// Caller has the values for the fields of tasks.Options with these names.
+// Caller identifies who is performing an operation. Its fields mean the same as tasks.Options.Owner
+// and FirstHost.
 type Caller struct{ Owner, FirstHost string }
 
 type callerKey struct{}
@@ -46,7 +48,7 @@ func findCaller(ctx context.Context) Caller {
 	return Caller{}
 }
 
-// addTo names the caller in the header of a request to another node.
+// addTo sets the headers that identify c on a request to another node.
 func (c Caller) addTo(h http.Header) {
 	h.Set(CallerHeader, url.QueryEscape(c.Owner))
 	if c.FirstHost != "" {
@@ -59,13 +61,13 @@ type sender struct {
 	node, user string
 	peers      Peers
 	blobs      *blob.Store
-	fetched    []string // hashes
+	fetched    []string // hashes of the blobs copied from the sender
 
-	ticket       string // see keepers_upload.go; empty: the request has none, or it is closed
+	ticket       string // empty if there is none, or once closed; see keepers_upload.go
 	ticketIsOpen bool
-	request      string                  // see tasks.Options.Request
+	request      string                  // the value for tasks.Options.Request
 	spread       func(hash string) error // Owners.Spread
-	large        []string                // the fetched blobs that endUpload spreads
+	large        []string                // fetched blobs that endUpload copies to the other keepers
 }
 
 // User implements schema.Caller.
@@ -73,12 +75,13 @@ func (s *sender) User() string { return s.user }
 
 type senderKey struct{}
 
-// WithSender returns the context of a request that a node has forwarded to the member pool for a user. Operations then copy
-// missing contents from that node to blobs, the store of b. The caller calls done after the operation.
+// WithSender returns the context for a request that node has forwarded to the keepers on behalf of
+// user. Operations with this context copy any missing contents from node into blobs, which must be
+// b's store. Call done after the operation.
 func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, blobs *blob.Store) (_ context.Context, done func()) {
 	s := &sender{node: node, user: user, peers: o.Pool, blobs: blobs, spread: o.Spread}
 	done = func() {
-		for _, hash := range s.fetched { // accepted tasks hold them
+		for _, hash := range s.fetched { // any accepted tasks hold these blobs themselves
 			blobs.Release(hash)
 			b.DropBlob(hash)
 		}
@@ -88,7 +91,8 @@ func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, b
 
 type deadlineKey struct{}
 
-// WithDeadlineOf returns ctx with a record of the deadline of caller, if that has one. ctx itself doesn't expire.
+// WithDeadlineOf returns a copy of ctx that records the deadline of caller, if it has one. The
+// returned context doesn't expire at that deadline.
 func WithDeadlineOf(ctx, caller context.Context) context.Context {
 	if deadline, found := caller.Deadline(); found {
 		return context.WithValue(ctx, deadlineKey{}, deadline)
@@ -112,7 +116,7 @@ func senderOf(ctx context.Context) *sender {
 	return s
 }
 
-// copyBlob copies a content of the sender to the store of the member pool.
+// copyBlob copies a blob from the sender into the keepers' store.
 func (s *sender) copyBlob(ctx context.Context, hash string) error {
 	if err := s.openTicket(ctx); err != nil {
 		return err
@@ -126,12 +130,13 @@ func (s *sender) copyBlob(ctx context.Context, hash string) error {
 		return err
 	}
 
-	s.blobs.Hold(hash) // it has just arrived; the other files may take longer than blob.Grace
+	s.blobs.Hold(hash) // copying the other files may take longer than blob.Grace
 	s.fetched = append(s.fetched, hash)
 	return nil
 }
 
-// isConnectionLost reports whether a transfer has failed on the way. It is cancelled when gossip reports its sender as failed.
+// isConnectionLost reports whether a transfer failed because of the network. That includes
+// cancellation, since a transfer is canceled when gossip reports that its sender has failed.
 func isConnectionLost(err error) bool {
 	var ofRequest *url.Error
 	var ofSocket *net.OpError

@@ -48,9 +48,9 @@ func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
 	return overview, err
 }
 
-// Results has one task, or the tasks of a run, with their kept output.
+// Results is the status and stored output of either one task or all the tasks of a run.
 type Results struct {
-	Task *schema.TaskStatus // nil for the id of a run, which has the other fields
+	Task *schema.TaskStatus // nil for a run, which uses the other fields instead
 
 	Run     tasks.ID
 	Several bool
@@ -176,7 +176,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Priority:    s.Settings.Priority,
 		AtOnce:      s.Settings.AtOnce,
 	}
-	if limits, _ := tasks.ParseLimits(s.Settings.Limits); limits != nil { // the master has checked them
+	if limits, _ := tasks.ParseLimits(s.Settings.Limits); limits != nil { // the master has already validated them
 		out.Limits = &limits
 	}
 	if s.Only != nil {

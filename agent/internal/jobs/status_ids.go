@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// FindID parses an id. It also accepts the last letters of an id that the agent knows.
+// FindID parses a task or run id. It also accepts just the last few characters of an id that this
+// agent or the keepers know.
 func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	if id, err := tasks.ParseID(s); err == nil {
 		return id, nil
@@ -28,7 +29,7 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 
 	if o := svc.cfg.Owners(); o != nil && len(ids) == 0 {
 		ids, err = o.findKeptID(ctx, e.String())
-	} else { // an id of this agent needs no keepers
+	} else { // with a local match, don't wait for the keepers
 		for _, kept := range askPools[schema.FoundID](ctx, o, "/v1/ids/"+e.String()) {
 			ids = append(ids, kept.ID)
 		}

@@ -23,7 +23,7 @@ func (svc *Service) viewOf(events eventSource, id tasks.ID, o FollowOptions) eve
 	return eventsWithInputs{events, run}
 }
 
-// eventsWithInputs adds its input to each result of a stored batch.
+// eventsWithInputs wraps the events of a stored batch, and adds each task's input to its result.
 type eventsWithInputs struct {
 	eventSource
 	run *master.Run
@@ -47,7 +47,7 @@ func (s eventsWithInputs) Next(ctx context.Context) (schema.StreamEvent, error) 
 	return e, err
 }
 
-// wholeCommand is Task.Line without a limit of the length.
+// wholeCommand returns t's command line. Unlike Task.Line, it doesn't shorten a long command.
 func wholeCommand(t *tasks.Task) string {
 	if t.Kind != tasks.Command {
 		return t.TypedLine()

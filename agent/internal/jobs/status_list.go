@@ -19,7 +19,7 @@ const (
 	MaxListed     = 10_000
 )
 
-// List has tasks or runs of this agent and of the keepers, the oldest first.
+// List is a list of tasks or runs from this agent and the keepers, oldest first.
 type List[T any] struct {
 	Items      []T  // never nil
 	Incomplete bool // the keepers have not answered
@@ -27,12 +27,12 @@ type List[T any] struct {
 
 // Filter selects the elements of a list.
 type Filter struct {
-	Limit  int                // 0: DefaultListed
-	Owner  ownership.Identity // zero: all
+	Limit  int                // 0 means DefaultListed
+	Owner  ownership.Identity // the zero value selects all owners
 	Rounds bool               // each job is listed once, with its newest results
 }
 
-// query returns the filter for the keepers.
+// query encodes the filter for a request to the keepers.
 func (f Filter) query() url.Values {
 	q := schema.OwnerQuery(f.Owner)
 	q.Set("limit", strconv.Itoa(f.limit()))
@@ -49,13 +49,13 @@ func (f Filter) hasOwner() bool { return f.Owner.Owner != "" }
 // TaskFilter selects the elements of a list of tasks.
 type TaskFilter struct {
 	Filter
-	States []tasks.State // none: all
-	Newest bool          // the last tasks in place of the first ones
+	States []tasks.State // empty selects all states
+	Newest bool          // return the last Limit tasks instead of the first
 	After  tasks.ID
-	Before tasks.ID // needs Newest, and excludes After
+	Before tasks.ID // requires Newest, and can't be combined with After
 }
 
-// query returns the filter for the keepers.
+// query encodes the filter for a request to the keepers.
 func (f TaskFilter) query() url.Values {
 	q := f.Filter.query()
 	if len(f.States) > 0 {
@@ -73,7 +73,8 @@ func (f TaskFilter) query() url.Values {
 	return q
 }
 
-// listerFor checks a filter, and returns the lists of this agent that it asks for: all, or those of one owner.
+// listerFor validates f, and returns a Lister for this agent's jobs, restricted to f.Owner if that
+// is set.
 func (svc *Service) listerFor(f Filter) (Lister, error) {
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
@@ -84,7 +85,8 @@ func (svc *Service) listerFor(f Filter) (Lister, error) {
 	return svc.backend.ownedBy(f.Owner)
 }
 
-// List lists the last runs or jobs. Ended ones are left out first.
+// List lists the most recent runs or jobs. If there are more than the limit, finished ones are left
+// out first.
 func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSummary], err error) {
 	lister, err := svc.listerFor(f)
 	if err != nil {
@@ -99,7 +101,7 @@ func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSum
 	all = byAge(all, func(s *schema.RunSummary) tasks.ID { return s.Run })
 
 	excess := len(all) - limit
-	all = slices.DeleteFunc(all, func(s schema.RunSummary) bool { // ended runs make room first
+	all = slices.DeleteFunc(all, func(s schema.RunSummary) bool { // drop finished runs first
 		if s.FinishedAt == nil || excess <= 0 {
 			return false
 		}

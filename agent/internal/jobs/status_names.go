@@ -8,7 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Named is master.Master.Named for this agent and the keepers. The list is also incomplete if one of them has no index.
+// Named finds owner's jobs with the given name on this agent and on the keepers, as
+// master.Master.Named does. The list is marked as incomplete if one of them doesn't respond or has
+// no index of names.
 func (svc *Service) Named(ctx context.Context, name string, owner ownership.Identity) (List[schema.NamedJob], error) {
 	if owner.Owner == "" {
 		owner.Owner = CallerOf(ctx)

@@ -19,7 +19,7 @@ const (
 	maxRanked = 5
 )
 
-// Report tells the times and the memory of a job, a round or a task.
+// Report returns statistics on the run times and memory use of a job, a round or a task.
 func (svc *Service) Report(ctx context.Context, id tasks.ID) (schema.Report, error) {
 	c := call{route: "GET /v1/runs/{id}/report", ref: Ref{ID: id}}
 	return atOwner(ctx, svc, c, func() (schema.Report, error) {
@@ -49,7 +49,7 @@ func (svc *Service) report(id tasks.ID) (report schema.Report, err error) {
 
 	report = reportOf(job.Sample(maxSampled))
 	if t := report.Largest; t != nil {
-		need, _ := tasks.ParseResources(job.NeedOf(t.ID)) // the submission has checked it
+		need, _ := tasks.ParseResources(job.NeedOf(t.ID)) // it was validated at submission
 		report.NeedMemoryBytes = need[tasks.Memory]
 	}
 	return report, nil
@@ -102,7 +102,8 @@ func medianSeconds(list []schema.TaskReport) float64 {
 	return (seconds[(n-1)/2] + seconds[n/2]) / 2
 }
 
-// meanTimeSpent subtracts no times of different hosts, because their clocks may differ.
+// meanTimeSpent returns the mean time that the tasks spent in each phase. It never subtracts
+// timestamps from different hosts, because their clocks may differ.
 func meanTimeSpent(measured []tasks.Result) (mean schema.TimeSpent) {
 	n := float64(len(measured))
 	for _, r := range measured {
@@ -140,7 +141,7 @@ func slowest(list []schema.TaskReport) []schema.TaskReport {
 	return list[:min(len(list), maxRanked)]
 }
 
-// largest returns nil if the memory of no task is known.
+// largest returns the task with the highest peak memory, or nil if no task's memory use is known.
 func largest(list []schema.TaskReport) (found *schema.TaskReport) {
 	var most int64
 	for _, t := range list {

@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// findSchedule returns the schedule that an id stands for, or nil. That is the id of its run, or of its only task.
+// findSchedule returns the schedule that id refers to, or nil if it isn't one. id may be the
+// schedule's run or its only task.
 func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run {
 	if s.Queued+s.Cancelled != s.Count { // the tasks of a schedule never run
 		return nil
@@ -30,13 +31,14 @@ func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run 
 func (svc *Service) markScheduledRuns(list []schema.RunSummary) {
 	for i := range list {
 		run, err := svc.backend.Run(list[i].Run)
-		if err == nil && run.Options.Start != nil { // an error: it is ephemeral, or was removed meanwhile
+		if err == nil && run.Options.Start != nil { // Run fails for an ephemeral run, or one removed meanwhile
 			list[i].ScheduledBy = run.Options.Start.Schedule
 		}
 	}
 }
 
-// describeStart adds the fields of schedules, and of other jobs that have waited, to the overview for an id.
+// describeStart adds details about how a job starts to its overview: the schedule, if id refers to
+// one, and the workers that got no task when the job started.
 func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error) {
 	schedule := svc.findSchedule(id, &o.RunSummary)
 	if schedule == nil {
@@ -99,7 +101,7 @@ func missingWorker(a master.Missing, text string) schema.MissingWorker {
 func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChanges) (*master.Run, error) {
 	s, _, err := svc.backend.Overview(id)
 	if err != nil {
-		return nil, nil // the caller meets the same error, and explains it
+		return nil, nil // the caller will hit the same error, and explain it
 	}
 
 	summary := summaryOf(s)
@@ -120,7 +122,8 @@ func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChange
 	return run, nil
 }
 
-// scheduleChanges returns how the run that a user asks for differs from its schedule.
+// scheduleChanges returns the functions that apply a retry's changes when a user runs a schedule
+// immediately.
 func (svc *Service) scheduleChanges(ctx context.Context, schedule *master.Run, c *retryChanges) master.Changes {
 	changeRun := func(s *tasks.Submission) (err error) {
 		if err := c.changeTarget(&s.Target); err != nil {

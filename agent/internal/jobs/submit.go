@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// Submit submits a job that does not depend on the caller. The keepers get it if the pool has any.
+// Submit submits a detached job, which keeps running without the caller. The job goes to the
+// keepers if the pool has any.
 func (svc *Service) Submit(ctx context.Context, req Submission) (none Answer[schema.Submitted], _ error) {
 	s, err := svc.prepare(ctx, &req, false)
 	if err != nil {
@@ -83,8 +84,8 @@ func (svc *Service) DryRun(ctx context.Context, req Submission) (schema.DryRun, 
 	return svc.dryRun(ctx, s)
 }
 
-// prepare checks a request, and returns it as a detached submission. It resolves the image, and stores the contents that
-// are too large to travel inside the task.
+// prepare validates a request, and converts it to a detached submission. It resolves the image, and
+// stores as blobs any contents that are too large to embed in the task.
 func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (s tasks.Submission, err error) {
 	if s.Task, err = req.task(); err != nil {
 		return s, err
@@ -114,7 +115,8 @@ func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (
 	return s, endUpload(ctx)
 }
 
-// offerToKeepers sends a prepared submission to the keepers, and returns their answer. It returns nil if the job stays here.
+// offerToKeepers sends a prepared submission to the keepers, and returns their response. It returns
+// nil if this agent should store the job itself.
 func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *tasks.Submission, query url.Values) (*http.Response, error) {
 	if s.Options.Ephemeral || s.Task.StdinStream != "" { // it cannot be stored
 		return nil, nil
@@ -138,7 +140,8 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	})
 }
 
-// accepted returns the answer to a submission. A job with the same key is no error.
+// accepted builds the response to a submission from the backend's result. If a job with the same
+// key already exists, that isn't an error, and the response describes that job.
 func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 	if run == nil {
 		return s, err
@@ -147,7 +150,7 @@ func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 	unmatched := run.Unmatched()
 	isRepeated := errors.Is(err, master.ErrRepeated)
 	duplicate := errors.Is(err, tasks.ErrDuplicate)
-	if duplicate { // the first id stands for the job
+	if duplicate { // a job is identified by its first run
 		if run, err = run.FirstRun(); err != nil {
 			return s, err
 		}
@@ -161,7 +164,7 @@ func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 
 func submitted(run *master.Run) schema.Submitted {
 	var rs []tasks.Result
-	if !run.FromInputs() { // these can be millions
+	if !run.FromInputs() { // a batch can have millions of tasks
 		rs = run.Tasks()
 	}
 

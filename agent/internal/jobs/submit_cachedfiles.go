@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// PutCachedBlob stores a content that stays in the cache after its tasks, if there is a cache.
+// PutCachedBlob stores a blob that remains in the cache after its tasks have finished. If the agent
+// has no cache, it stores an ordinary blob.
 func (svc *Service) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	if cache := svc.cfg.Layers(); cache != nil {
 		return cache.PutRetained(ctx, r, content.MaxBytes)
@@ -20,7 +21,8 @@ func (svc *Service) PutCachedBlob(ctx context.Context, r io.Reader) (hash string
 	return svc.backend.PutBlob(ctx, r)
 }
 
-// PutBlobAgain is PutCachedBlob for a content that the agent still has.
+// PutBlobAgain has the same effect as PutCachedBlob for a blob that the agent still has, without
+// uploading it again. It returns blob.ErrNotFound if the blob is gone.
 func (svc *Service) PutBlobAgain(_ context.Context, hash string) (size int64, err error) {
 	cache := svc.cfg.Layers()
 	if cache == nil {
@@ -34,7 +36,8 @@ func (svc *Service) PutBlobAgain(_ context.Context, hash string) (size int64, er
 	return size, err
 }
 
-// PutLinkedBlob stores the file of schema.LinkHeader.
+// PutLinkedBlob stores a file that the client has linked into the blob store's directory. name is
+// the value of schema.LinkHeader.
 func (svc *Service) PutLinkedBlob(ctx context.Context, name string) (hash string, size int64, err error) {
 	store := svc.cfg.Layers()
 	if store == nil || !strings.HasPrefix(name, schema.LinkPrefix) || filepath.Base(name) != name {

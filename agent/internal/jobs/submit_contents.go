@@ -22,9 +22,9 @@ type converter struct {
 	ctx    context.Context
 	b      Backend
 	inline int  // total size of the contents that stay inside the task
-	isPart bool // the present content is a part of a project
+	isPart bool // the content being processed is part of a project
 
-	held map[string]int64 // the sizes of blobs that cannot expire, by hash
+	held map[string]int64 // sizes of blobs that are held, and so need no check, by hash
 }
 
 // settle moves contents that are too large to blobs, and checks the blobs that the task refers to.
@@ -47,7 +47,8 @@ func (c *converter) settle(t *tasks.Task) error {
 	return nil
 }
 
-// files is settle for the files of a task or a setup. The names of their fields begin with prefix.
+// files applies content to the input files and tree of a task or setup. In error messages, their
+// JSON field names start with prefix.
 func (c *converter) files(inputs []tasks.Input, tree *tasks.Content, prefix string) error {
 	if err := c.content(tree, prefix+"tree_base64", prefix+"tree_blob"); err != nil {
 		return err
@@ -67,7 +68,8 @@ func (c *converter) files(inputs []tasks.Input, tree *tasks.Content, prefix stri
 	return nil
 }
 
-// content is settle for one content. The client sent it in one of the two fields.
+// content checks a content that refers to a blob, or moves an inline content to a blob if it is too
+// large. field and blobField are the JSON names of the two forms, for error messages.
 func (c *converter) content(to *tasks.Content, field, blobField string) error {
 	switch {
 	case to == nil:
@@ -120,7 +122,8 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	return nil
 }
 
-// transferContext lets the keepers take the files of a project from its earlier versions and results.
+// transferContext returns the context for copying the current content to the keepers. For part of a
+// project, it lets them reuse files from the project's earlier versions and results.
 func (c *converter) transferContext() context.Context {
 	if !c.isPart {
 		return c.ctx

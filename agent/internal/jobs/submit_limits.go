@@ -8,8 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// describeLimits adds to the answer for a job that this agent has accepted why its limits may not
-// work as the user expects. It makes no requests and doesn't walk the backlog.
+// describeLimits fills in the fields of s that warn the user when a newly accepted job's limits may
+// not work as expected. It makes no requests and doesn't walk the backlog.
 func (svc *Service) describeLimits(s *schema.Submitted, o *tasks.Options) {
 	if o.Limits == "" || s.Duplicate {
 		return

@@ -13,19 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/original"
 )
 
-// Submission is a request for a job. The agent must have the contents that its task names by their hashes.
+// Submission is a request to run a job. The agent must already have any blobs that the task refers
+// to.
 type Submission struct {
 	schema.SubmitRequest
 	Provenance
-	Notices bool // a follower gets messages for people too
+	Notices bool // also send the follower notices meant for people
 
-	parsed bool // ParseSubmission has made the task, so the service may change it
+	parsed bool // ParseSubmission created the task, so the service may modify it
 }
 
 // ParseSubmission parses the JSON of a schema.SubmitRequest.
 func ParseSubmission(ctx context.Context, body []byte) (s Submission, err error) {
 	isOriginal := false
-	if senderOf(ctx) == nil { // another node must not name files of this host
+	if senderOf(ctx) == nil { // don't let another node refer to files on this host
 		s.SubmitRequest, isOriginal, err = originalRequest(body)
 	}
 	if !isOriginal && err == nil {
@@ -51,7 +52,7 @@ func (s *Submission) task() (tasks.Task, error) {
 	return copied.Task, err
 }
 
-// header returns the parts of a submission that travel as headers.
+// header returns the parts of the submission that are sent as HTTP headers.
 func (s *Submission) header() http.Header {
 	header := s.Provenance.header()
 	if s.Wait > 0 {
@@ -66,10 +67,12 @@ func (s *Submission) header() http.Header {
 	return header
 }
 
-// Provenance says where the files of a job come from, and how its words were read. Its fields are those of tasks.Options.
+// Provenance records where a job's files came from, how they were packed, and which placeholder
+// syntax its command uses. The fields mean the same as in tasks.Options.
 type Provenance struct{ Sources, Packing, Syntax string }
 
-// addTo adds the sources to those of a job, and replaces each other text unless the new one is missing or too long.
+// addTo merges p into a job's options. Sources are added to the existing ones. Packing and Syntax
+// replace the existing values, unless they are empty or too long.
 func (p Provenance) addTo(o *tasks.Options) {
 	sources := tasks.ParseSources(o.Sources)
 	maps.Copy(sources, tasks.ParseSources(p.Sources))
@@ -87,7 +90,7 @@ func (p Provenance) header() http.Header {
 	return http.Header{schema.SourcesHeader: {p.Sources}, schema.PackingHeader: {p.Packing}, schema.SyntaxHeader: {p.Syntax}}
 }
 
-// parseOptions returns the options of a new job, with its submitter. ctx is that of the request.
+// parseOptions returns the options for a new job, with its owner taken from the request's context.
 func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
 	opt, err := o.Options()
 
@@ -101,8 +104,9 @@ func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, er
 	return opt, err
 }
 
-// originalRequest parses a request whose task is a task object of strongloop/supercluster; is reports
-// whether it is one. The agent reads a file that the object names, so the name must be absolute.
+// originalRequest parses a request whose task is in the format of strongloop/supercluster, and
+// reports whether it was in that format. If the task refers to a file, the agent reads it, so the
+// path must be absolute.
 func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
 	var form map[string]json.RawMessage
 	err = json.Unmarshal(body, &form)

@@ -18,15 +18,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A keeper deletes its replica only while it takes part in Raft: when it is replaced, or when the user ends the keepers.
-// A replica that has not met the other keepers since it was opened may come from a backup, and have jobs that they have
-// removed. Any such replica that must go is set aside: it moves into a new state directory beside Config.Dir. An agent
-// of another cluster that starts with this directory is the only keeper of these jobs.
+// A keeper deletes its replica only while it is taking part in Raft: when it is replaced, or when
+// the user ends the keepers. A replica that hasn't been in contact with the other keepers since it
+// was opened may come from a backup, and contain jobs that they have removed. If such a replica has
+// to go, it is set aside instead: it is moved into a new state directory next to Config.Dir. An
+// agent of another cluster can be started with that directory, and is then the only keeper of those
+// jobs.
 
 const (
-	// asideInfix stands between Config.Dir and the time in the name of such a directory.
+	// asideInfix separates Config.Dir from the timestamp in the name of a set-aside directory.
 	asideInfix = "-set-aside-"
-	// asideFile is the file with the asideNote in it.
+	// asideFile is the file in a set-aside directory that contains the asideNote.
 	asideFile = "set-aside.json"
 )
 
@@ -92,8 +94,9 @@ func (k *Keeper) makeAsideDir(reason string) (string, error) {
 	return dir, nil
 }
 
-// makeWay removes the replica for the leader of an epoch, or sets it aside if that leader may lack some of its jobs. The
-// caller holds k.changing.
+// makeWay gets rid of the current replica at the request of a leader in the given epoch. It deletes
+// the replica, or sets it aside if that leader may lack some of its jobs. The caller holds
+// k.changing.
 func (k *Keeper) makeWay(epoch uint64) error {
 	if f := k.fault.Load(); f != nil {
 		if f.isRecoverable() {
@@ -120,8 +123,9 @@ func (k *Keeper) makeWay(epoch uint64) error {
 	return k.remove()
 }
 
-// discardStateless disposes of a replica without records. A host that was stopped while it became a keeper has no files
-// either. The caller holds k.changing.
+// discardStateless gets rid of a replica that has no records. It sets the replica aside if it has
+// files or was salvaged. Otherwise it deletes it, as when a host was stopped while becoming a
+// keeper. The caller holds k.changing.
 func (k *Keeper) discardStateless() error {
 	files, _ := os.ReadDir(filepath.Join(k.cfg.Dir, blobsDir)) // a missing directory has no files
 	if len(files) > 0 || journal.WasSalvaged(k.journalDir()) {
@@ -130,7 +134,8 @@ func (k *Keeper) discardStateless() error {
 	return k.remove()
 }
 
-// prepareAside returns the preparation of the storage if the state directory is one that was set aside, or nil.
+// prepareAside checks whether the agent was started in a set-aside directory. If so, it returns a
+// function that makes this host the only keeper of the storage there. Otherwise it returns nil.
 func (k *Keeper) prepareAside() (func(*storage) error, error) {
 	var note asideNote
 	if !home.ReadJSON(filepath.Join(filepath.Dir(k.cfg.Dir), asideFile), &note) {
@@ -142,7 +147,7 @@ func (k *Keeper) prepareAside() (func(*storage) error, error) {
 
 	return func(s *storage) error {
 		st := s.current()
-		if st.ID == 0 || st.member(st.ID).Node == k.cfg.Self.Node { // an earlier start has done it
+		if st.ID == 0 || st.member(st.ID).Node == k.cfg.Self.Node { // an earlier start has already recovered it
 			return nil
 		}
 		return s.recover(k.cfg.Self)
@@ -175,7 +180,7 @@ func (k *Keeper) noteDisplaced(node string) {
 	}
 }
 
-// displacedNodes returns the nodes of noteDisplaced.
+// displacedNodes returns the former keepers that noteDisplaced has recorded.
 func (k *Keeper) displacedNodes() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

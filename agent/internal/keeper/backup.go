@@ -16,24 +16,26 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// The backup of a replica has forgotten its later votes and entries, and does not know who the keepers are by now. So it
-// never opens under its id of Raft, even if it was the only keeper. It is a fault, which a leader mends with a new copy.
-// Without a leader, Recover makes it the only keeper of a new epoch.
+// errBackup is the fault of a replica that was restored from a backup. Such a replica has forgotten
+// its later votes and entries, and doesn't know who the keepers are by now. It is therefore never
+// opened under its Raft ID, even if it was the only keeper. A leader repairs it by sending a new
+// copy. If there is no leader, Recover makes it the only keeper of a new epoch.
 
 var errBackup = errors.New(reasonBackup)
 
 // backupPatience is how long a backup waits for the entries and files that its keeper lacks.
 const backupPatience = 30 * time.Second
 
-// Backup has the files of a replica while they are copied.
+// Backup gives access to a replica's files while a backup is copying them.
 type Backup struct {
 	Blobs *blob.Snapshot
 	r     *replica
 }
 
-// BeginBackup writes the records of the replica and the marks below dir, which stands for Config.Dir. They include all
-// jobs that the leader has accepted before the call. It returns nil if this host is not a keeper. The caller must close
-// the Blobs.
+// BeginBackup writes a copy of the replica's records, plus marks, below dir, which takes the place
+// of Config.Dir. The copy includes every job that the leader accepted before the call. The caller
+// then copies the files from Backup.Blobs, and must close it. BeginBackup returns nil if this host
+// isn't a keeper.
 func (k *Keeper) BeginBackup(ctx context.Context, dir string, marks ...journal.Record) (*Backup, error) {
 	if f := k.fault.Load(); f != nil {
 		return nil, fmt.Errorf("its copy of the pool's jobs is unusable: %s; hint: check the keepers with: scagent keep", f.describe())
@@ -52,7 +54,8 @@ func (k *Keeper) BeginBackup(ctx context.Context, dir string, marks ...journal.R
 	return b, nil
 }
 
-// checkNoKeeper returns an error if a host without an open replica is a keeper all the same.
+// checkNoKeeper is called when no replica is open. It returns an error if this host is nevertheless
+// a keeper.
 func (k *Keeper) checkNoKeeper() error {
 	var s status
 	if k.describeCopy(&s); s.HasCopy {
@@ -75,7 +78,7 @@ func (b *Backup) copyRecords(ctx context.Context, dir string, marks []journal.Re
 		return err
 	}
 
-	return r.catchUp(ctx) // for the files of the entries that have arrived meanwhile
+	return r.catchUp(ctx) // wait for the files of any entries received meanwhile
 }
 
 // Err returns an error if the backup may lack files.
@@ -86,7 +89,7 @@ func (b *Backup) Err() error {
 	return b.Blobs.Err()
 }
 
-// checkWhole returns an error while the replica receives a copy of all records.
+// checkWhole returns errPartial if the replica is still receiving its copy of all records.
 func (r *replica) checkWhole() error {
 	if st := r.current(); st.Index == 0 || st.Index < st.Whole {
 		return errPartial
@@ -125,7 +128,8 @@ func errBehind(lacks string) error {
 	return fmt.Errorf("this keeper is missing %s of the pool's jobs; hint: back up another keeper, or wait until it is up to date in: scagent keep", lacks)
 }
 
-// checkNoNewerCopy returns an error if a keeper answers whose replica is in use, and so newer than a backup.
+// checkNoNewerCopy returns an error if another keeper responds and has a working replica, which
+// must be newer than a backup.
 func (k *Keeper) checkNoNewerCopy(ctx context.Context) error {
 	v, hosts, _ := k.findLeader(ctx)
 	for _, h := range hosts {

@@ -6,16 +6,17 @@ import (
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
-// A file that came over a slow link stays after its job, so that the next version of it need not travel whole. See
-// blob.Store.KeepBases.
+// A file that was received over a slow link is kept after its job as a "base", so that only the
+// changed parts of its next version need to be transferred. blob.Store.KeepBases has the details.
 
 const (
-	// The bases take at most maxBasesBytes, and one in basesShare of the free bytes of the disk.
+	// Bases use at most maxBasesBytes, and at most 1/basesShare of the free disk space.
 	maxBasesBytes = 10 << 30
 	basesShare    = 10
 )
 
-// trimBases removes the bases that exceed their time, or their share of the disk.
+// trimBases removes the bases (old files kept to speed up transfers) that have expired or exceed
+// their share of the disk.
 func (r *replica) trimBases() {
 	if r.files.store.HasBases() {
 		r.files.store.TrimBases(min(maxBasesBytes, r.freeBytes()/basesShare))

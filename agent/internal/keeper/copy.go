@@ -15,13 +15,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A keeper that needs entries which the leader no longer has gets a copy of all records. The leader goes on meanwhile,
-// so some records are newer than the snapshot says, and the receiver replaces its records in place. Both are safe: an
-// entry only sets or removes records, so the replica is right again when it has applied the entries up to the newest
-// record. Raft lets no replica lead before that. Only Recover must check it, by state.Whole.
+// A keeper that needs entries which the leader no longer has gets a copy of all records. The leader
+// keeps working meanwhile, so some records are newer than the snapshot's index, and the receiver
+// overwrites its records in place. Both are safe because an entry only sets or removes records: the
+// replica is consistent again once it has applied the entries up to the newest record. Raft doesn't
+// let a replica lead before then. Only Recover has to check for it, using state.Whole.
 //
-// The first frame of a copy is the message with the snapshot. Each further frame is a part: an entry with records,
-// and with the index that the sender had applied when it had read them. The last part has no records.
+// The first frame of a copy is the Raft message with the snapshot. Each further frame is a part: an
+// entry that contains records, and the index that the sender had applied after reading them. The
+// last part has no records.
 
 const partBytes = 256 << 10
 
@@ -80,7 +82,7 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 		}
 
 		var value []byte
-		if value, err = j.Get(kind, tasks.ID{}); err == nil { // Scan begins after this ID
+		if value, err = j.Get(kind, tasks.ID{}); err == nil { // Scan would skip the zero ID
 			err = each(tasks.ID{}, value)
 		}
 		if err == nil || errors.Is(err, journal.ErrNone) {
@@ -107,7 +109,7 @@ func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reade
 	return nil
 }
 
-// readCopy replaces the records by those of a copy.
+// readCopy replaces the replica's records with the copy that it reads from frames.
 func (r *replica) readCopy(frames protoio.Reader) error {
 	type key struct {
 		kind journal.Kind
@@ -133,7 +135,7 @@ func (r *replica) readCopy(frames protoio.Reader) error {
 
 		rs, err := decodeRecords(part.Data)
 		if err != nil {
-			r.halt(err) // as for an entry of the log
+			r.halt(err) // halt, as for a log entry that can't be decoded
 			return err
 		}
 

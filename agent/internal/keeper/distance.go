@@ -3,17 +3,19 @@ package keeper
 import "time"
 
 const (
-	// electionTrips is how many round trips a keeper waits for the leader, at least. A heartbeat waits for the answer to
-	// the previous one, and needs three round trips if it has to open a connection.
+	// electionTrips is the minimum number of round trips that a keeper waits for the leader before
+	// it starts an election. A heartbeat waits for the response to the previous one, and takes
+	// three round trips if it has to open a connection.
 	electionTrips = 5
-	// maxTickInterval keeps the heartbeats of a leader with a distant follower frequent enough for a near one.
+	// maxTickInterval caps the tick interval, so that a leader with one distant follower still
+	// sends heartbeats often enough for a nearby one.
 	maxTickInterval = 4 * tickInterval
-	// tripAge is how long the round trip to a keeper counts after its last answer.
+	// tripAge is how long a keeper's measured round-trip time stays valid after its last response.
 	tripAge = 30 * time.Second
 )
 
-// currentTick returns the time between two ticks of Raft. It exceeds tickInterval only if another keeper is more than
-// 200 ms away. Only the goroutine run calls it.
+// currentTick returns the interval between Raft ticks. It exceeds tickInterval only if another
+// keeper is more than 200 ms away. It must be called from the replica's run goroutine.
 func (r *replica) currentTick() time.Duration {
 	var longest time.Duration
 	for _, p := range r.peers {
@@ -24,7 +26,8 @@ func (r *replica) currentTick() time.Duration {
 	return min(max(tick, tickInterval), maxTickInterval)
 }
 
-// travelTime returns what the distance of a node adds to the time limit of a request.
+// travelTime returns how much to add to the timeout of a request to node, to allow for its network
+// latency.
 func (k *Keeper) travelTime(node string) time.Duration {
 	if k.cfg.TravelTime == nil {
 		return 0

@@ -13,21 +13,22 @@ import (
 )
 
 const (
-	// roomHeader has the size of the largest file that the sender can store.
+	// roomHeader gives the size of the largest file that the requesting keeper can store.
 	roomHeader = "Scagent-Room"
-	// logReserveBytes is the space that fetched files leave to the log of Raft.
+	// logReserveBytes is the disk space that downloads leave free for the Raft log.
 	logReserveBytes = 4 << 20
-	// A file that has not fit is fetched again after one of roomPauses, or when retryRoomBytes were freed.
+	// retryRoomBytes is how much space must be freed for a file that didn't fit to be retried
+	// early, before its pause from roomPauses is over.
 	retryRoomBytes = 8 << 20
 )
 
-// roomPauses separate the tries to fetch a file that has not fit.
+// roomPauses is the backoff for downloading a file that didn't fit on the disk.
 var roomPauses = backoff.Pauses{First: 2 * time.Second, Max: 5 * time.Minute}
 
-// misfit describes the last try to fetch a file that has not fit on the disk.
+// misfit records the last attempt to download a file that didn't fit on the disk.
 type misfit struct {
 	err   error // wraps blob.ErrFull
-	room  int64 // the space for files before that try
+	room  int64 // the space available for files before that attempt
 	at    time.Time
 	pause time.Duration
 }
@@ -70,7 +71,8 @@ func (r *replica) download(node, hash string) error {
 	return err
 }
 
-// downloadWithin copies a file that has at most room bytes. For a larger one it returns blob.ErrFull.
+// downloadWithin downloads a file from node, or returns blob.ErrFull if it is larger than room
+// bytes.
 func (r *replica) downloadWithin(node, hash string, room int64) error {
 	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
 	defer cancel()
@@ -86,7 +88,8 @@ func (r *replica) downloadWithin(node, hash string, room int64) error {
 	return err
 }
 
-// checkRoom returns blob.ErrFull if the sender of a request has no room for a file.
+// checkRoom returns blob.ErrFull if req says that its sender has no disk space for a file of the
+// given size.
 func checkRoom(req *http.Request, size int64) error {
 	room, err := strconv.ParseInt(req.Header.Get(roomHeader), 10, 64)
 	if err != nil || size <= room {
@@ -108,7 +111,7 @@ func (r *replica) fileWithoutRoom() string {
 	return ""
 }
 
-// forgetMisfits drops the old misfits of files that are not missing.
+// forgetMisfits drops old records of files that didn't fit, unless the file is still missing.
 func (f *files) forgetMisfits() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

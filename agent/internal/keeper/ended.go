@@ -10,33 +10,37 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// A keeper that was replaced while it was off still has its copy. If the user has ended the keepers meanwhile, no leader
-// remains to dismiss it. The last keepers therefore record the end, and a replica without a leader asks for that record.
-// It asks all members in turn, because the last keepers may have been named after its time.
-// A copy that the user has restored from a backup looks the same, so such a replica is set aside.
+// A keeper that was replaced while it was off still has its replica. If the user has ended the
+// keepers in the meantime, there is no leader left to dismiss it. The last keepers therefore record
+// that they have ended, and a replica without a leader looks for that record. It asks all members
+// in turn, because the last keepers may have been chosen after it went off. A replica that the user
+// has restored from a backup looks the same, so in both cases the replica is set aside instead of
+// deleted.
 
 const (
-	// endedFile has the endedSets of this host, beside Config.Dir.
+	// endedFile is the file, next to Config.Dir, that lists the endedSets this host has recorded.
 	endedFile = "keepers-ended.json"
-	// maxEndedSets bounds that list. The oldest entries are dropped.
+	// maxEndedSets is the maximum number of entries in endedFile. The oldest are dropped.
 	maxEndedSets = 32
-	// endQuestionInterval is the time between two questions of a replica without a leader.
+	// endQuestionInterval is how often a replica without a leader asks whether its keepers have
+	// ended.
 	endQuestionInterval = 2 * time.Second
 )
 
 // endedSet identifies keepers that the user has ended. A copy that was recovered separately has another epoch.
 type endedSet struct {
-	Pool  string `json:"pool"` // the node id of the member pool
+	Pool  string `json:"pool"` // the id of the keepers' node
 	Epoch uint64 `json:"epoch"`
-	Boot  int64  `json:"boot,omitempty"` // see Settings; 0 in the records of older releases
+	Boot  int64  `json:"boot,omitempty"` // from Settings.Boot; 0 if an older release wrote the record
 }
 
 func (r *replica) asEndedSet() endedSet {
 	return endedSet{Pool: r.pool, Epoch: r.Epoch, Boot: r.current().Boot}
 }
 
-// isCoveredBy reports whether a recorded end applies to s. It does not if s has had a leader since, as a single keeper
-// has after a restore from a backup. Such keepers may have new jobs.
+// isCoveredBy reports whether the recorded end applies to the keepers s. It doesn't if s has had a
+// leader since then, as a single keeper does after being restored from a backup, because s may then
+// have new jobs.
 func (s endedSet) isCoveredBy(end endedSet) bool {
 	ledSince := end.Boot != 0 && s.Boot > end.Boot
 	return s.Pool == end.Pool && s.Epoch == end.Epoch && !ledSince
@@ -44,14 +48,14 @@ func (s endedSet) isCoveredBy(end endedSet) bool {
 
 func (k *Keeper) endedPath() string { return filepath.Join(filepath.Dir(k.cfg.Dir), endedFile) }
 
-// endedSets returns the ends that this host has recorded.
+// endedSets returns the sets of keepers that this host has recorded as ended.
 func (k *Keeper) endedSets() (sets []endedSet) {
 	home.ReadJSON(k.endedPath(), &sets) // without the file there are none
 	return sets
 }
 
-// retireEnded records the end of the keepers and calls retire after a delay, unless another replica has taken the place
-// of r.
+// retireEnded waits for delay, records that r's keepers have ended, and calls retire. It does
+// nothing if another replica has replaced r by then.
 func (k *Keeper) retireEnded(r *replica, delay time.Duration, retire func() error) {
 	k.dispose(r, delay, func() error {
 		sets := append(k.endedSets(), r.asEndedSet())
@@ -64,7 +68,8 @@ func (k *Keeper) retireEnded(r *replica, delay time.Duration, retire func() erro
 	})
 }
 
-// removeEnded deletes the replica of a keeper that has seen the end. The caller holds k.changing.
+// removeEnded deletes the replica after this keeper has seen the user end the keepers. The caller
+// holds k.changing.
 func (k *Keeper) removeEnded() error {
 	k.log().Info("keeper: deleting this host's copy of the jobs, because the pool no longer has keepers")
 	return k.remove()
@@ -72,7 +77,7 @@ func (k *Keeper) removeEnded() error {
 
 // watchForMissedEnd sets r aside if it has no leader, and another host has recorded the end of its keepers.
 func (k *Keeper) watchForMissedEnd(r *replica) {
-	// This host has seen the end itself, so the user has put the copy back on purpose.
+	// If this host recorded the end itself, the user must have put the replica back on purpose.
 	if slices.ContainsFunc(k.endedSets(), r.asEndedSet().isCoveredBy) {
 		return
 	}
@@ -95,7 +100,8 @@ func (k *Keeper) watchForMissedEnd(r *replica) {
 	}
 }
 
-// setAsideEnded sets aside a replica that has missed the end. The caller holds k.changing.
+// setAsideEnded sets aside a replica whose keepers were ended without its knowledge. The caller
+// holds k.changing.
 func (k *Keeper) setAsideEnded(r *replica, end endedSet) error {
 	lastBoot := max(end.Boot, r.current().Boot)
 	if err := k.setAside(reasonMissedEnd); err != nil {

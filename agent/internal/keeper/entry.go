@@ -36,9 +36,9 @@ func appendRecord(b []byte, r journal.Record) []byte {
 	return append(b, r.Value...)
 }
 
-// decodeRecords returns the records of an entry. Their values are parts of b.
+// decodeRecords decodes the records in a log entry. Their values alias b.
 func decodeRecords(b []byte) (rs []journal.Record, err error) {
-	if len(b) == 0 { // Raft makes such entries
+	if len(b) == 0 { // Raft itself creates empty entries
 		return nil, nil
 	}
 	if b[0] != format {

@@ -15,8 +15,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A host whose replica cannot be used stays a keeper, so that the pool does not take it for one without keepers. A
-// damaged replica stays in place until a leader assigns a new one, which shows that the others have a majority.
+// A host whose replica is unusable remains a keeper, so that the pool isn't mistaken for one
+// without keepers. A damaged replica stays in place until a leader assigns a new one, which proves
+// that the other keepers have a majority.
 
 const (
 	// blobsDir and recordsFile are the parts of a replica, below Config.Dir.
@@ -33,7 +34,8 @@ type fault struct {
 	err error
 }
 
-// describe returns the reason without the advice of the journal, which does not fit a keeper.
+// describe returns the reason as text, leaving out the journal's hints, which don't apply to a
+// keeper.
 func (f *fault) describe() string {
 	if damage := journal.DamageIn(f.err); damage != "" {
 		return fmt.Sprintf("%v: %s", journal.ErrDamaged, damage)
@@ -41,7 +43,8 @@ func (f *fault) describe() string {
 	return f.err.Error()
 }
 
-// isRecoverable reports whether the replica can be read, and may only lack jobs.
+// isRecoverable reports whether the replica is readable, and its only problem is that it may be
+// missing jobs.
 func (f *fault) isRecoverable() bool { return mayLackJobs(f.err) }
 
 func mayLackJobs(err error) bool { return errors.Is(err, errSalvaged) || errors.Is(err, errBackup) }
@@ -57,18 +60,20 @@ func (k *Keeper) setFault(err error) {
 	k.cfg.Announce(true)
 }
 
-// checkLost returns an error unless a leader may replace the replica that has a fault.
+// checkLost returns nil if a leader may replace this host's replica, which has the fault f.
+// Otherwise it returns the reason why not.
 func (k *Keeper) checkLost(f *fault) error {
 	if !isLoss(f.err) {
 		return f.err
 	}
-	if !isSameDir(filepath.Dir(k.cfg.Dir), k.stateDir) { // the key of the node is gone too
+	if !isSameDir(filepath.Dir(k.cfg.Dir), k.stateDir) { // the node's key is gone too
 		return errors.New("its state directory is gone; hint: restart its agent")
 	}
 	return k.ctx.Err()
 }
 
-// isSameDir reports whether a path still leads to a directory. Only evidence of the contrary counts.
+// isSameDir reports whether path still refers to the directory dir. It returns true when it can't
+// tell.
 func isSameDir(path string, dir fs.FileInfo) bool {
 	now, err := os.Stat(path)
 	if err != nil {
@@ -77,7 +82,8 @@ func isSameDir(path string, dir fs.FileInfo) bool {
 	return dir == nil || os.SameFile(now, dir)
 }
 
-// checkPlace returns an error if the files of the replica were removed. Writes to the open files would still succeed.
+// checkPlace returns an error if the replica's files have been removed. We have to check for that,
+// because writes to the open files would still succeed.
 func (r *replica) checkPlace() error {
 	intact := isSameDir(r.cfg.Dir, r.dir)
 	for _, part := range []string{recordsFile, blobsDir} {
@@ -92,7 +98,8 @@ func (r *replica) checkPlace() error {
 	return nil
 }
 
-// watch stops a replica whose directory is removed, and closes one that is lost, so that the leader can replace it.
+// watch halts r if its directory is removed. If r stops because its data is lost, watch closes it,
+// so that the leader can replace it.
 func (k *Keeper) watch(r *replica) {
 	for wake.Wait(r.ctx, time.After(placeInterval)) {
 		if err := r.checkPlace(); err != nil {
@@ -147,7 +154,8 @@ func (k *Keeper) describeCopy(s *status) {
 // withoutHints turns a message with hints into one line, for a table cell or a part of another message.
 var withoutHints = strings.NewReplacer("; hint: ", ", ", "; note: ", ", ", ";", ",")
 
-// faultProblem returns the problem of keepers without a leader if one has a fault, or "".
+// faultProblem describes the problem if the keepers have no leader and one of them has an unusable
+// replica. Otherwise it returns "".
 func (v *view) faultProblem(hosts []Host) string {
 	var faults []string
 	remedy := ""

@@ -30,11 +30,13 @@ const (
 	maxSyncTries = 20
 	// maxFetches is how many missing files are fetched at once.
 	maxFetches = 4
-	// spareTime is how long a file that is not listed stays, while there is a leader. An entry that lists it may follow.
+	// spareTime is how long an unlisted file is kept while there is a leader, in case a log entry
+	// that lists it is still to come.
 	spareTime = 30 * time.Second
 )
 
-// files has the files of a replica. A record of kindFile lists each of them; its value is the hash.
+// files manages a replica's files. The list of files is replicated as records of kindFile, whose
+// value is the file's hash.
 type files struct {
 	store    *blob.Store
 	fetching singleflight.Group // by hash
@@ -42,15 +44,15 @@ type files struct {
 	// mu guards the fields below.
 	mu      sync.Mutex
 	listed  map[tasks.ID]string  // hashes by the ID of their record
-	missing map[string]bool      // listed, and not here
-	held    map[string]bool      // for the replica: all files, unless the master runs
-	spare   map[string]time.Time // since when a file is held and not listed
-	misfits map[string]misfit    // by hash: the files for which the disk had no room
-	master  Master               // not nil while the member pool runs here; it holds what it needs itself
+	missing map[string]bool      // files that are listed but not on this disk
+	held    map[string]bool      // files that the replica holds: all, unless a master runs here
+	spare   map[string]time.Time // files that are held but not listed, and since when
+	misfits map[string]misfit    // files that didn't fit on the disk, by hash
+	master  Master               // set while the keepers' node runs here; it holds its own files
 }
 
 func fileID(hash string) (id tasks.ID) {
-	b, _ := hex.DecodeString(hash) // the store has checked it
+	b, _ := hex.DecodeString(hash) // the store has already validated it
 	copy(id[:], b)
 	return id
 }
@@ -99,7 +101,7 @@ func openFiles(dir string, j journal.Reader, caches *budget.Budget, full func(n 
 	return f, nil
 }
 
-// apply changes the list by the records of kindFile.
+// apply updates the list of files from the kindFile records in rs.
 func (f *files) apply(rs []journal.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -137,8 +139,8 @@ func (f *files) noteLocked(hash string) {
 	}
 }
 
-// removeSpare removes the files that have been spare for long. Time without a leader does not count, because this
-// replica then does not learn which entries were committed.
+// removeSpare deletes the files that have been off the list for longer than spareTime. Time without
+// a leader doesn't count, because the replica then can't learn which entries were committed.
 func (f *files) removeSpare(hasLeader bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -163,7 +165,8 @@ func (f *files) forgetMaster() {
 	}
 }
 
-// lead leaves the files to the master, so that the store has only those that it needs. ctx is that of its Term.
+// lead hands the files over to the master m by releasing the replica's holds, so that the store
+// keeps only the files that m needs. ctx is the context of m's Term.
 func (f *files) lead(ctx context.Context, m Master) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -179,8 +182,9 @@ func (f *files) lead(ctx context.Context, m Master) {
 	clear(f.spare)
 }
 
-// follow is the reverse of lead. It must come before the master learns that a write has failed: the master then drops
-// the files of that write, which the next leader may commit all the same.
+// follow takes the files back from the master, undoing lead. It must be called before the master
+// learns that a write has failed. The master then drops that write's files, although the next
+// leader may still commit it.
 func (f *files) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -197,11 +201,11 @@ func (f *files) lacking() []string {
 	return slices.Collect(maps.Keys(f.missing))
 }
 
-// sweep removes from the list what the master has dropped.
+// sweep removes the files that the master has dropped from the replicated list.
 func (t *Term) sweep() {
 	f := t.r.files
 	f.mu.Lock()
-	defer f.mu.Unlock() // a file that comes back meanwhile is listed after this write
+	defer f.mu.Unlock() // so that a file that is stored again meanwhile is listed after this write
 
 	var rs []journal.Record
 	for id, hash := range f.listed {
@@ -259,7 +263,8 @@ func (r *replica) fetchAll(ctx context.Context) {
 	}
 }
 
-// fetchFrom fetches the files that a node has. It stops at the first error, except that of a file without room.
+// fetchFrom downloads whichever of the given files node has. It stops at the first error, but
+// carries on past a file that doesn't fit on the disk.
 func (r *replica) fetchFrom(ctx context.Context, node string, hashes []string) error {
 	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(maxFetches)

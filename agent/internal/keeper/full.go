@@ -9,11 +9,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// lacksSpace begins what a keeper with a full disk lacks.
+// lacksSpace is the start of the text that says what a keeper with a full disk lacks.
 const lacksSpace = "disk space"
 
-// errorOn adds the name of a keeper to its answer. For a full disk it does not wrap the answer, because clients would
-// get only that, see api.ErrorOf.
+// errorOn adds a keeper's name to an error that it returned. For a full disk, it doesn't wrap the
+// original error, because api.ErrorOf would then show clients only that error, without the name.
 func errorOn(name string, answer error) error {
 	if !errors.Is(answer, blob.ErrFull) {
 		return fmt.Errorf("%s: %w", name, answer)
@@ -22,7 +22,8 @@ func errorOn(name string, answer error) error {
 	return fmt.Errorf("%w on the keeper %s: %s", blob.ErrFull, name, details)
 }
 
-// fullProblem returns the problem if full disks make the leader reject jobs, or "". See Term.checkSpace.
+// fullProblem describes the problem if the leader is rejecting jobs because of full disks (see
+// Term.checkSpace). Otherwise it returns "".
 func (v *view) fullProblem(hosts []Host) string {
 	hasSpace := func(id uint64) bool {
 		s := v.statuses[v.member(id).Node]

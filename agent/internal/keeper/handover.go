@@ -15,8 +15,8 @@ import (
 const (
 	// handOverMargin is how much more space the next leader must have, so that keepers with equal disks do not take turns.
 	handOverMargin = 16 << 20
-	// abstainTime is how long a keeper without room leaves an election to the others. After that it stands too, because
-	// it may be the only one that has all entries.
+	// abstainTime is how long a keeper that is short of disk space stays out of an election. After
+	// that it stands too, because it may be the only keeper that has all the entries.
 	abstainTime = 8 * time.Second
 )
 
@@ -25,7 +25,8 @@ func (r *replica) lacksRoom() bool {
 	return r.freeBytes() < minFreeBytes || r.fileWithoutRoom() != ""
 }
 
-// noteFailedWrite makes the leader look for a keeper with more space, because n bytes have not fit.
+// noteFailedWrite records that n bytes didn't fit on the disk, so that the leader looks for a
+// successor with more space.
 func (r *replica) noteFailedWrite(n int64) {
 	t := r.term.Load()
 	if t == nil {
@@ -38,7 +39,8 @@ func (r *replica) noteFailedWrite(n int64) {
 	t.space.writeFailed.Store(true)
 }
 
-// handOver asks Raft to pass the lead to the keeper with the most space, if this host lacks room. It reports whether it did.
+// handOver asks Raft to transfer leadership to the keeper with the most free space, if this host is
+// short of it. It reports whether it asked.
 func (t *Term) handOver() bool {
 	writeFailed := t.space.writeFailed.Swap(false)
 	overQuota := t.space.overQuota.Swap(false)
@@ -60,7 +62,8 @@ func (t *Term) handOver() bool {
 	return true
 }
 
-// successors yields the wanted voters that lack nothing, except the leader.
+// successors yields the keepers that could take over from leader: the other voters that the user
+// wants and that are fully up to date.
 func (v *view) successors(leader uint64) iter.Seq2[member, status] {
 	return func(yield func(member, status) bool) {
 		for _, id := range v.Conf.Voters {
@@ -73,8 +76,9 @@ func (v *view) successors(leader uint64) iter.Seq2[member, status] {
 	}
 }
 
-// roomiestSuccessor returns the successor with the most space, or the zero value. It skips those that cannot read the
-// stored jobs, because they would yield the lead again.
+// roomiestSuccessor returns the possible successor with the most free space, or the zero value if
+// there is none. It skips keepers that are too old to read the stored jobs, because they would give
+// up leadership again.
 func (t *Term) roomiestSuccessor(v *view) (best member, free int64) {
 	var need release.Need
 	if m := t.master.Load(); m != nil {
@@ -90,8 +94,8 @@ func (t *Term) roomiestSuccessor(v *view) (best member, free int64) {
 	return best, free
 }
 
-// abstain returns messages without the requests for votes while this host lacks room, see abstainTime. The host still
-// votes for others.
+// abstain removes this host's vote requests from messages while it is short of disk space, for up
+// to abstainTime. The host still votes for others.
 func (r *replica) abstain(messages []raftpb.Message) []raftpb.Message {
 	if r.leader.Load() != raft.None || r.ledAt.IsZero() {
 		r.ledAt = time.Now()

@@ -20,7 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Name is the name of the member that the keepers run.
+// Name is the name of the keepers' node, the extra member of the pool that runs on their leader.
 const Name = "pool"
 
 // Host is a node of the pool.
@@ -31,15 +31,17 @@ type Host struct {
 
 // Config configures a Keeper. All fields are required, except Cluster, Remembered and TravelTime.
 type Config struct {
-	Dir     string // has the replica while this host is a keeper
+	Dir     string // the replica's directory; exists while this host is a keeper
 	Self    Host
 	Release release.Number // of this program
-	// Cluster is the name of the cluster. A replica that was set aside opens only in another one.
+	// Cluster is the name of the cluster. A replica that was set aside can only be opened in a
+	// different cluster.
 	Cluster string
 
 	// Transport sends requests to nodes that may submit. The hosts of URLs are node ids.
 	Transport http.RoundTripper
-	// RaftTransport has other connections, so that a heartbeat never finds them all taken by files. Default: Transport.
+	// RaftTransport carries Raft messages over separate connections, so that file transfers can't
+	// use up all the connections and delay a heartbeat. It defaults to Transport.
 	RaftTransport http.RoundTripper
 	// Sender returns the id of the node that has sent a request.
 	Sender func(*http.Request) string
@@ -47,31 +49,37 @@ type Config struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Alive reports whether a node is a member that is not suspected to have failed.
 	Alive func(node string) bool
-	// ReleaseOf returns the release of a member as far as gossip shows it, and release.Any for another node.
+	// ReleaseOf returns a member's release as far as gossip reveals it, or release.Any for a node
+	// that isn't a member.
 	ReleaseOf func(node string) release.Number
-	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime.
+	// TravelTime returns how much to add to timeouts for a distant node, as
+	// membership.Pool.TravelTime does.
 	TravelTime func(node string) time.Duration
 
-	// Announce tells the pool whether this host is a keeper, and Announced returns the members that say so, also failed ones.
+	// Announce tells the pool whether this host is a keeper. Announced returns the members that
+	// have announced themselves as keepers, including failed ones.
 	Announce  func(keeps bool)
 	Announced func() []Host
-	// Remembered returns the keepers that this host has seen last.
+	// Remembered returns the keepers that this host last knew of.
 	Remembered func() []Host
-	// Forget makes this host stop waiting for keepers whose end it has missed. It gets the node id and the last
-	// boot of their member pool.
+	// Forget makes this host stop waiting for keepers that were ended without its knowledge. The
+	// arguments are the id of their node and its last boot id.
 	Forget func(pool, boot string)
 	// Candidates returns the other members that are alive, and may have been keepers.
 	Candidates func() []Host
 
-	// Lead runs the member pool until ctx ends. It is called again if it returns while this host still leads.
+	// Lead runs the keepers' node until ctx is done. If it returns while this host is still the
+	// leader, it is called again.
 	Lead func(ctx context.Context, t *Term) error
 
-	// OwnRetention returns the limits that the user has set on this host; the others are 0. It may be nil.
+	// OwnRetention returns the retention limits that the user has set on this host, with 0 for any
+	// that aren't set. It may be nil.
 	OwnRetention func() Retention
 
 	// FreeBytes returns the free space on the disk of a directory.
 	FreeBytes func(dir string) int64
-	// Caches are those of the agent on the same disk. Their unused entries count as free space. It may be nil.
+	// Caches are the agent's caches on the same disk, whose unused entries count as free space. It
+	// may be nil.
 	Caches *budget.Budget
 
 	Logger *log.Logger
@@ -82,20 +90,20 @@ type Keeper struct {
 	cfg     Config
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
-	replica atomic.Pointer[replica] // nil: this host is no keeper, or it has a fault
-	fault   atomic.Pointer[fault]   // not nil: this host is a keeper whose replica cannot be used
+	replica atomic.Pointer[replica] // nil if this host isn't a keeper, or has a fault
+	fault   atomic.Pointer[fault]   // set if this host is a keeper whose replica is unusable
 
-	startedEmpty atomic.Bool // this host has had no replica since its start, see hasLostCopy
+	startedEmpty atomic.Bool // this host has had no replica since it started
 
 	changing sync.Mutex     // is held while the replica is opened, closed or removed
 	stateDir fs.FileInfo    // the parent of Config.Dir at the start; guarded by changing
 	wg       sync.WaitGroup // goroutines that watch or remove the replica
 
 	mu        sync.Mutex // guards displaced
-	displaced []string   // see noteDisplaced
+	displaced []string   // former keepers that have set their replicas aside
 }
 
-// New returns a Keeper that has opened nothing.
+// New returns a Keeper. It opens nothing until Start is called.
 func New(cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
@@ -143,7 +151,8 @@ func (k *Keeper) Start() error {
 	return fmt.Errorf("keeper: %w (fix the cause, and restart the agent)", err)
 }
 
-// startPatience is longer than an agent delays Start, which it does if its state directory comes from another place.
+// startPatience is how long awaitStart waits. It exceeds the time by which an agent delays Start
+// when its state directory was copied from elsewhere.
 const startPatience = 30 * time.Second
 
 // awaitStart waits while this host has a replica that Start has not examined.
@@ -154,7 +163,8 @@ func (k *Keeper) awaitStart(ctx context.Context) {
 	})
 }
 
-// Close stops the keeper. The member pool ends as if it had crashed, and another keeper continues it.
+// Close stops the keeper. If the keepers' node is running here, it stops as if it had crashed, and
+// another keeper takes it over.
 func (k *Keeper) Close() {
 	k.cancel()
 	k.changing.Lock()
@@ -163,7 +173,8 @@ func (k *Keeper) Close() {
 	k.wg.Wait()
 }
 
-// open opens and starts the replica. prepare may change its storage before. The caller holds k.changing.
+// open opens and starts the replica. If prepare isn't nil, it can modify the storage first. The
+// caller holds k.changing.
 func (k *Keeper) open(prepare func(*storage) error) error {
 	if err := k.ctx.Err(); err != nil {
 		return err
@@ -204,8 +215,10 @@ func (k *Keeper) remove() error {
 	return os.RemoveAll(k.cfg.Dir + removedSuffix)
 }
 
-// checkReplace returns an error unless the replica with an ID is the one on disk, or none for 0. A replica that is not
-// open, because the agent starts or stops, must not be taken for a lost one. The caller holds k.changing.
+// checkReplace checks that the replica about to be replaced is the expected one: it must be open
+// and have the given Raft ID, or not exist if id is 0. This keeps a replica that is merely closed,
+// because the agent is starting or stopping, from being mistaken for a lost one. The caller holds
+// k.changing.
 func (k *Keeper) checkReplace(id uint64) error {
 	_, err := os.Stat(k.cfg.Dir)
 	onDisk := !errors.Is(err, fs.ErrNotExist)

@@ -18,15 +18,17 @@ import (
 const (
 	// maxQueuedMessages is how many messages wait in one lane. Further ones are dropped, and Raft repeats them.
 	maxQueuedMessages = 1024
-	// sendTimeout is the time that a request may take, apart from its size and the distance.
+	// sendTimeout is the base timeout for a request. More time is added for its size and for
+	// network latency.
 	sendTimeout = 2 * time.Second
-	// A request may be as slow as slowRate, in bytes a second. On a slower line the rate falls, down to slowestRate.
+	// A request's timeout allows for a transfer rate of slowRate bytes per second. On a slower
+	// link, the assumed rate drops as far as slowestRate.
 	slowRate    = 100 << 10
 	slowestRate = 4 << 10
 )
 
-// peer has the messages for another node. An entry can take seconds on a slow line, so all other messages have a lane of
-// their own. Raft tolerates that they overtake entries.
+// peer queues the Raft messages for another node. A log entry can take seconds on a slow link, so
+// all other messages have a separate lane. Raft allows them to overtake entries.
 type peer struct {
 	entries *lane // MsgApp
 	control *lane // heartbeats, votes and answers
@@ -37,12 +39,12 @@ type lane struct {
 	r     *replica
 	node  string
 	queue chan raftpb.Message
-	rate  int // see slowRate; belongs to the goroutine deliver
+	rate  int // assumed bytes per second; only the deliver goroutine uses it
 
 	mu       sync.Mutex           // guards the fields below
 	pending  map[appendKey]bool   // messages with entries that are queued or on their way
-	trip     membership.RoundTrip // of the requests that succeeded
-	answered time.Time            // when the last of these ended
+	trip     membership.RoundTrip // round-trip time of successful requests
+	answered time.Time            // when the last successful request ended
 }
 
 // appendKey identifies the place in a log at which a message appends entries.
@@ -50,7 +52,8 @@ type appendKey struct{ to, term, index uint64 }
 
 func keyOf(m *raftpb.Message) appendKey { return appendKey{m.To, m.Term, m.Index} }
 
-// laneFor returns the lane of a message. Only the goroutine run calls it.
+// laneFor returns the lane on which to send m to node. It must be called from the replica's run
+// goroutine.
 func (r *replica) laneFor(node string, m *raftpb.Message) *lane {
 	p, known := r.peers[node]
 	if !known {
@@ -76,8 +79,9 @@ func (r *replica) startLane(node string) *lane {
 	return l
 }
 
-// add queues a message, unless it repeats entries that are on their way. While Raft probes a follower, it repeats them
-// after each answer to a heartbeat, which would fill a slow line with duplicates.
+// add queues m, unless it repeats entries that are already queued or in flight. While Raft probes a
+// follower, it resends the entries after each heartbeat response, which would fill a slow link with
+// duplicates.
 func (l *lane) add(m raftpb.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +97,7 @@ func (l *lane) add(m raftpb.Message) {
 	}
 }
 
-// release lets add accept the entries of messages again.
+// release marks the entries in batch as no longer in flight, so that add accepts them again.
 func (l *lane) release(batch []raftpb.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

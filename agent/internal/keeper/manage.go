@@ -27,22 +27,25 @@ func CheckCount(n int) error {
 	return nil
 }
 
-// joinPatience is how long the leader waits for news of a named host, which may have just joined the pool.
+// joinPatience is how long the leader waits for a newly chosen host to appear as a member, since it
+// may have only just joined the pool.
 const joinPatience = 5 * time.Second
 
-// answerPatience is how long the leader repeats its question to a named host that is alive and answers too late.
+// answerPatience is how long the leader keeps asking a newly chosen host that is alive, but whose
+// responses time out.
 const answerPatience = 10 * time.Second
 
 var errNotLeader = errors.New("the keepers have just elected a new leader; hint: try again")
 
-// changeRequest is the body of the route change.
+// changeRequest is the body of a POST to the "change" route.
 type changeRequest struct {
-	Settings      // without Boot
+	Settings      // Boot is ignored
 	First    bool // the pool has no keepers yet
 }
 
-// Set names the keepers in s.Wanted, or ends them if there are none. It returns when that is on disk; the leader then
-// makes the changes. Any host may call it. RetainBytes is that of the smallest disk unless it is set.
+// Set makes the hosts in s.Wanted the pool's keepers, or ends the keepers if the list is empty. It
+// returns once the request is on disk, and the leader then carries it out. Any host may call it. If
+// s.RetainBytes isn't set, it defaults to the limit of the keeper with the smallest disk.
 func (k *Keeper) Set(ctx context.Context, s Settings) error {
 	report, leader := k.report(ctx)
 	req := changeRequest{Settings: s, First: len(report.Keepers) == 0}
@@ -90,14 +93,15 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 		*s = req.Settings
 	})
 	if err == nil && t.Ended() {
-		t.end() // the next Term starts no member pool
+		t.end() // the next Term won't start the keepers' node
 	} else if m := t.master.Load(); err == nil && m != nil {
 		(*m).SetRetain(req.Retain, req.RetainTasks, req.RetainBytes)
 	}
 	return none, err
 }
 
-// checkHosts returns an error if a wanted host cannot become a keeper. It completes the limits of s.
+// checkHosts returns an error if a host in s.Wanted can't become a keeper. It also fills in
+// s.Releases, and the default for s.RetainBytes.
 func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 	if err := CheckCount(len(s.Wanted)); err != nil {
 		return err
@@ -115,7 +119,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		st := statuses[h.Node]
 		need := 2*minFreeBytes + own.FileBytes
 		switch {
-		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
+		case st.err != nil && hasNode(own.Wanted, h.Node): // an existing keeper stays, since it may come back
 			continue
 		case errors.Is(st.err, context.DeadlineExceeded):
 			return fmt.Errorf("%s can't become a keeper: it didn't respond in time; hint: check its load and its network, and try again", h.Name)
@@ -187,7 +191,8 @@ func (k *Keeper) begin(s Settings) error {
 	})
 }
 
-// checkEnd returns an error if the end of the keepers would lose something, or leave one of them behind.
+// checkEnd returns an error if ending the keepers would lose tasks or files, or if one of the
+// keepers would miss the change.
 func (t *Term) checkEnd(ctx context.Context) error {
 	m := t.master.Load()
 	if m == nil {
@@ -211,8 +216,9 @@ func (t *Term) checkEnd(ctx context.Context) error {
 	return t.dismissFormer(v)
 }
 
-// dismissFormer tells the hosts that were just replaced to remove their copies. After the end no leader would do that,
-// and their copies would make the pool wait for keepers.
+// dismissFormer tells the hosts that were just replaced to delete their replicas. Once the keepers
+// have ended, there is no leader to do that, and the leftover replicas would make the pool wait for
+// keepers.
 func (t *Term) dismissFormer(v *view) error {
 	for node, s := range v.statuses {
 		isFormer := s.Pool == t.r.pool && v.memberOn(node).ID == 0 && !hasNode(v.Wanted, node)
@@ -227,7 +233,8 @@ func (t *Term) dismissFormer(v *view) error {
 	return nil
 }
 
-// recoveredBoot is added to the boot by Recover, so that it is larger than any that lost keepers may still give.
+// recoveredBoot is the amount that Recover adds to Settings.Boot, so that it exceeds any boot
+// number that the lost keepers might still use.
 const recoveredBoot = 1 << 41
 
 // Recover makes this host the only keeper, after the majority was lost for good. Jobs that only the others had are lost.

@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// hasLostCopy reports whether this host has started without a replica, although it remembers that it is a keeper. The
-// pool then still has keepers, until the user restores the replica or forces the member pool to leave.
+// hasLostCopy reports whether this host started without a replica, although it remembers being a
+// keeper. The pool then still counts as having keepers, until the user restores the replica or
+// forces the keepers' node to leave.
 func (k *Keeper) hasLostCopy() bool {
 	return k.startedEmpty.Load() && k.cfg.Remembered != nil && hasNode(k.cfg.Remembered(), k.cfg.Self.Node)
 }
@@ -20,7 +21,7 @@ func (v *view) hasNoCopy(h Host) bool {
 	return s.Gone || isMember && s.err == nil && !s.HasCopy && s.Pool == ""
 }
 
-// copies has the names of keepers by the state of their replicas.
+// copies groups the names of keepers by the state of their replicas.
 type copies struct {
 	none    []string
 	faulty  []string
@@ -44,7 +45,8 @@ func (v *view) copiesOf(hosts []Host) (c copies) {
 	return c
 }
 
-// remedy returns the way to a leader if a keeper has a working replica, or may have one. Otherwise it returns "".
+// remedy returns advice on how to get a leader again, if some keeper has or may have a working
+// replica. Otherwise it returns "".
 func (c copies) remedy() string {
 	unusable := len(c.none) + len(c.faulty)
 	others := len(c.working) + len(c.unknown)
@@ -65,7 +67,8 @@ func (c copies) remedy() string {
 	return "wait for " + strings.Join(c.working, " and ") + " to elect a leader, which sends a new copy, or find the cause with: scagent doctor"
 }
 
-// noCopyProblem returns the problem of keepers without a leader if some have no replica, or "".
+// noCopyProblem describes the problem if the keepers have no leader and some of them have no
+// replica. Otherwise it returns "".
 func (v *view) noCopyProblem(hosts []Host) string {
 	c := v.copiesOf(hosts)
 	if v.Leads || len(c.none) == 0 || 2*len(c.working) > len(hosts) {

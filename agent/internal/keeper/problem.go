@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// The sentences of this file state what this host has seen. A keeper that does not answer may be off, or only out of
-// this host's reach. The first "; " separates the finding from the remedy.
+// The messages in this file state only what this host has observed, because a keeper that doesn't
+// respond may be off, or merely unreachable from here. The first "; " separates the finding from
+// the remedy.
 
 // nextProblem joins problems, so that each starts a line of its own after the hints of the previous one.
 const nextProblem = "; note: "
 
-// withCurrentNames returns hosts under the names that they have as members. The log has the name that a host had
-// when it became a keeper.
+// withCurrentNames returns a copy of hosts with their current member names. The Raft log only has
+// the name that a host had when it became a keeper.
 func (k *Keeper) withCurrentNames(hosts []Host) []Host {
 	hosts = slices.Clone(hosts)
 	for _, current := range k.cfg.Announced() {
@@ -29,8 +30,9 @@ func (k *Keeper) withCurrentNames(hosts []Host) []Host {
 // nameOf returns the current name of a keeper.
 func (k *Keeper) nameOf(h Host) string { return k.withCurrentNames([]Host{h})[0].Name }
 
-// silentLeader returns a keeper that does not answer this host although others follow it, and the names of those.
-// There are no followers unless they and the leader are a majority.
+// silentLeader looks for a keeper that isn't responding to this host although other keepers follow
+// it. It returns that leader and the names of its followers, or zero values unless together they
+// form a majority.
 func (v *view) silentLeader(hosts []Host) (leader Host, followers []string) {
 	for _, h := range hosts {
 		if v.statuses[h.Node].err == nil {
@@ -69,7 +71,8 @@ func (v *view) silentKeeperProblem(h Host) string {
 	return fmt.Sprintf("keeper %s isn't responding to this host, but the leader hasn't reported it missing; hint: if this continues, check the connection to %s with: scagent doctor", h.Name, h.Name)
 }
 
-// noLeaderProblem describes keepers of which none is known to lead. here are those that answer.
+// noLeaderProblem describes the problem when no keeper is known to be the leader. here lists the
+// keepers that respond, and away the others.
 func noLeaderProblem(here, away []string) string {
 	switch {
 	case len(here) == 0:

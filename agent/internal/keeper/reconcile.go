@@ -22,13 +22,16 @@ import (
 const (
 	// reconcileInterval is the time between two inspections of the keepers by the leader.
 	reconcileInterval = 500 * time.Millisecond
-	// sweepRounds is after how many of these it looks for files that are not needed.
+	// sweepRounds is how many inspections pass between two searches for files that are no longer
+	// needed.
 	sweepRounds = 10
-	// minFreeBytes is the space that a keeper needs for new jobs. Those that run may use it.
+	// minFreeBytes is the free space that a keeper needs in order to accept new jobs. Jobs that are
+	// already running may use it.
 	minFreeBytes = 32 << 20
 )
 
-// reconcile changes the members until they are the wanted hosts.
+// reconcile is the leader's maintenance loop. It inspects the keepers, and changes the Raft members
+// step by step to match the hosts that the user wants.
 func (t *Term) reconcile() {
 	for round := 0; !t.Ended(); round++ {
 		v := t.inspectKeepers(t.ctx)
@@ -52,7 +55,7 @@ func (t *Term) reconcile() {
 	}
 }
 
-// checkSpace lets Try fail while a majority lacks disk space.
+// checkSpace makes Try reject writes while a majority of the keepers is short of disk space.
 func (t *Term) checkSpace(v *view) {
 	var err error
 	hasSpace := func(id uint64) bool {
@@ -70,14 +73,14 @@ func (t *Term) checkSpace(v *view) {
 	t.set(&t.full, err)
 }
 
-// takeStep makes the next change, if there is one.
+// takeStep makes the next change needed to reach the wanted set of keepers, if there is one.
 func (t *Term) takeStep(v *view) error {
 	// The leader may have lost its own copy during the inspection. Only another leader can replace that.
 	if own, asked := v.statuses[t.r.cfg.Self.Node]; asked && own.err == nil && own.ID != t.r.ID {
 		return ErrDeposed
 	}
 
-	if len(v.Conf.VotersOutgoing) > 0 { // Raft completes the last change
+	if len(v.Conf.VotersOutgoing) > 0 { // Raft is still completing the last change
 		return nil
 	}
 
@@ -109,9 +112,9 @@ func (t *Term) takeStep(v *view) error {
 
 // adopt gives a host an empty replica, and makes it a learner.
 func (t *Term) adopt(v *view, h Host) error {
-	m := member{ID: 2 + rand.Uint64N(1<<62), Host: h} // the first keeper has 1
+	m := member{ID: 2 + rand.Uint64N(1<<62), Host: h} // the first keeper has ID 1
 	if err := t.assign(v, h.Node, m.ID); err != nil {
-		return errors.Join(err, t.commit()) // the host may have got it, and accepts another only from a later index
+		return errors.Join(err, t.commit()) // advance the index, since a host that got this ID only accepts another from a later index
 	}
 
 	t.r.log().Info("keeper: adding a keeper", logs.Quoted("name", h.Name))
@@ -122,8 +125,8 @@ func (t *Term) adopt(v *view, h Host) error {
 	})
 }
 
-// changesTo returns the changes that make the target the only members, and all of them voters. It returns none until
-// the new voters and a majority of the target lack nothing.
+// changesTo returns the Raft configuration changes that make target the only members, all of them
+// voters. It returns none until every new voter, and a majority of target, is fully up to date.
 func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
 	complete := func(id uint64) bool { return v.deficiency(v.member(id).Host) == "" }
 	for _, m := range v.Members {
@@ -159,7 +162,8 @@ func (t *Term) change(c raftpb.ConfChangeV2) error {
 	return t.commit()
 }
 
-// dismiss tells former keepers to remove their copies, once no keeper needs a file of theirs.
+// dismiss tells former keepers to delete their replicas, once no current keeper could need a file
+// from them.
 func (t *Term) dismiss(v *view) (err error) {
 	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.deficiency(h) != "" })
 	for node, s := range v.statuses {
@@ -179,13 +183,14 @@ func (t *Term) dismiss(v *view) (err error) {
 	return err
 }
 
-// assignment is the body of the route assign.
+// assignment is the body of a POST to the "assign" route.
 type assignment struct {
 	identity
-	Replaces uint64 // the ID that the leader has seen there; 0: none
+	Replaces uint64 // the Raft ID that the leader last saw on that host, or 0
 }
 
-// assign gives a node an empty replica with an ID, or none for 0.
+// assign tells node to start an empty replica with the given Raft ID. If id is 0, the node just
+// gives up its replica.
 func (t *Term) assign(v *view, node string, id uint64) error {
 	ctx, cancel := context.WithTimeout(t.ctx, 5*sendTimeout)
 	defer cancel()

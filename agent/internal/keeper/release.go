@@ -10,13 +10,14 @@ import (
 
 // Any keeper may lead next, so the leader accepts only the jobs that each of them can run.
 
-// releaseOf returns the release of a host that has reported the given one. Releases before 5 report none, so gossip
-// decides. A host that is not listed either counts with the last of those releases.
+// releaseOf returns the release of node, given the release that it reported. Releases before 5
+// don't report one, so it falls back to gossip, and to release 4 if the node isn't a member either.
 func (k *Keeper) releaseOf(node string, reported release.Number) release.Number {
 	return cmp.Or(reported, k.cfg.ReleaseOf(node), release.Four)
 }
 
-// CheckNeed returns an error that names a keeper which cannot run a job with this need. It does not block.
+// CheckNeed returns an error, naming the keeper, if any keeper is too old for a job with the given
+// need. It doesn't block.
 func (t *Term) CheckNeed(need release.Need) error {
 	now := t.r.current()
 	for _, h := range now.hosts() {
@@ -41,7 +42,8 @@ func (t *Term) noteReleases(v *view) error {
 	return t.changeSettings(func(s *Settings) { s.Releases = releasesOf(v.hosts(), v.statuses, s.Releases) })
 }
 
-// releasesOf returns the releases that hosts have reported. A host that has not answered keeps its known one.
+// releasesOf returns the release that each host reported, by node. For a host that didn't respond,
+// it uses the entry in known.
 func releasesOf(hosts []Host, statuses map[string]status, known map[string]release.Number) map[string]release.Number {
 	releases := map[string]release.Number{}
 	for _, h := range hosts {
@@ -57,7 +59,8 @@ func releasesOf(hosts []Host, statuses map[string]status, known map[string]relea
 	return releases
 }
 
-// checkRelease returns an error if a host, which has this status, cannot run the jobs that the keepers have.
+// checkRelease returns an error if host h, whose status is s, is too old to run the jobs that the
+// keepers have stored.
 func (k *Keeper) checkRelease(h Host, s status) error {
 	r := k.replica.Load()
 	if r == nil {

@@ -15,7 +15,8 @@ import (
 // isDamaged reports whether a file waits for repair.
 func (f *files) isDamaged(hash string) bool { return slices.Contains(f.store.Damaged(), hash) }
 
-// repair replaces a damaged file by that of another keeper. It removes the file if all have answered that they lack it.
+// repair replaces a damaged file with another keeper's copy. If all the others respond that they
+// don't have it, repair removes the file.
 func (r *replica) repair(hash string) error {
 	var silent error
 	for _, h := range r.others() {

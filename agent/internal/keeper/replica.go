@@ -27,16 +27,20 @@ import (
 )
 
 const (
-	// tickInterval is the time between two heartbeats on a LAN, see currentTick.
+	// tickInterval is the time between heartbeats on a LAN. currentTick lengthens it for distant
+	// keepers.
 	tickInterval = 100 * time.Millisecond
-	// electionTicks is how long a keeper waits for the leader, at least. It waits up to twice as long.
+	// electionTicks is the minimum number of ticks that a keeper waits for the leader before it
+	// starts an election. It may wait up to twice as long.
 	electionTicks = 10
-	// maxEntryBytes bounds an entry and a message, unless one write of the master is larger.
+	// maxEntryBytes limits the size of a log entry and of a message, unless a single write by the
+	// master is larger.
 	maxEntryBytes = 1 << 20
-	// stallLimit is how long the leader waits for its disk before it ends the member pool. The others have elected another
-	// leader by then.
+	// stallLimit is how long the leader waits for its disk before it stops the keepers' node. By
+	// then, the others have elected another leader.
 	stallLimit = 5 * time.Second
-	// endTicks is how long a keeper stays after the end of the keepers, so that the others learn of it.
+	// endTicks is how many ticks a keeper keeps running after the user has ended the keepers, so
+	// that the others learn of it.
 	endTicks = 20
 )
 
@@ -45,25 +49,25 @@ type replica struct {
 	*Keeper
 	*storage
 	identity        // constant
-	pool     string // the node id of the member pool; constant
+	pool     string // the id of the keepers' node; constant
 	files    *files
-	dir      fs.FileInfo     // of Config.Dir, see checkPlace; constant
-	ctx      context.Context // ends with close, or with a failure, which is the cause
+	dir      fs.FileInfo     // Config.Dir as it was when opened, for checkPlace; constant
+	ctx      context.Context // canceled by close, or by a failure, which is then its cause
 	fail     context.CancelCauseFunc
 	wg       sync.WaitGroup
-	keepers  server.Peers  // its requests have the proof
-	work     chan func()   // for the goroutine run
-	busy     wake.Signal   // that goroutine has writes to propose, or Raft may have more for it
-	leading  chan struct{} // has a token until a Term has closed the member pool
+	keepers  server.Peers  // sends requests with proofHeader set
+	work     chan func()   // functions for the run goroutine to call
+	busy     wake.Signal   // wakes run when there are writes to propose or Raft may be ready
+	leading  chan struct{} // a semaphore, held by a Term until it has closed the keepers' node
 
-	leader atomic.Uint64        // the ID of the leader; 0: unknown
+	leader atomic.Uint64        // the leader's Raft ID, or 0 if unknown
 	term   atomic.Pointer[Term] // nil unless this host leads
 	inUse  atomic.Bool          // it has exchanged entries or heartbeats with another keeper since it was opened
 
-	// Only the goroutine run uses the fields below.
+	// Only the run goroutine uses the fields below.
 	node    *raft.RawNode
-	ledAt   time.Time         // when this replica last knew a leader, see abstain
-	senders map[uint64]string // nodes by ID, of leaders that this replica does not know yet
+	ledAt   time.Time         // when this replica last had a leader; used by abstain
+	senders map[uint64]string // node ids by Raft ID, for replying to a leader that isn't known yet
 	peers   map[string]peer   // by node
 	tail    tail
 }
@@ -157,7 +161,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 
 func (r *replica) close() {
 	r.fail(context.Canceled)
-	r.journal.Close() // first, because others may wait for it while the disk is full; the log has what is lost
+	r.journal.Close() // first, since others may be blocked on it by a full disk; the log has any lost writes
 	r.wg.Wait()
 	r.files.store.Close()
 }
@@ -182,12 +186,13 @@ func (r *replica) do(f func() error) error {
 	}
 }
 
-// post is do that does not wait.
+// post queues f for the run goroutine, without waiting for it to be called.
 func (r *replica) post(f func()) { wake.Put(r.ctx, r.work, f) }
 
 // run drives Raft.
 func (r *replica) run() {
-	// Keepers that tick at the same moments split the vote in a tenth of their elections.
+	// Start at a random offset. Keepers that tick at the same moments split the vote in a tenth of
+	// their elections.
 	tick := time.NewTimer(rand.N(tickInterval))
 	defer r.stepDown()
 	r.endIfUnwanted()
@@ -210,7 +215,7 @@ func (r *replica) run() {
 		case <-r.busy:
 		case f := <-r.work:
 			f()
-			for range len(r.work) { // they share one write
+			for range len(r.work) { // drain the queue, so that these calls share one disk write
 				(<-r.work)()
 			}
 		}
@@ -256,11 +261,12 @@ func (r *replica) advance() error {
 		return err
 	}
 	r.node.Advance(rd)
-	r.busy.Send() // there may be more, and ticks get their turn
+	r.busy.Send() // there may be more to do, but let ticks have their turn
 	return nil
 }
 
-// saveWatched is save that ends the Term if the disk stalls or is full.
+// saveWatched saves rd. If that takes longer than stallLimit because the disk has stalled or is
+// full, it ends the current Term.
 func (r *replica) saveWatched(rd *raft.Ready) error {
 	if t := r.term.Load(); t != nil && rd.MustSync && len(r.current().Conf.Voters) > 1 {
 		defer time.AfterFunc(stallLimit, t.abort).Stop()
@@ -268,7 +274,8 @@ func (r *replica) saveWatched(rd *raft.Ready) error {
 	return r.save(rd)
 }
 
-// followRole begins and ends the Term.
+// followRole starts a Term when Raft makes this host the leader, and ends it when the host stops
+// leading.
 func (r *replica) followRole() {
 	s := r.node.BasicStatus()
 	r.leader.Store(s.Lead)
@@ -333,7 +340,8 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 	return nil
 }
 
-// applyRecords appends the records of an entry to rs, except the settings, which it changes.
+// applyRecords decodes a log entry and appends its records to rs. A settings record is applied to p
+// instead.
 func (p *position) applyRecords(rs []journal.Record, data []byte) ([]journal.Record, error) {
 	records, err := decodeRecords(data)
 	for _, record := range records {
@@ -347,7 +355,8 @@ func (p *position) applyRecords(rs []journal.Record, data []byte) ([]journal.Rec
 	return rs, err
 }
 
-// applyConf changes the members. The context of a change has the member that it adds.
+// applyConf applies a change of the Raft members. If the change adds a member, its Context field
+// describes that member.
 func (r *replica) applyConf(p *position, data []byte) error {
 	var change raftpb.ConfChangeV2
 	if err := change.Unmarshal(data); err != nil {
@@ -375,14 +384,14 @@ func (r *replica) endIfUnwanted() {
 	}
 }
 
-// step hands a message of a node to Raft.
+// step passes a message from node to Raft.
 func (r *replica) step(node string, m raftpb.Message) {
 	if m.To != r.ID || r.ctx.Err() != nil {
 		return
 	}
 
-	// The leader commits only what this replica has confirmed in its term. A replica that has forgotten
-	// that could also vote twice.
+	// The leader only tells us to commit entries that we have confirmed in its term. If we lack
+	// them, this replica has lost state, and could also vote twice.
 	last, _ := r.LastIndex()
 	hasForgotten := m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term)
 	if m.Type == raftpb.MsgHeartbeat && hasForgotten {

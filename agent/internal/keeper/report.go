@@ -28,23 +28,24 @@ const (
 	entryPatience = 100 * time.Millisecond
 )
 
-// status is what a host says of itself. A host that is no keeper sets only the first fields.
+// status is what a host reports about itself. A host that isn't a keeper sets only the fields above
+// Pool.
 type status struct {
-	Format      int            // the newest that it knows
+	Format      int            // the newest log entry format that it supports
 	Release     release.Number // 0 before release 5
 	FreeBytes   int64          // on its disk
-	RetainBytes int64          // how much it would keep of ended jobs
+	RetainBytes int64          // how many bytes of finished jobs it would keep
 
-	HasCopy    bool            // it has a replica, which may not be open or may be Gone
-	Gone       bool            // see Keeper.hasLostCopy
+	HasCopy    bool            // it has a replica, possibly closed, or is Gone
+	Gone       bool            // it remembers being a keeper, but started without a replica
 	Lost       bool            // its replica is damaged or removed
-	Remedy     string          // for a replica that is not open, if no other keeper has a copy
-	Aside      []api.CopyAside // on its disk
-	Displaced  []string        // see Keeper.noteDisplaced
-	Remembered []Host          // see Config
-	Ended      []endedSet      // see ended.go
+	Remedy     string          // advice for an unusable replica, if no other keeper has a copy
+	Aside      []api.CopyAside // replicas set aside on its disk
+	Displaced  []string        // former keepers that have set their replicas aside
+	Remembered []Host          // from Config.Remembered
+	Ended      []endedSet      // sets of keepers that it knows have ended
 
-	Pool         string // the node id of the member pool
+	Pool         string // the id of the keepers' node
 	ID, Epoch    uint64
 	Last         uint64 // the index of its last entry
 	MissingFiles int
@@ -52,15 +53,15 @@ type status struct {
 	Failure      string // why its replica has stopped
 	position
 
-	Retention schema.KeeperRetention // of the Settings, whose RetainBytes the field above hides in JSON
+	Retention schema.KeeperRetention // repeats Settings, whose RetainBytes the field above hides in JSON
 
-	MaxRecordBytes int64  // see journal.MaxRetainedBytes
+	MaxRecordBytes int64  // from journal.MaxRetainedBytes
 	NoRoom         string // why a missing file does not fit
 
-	Leads, Runs bool                 // it leads; it runs the member pool
-	Problem     string               // why it does not run the member pool
-	Follows     string               // the node of its leader, if it knows one
-	Lacking     map[string]time.Time // see Term
+	Leads, Runs bool                 // it is the leader; it is running the keepers' node
+	Problem     string               // why it can't run the keepers' node
+	Follows     string               // the node id of its leader, if it knows one
+	Lacking     map[string]time.Time // on the leader: since when each keeper has been behind
 
 	err error // why it has not answered
 }
@@ -81,7 +82,7 @@ func (k *Keeper) status() status {
 	s.Pool = r.pool
 	s.ID = r.ID
 	s.Epoch = r.Epoch
-	s.position = r.current().position // before the files, which it may have listed
+	s.position = r.current().position // read before the files, so that they cover this position
 	s.Retention = s.reportedRetention()
 	s.Last, _ = r.LastIndex()
 	s.Follows = s.member(r.leader.Load()).Node
@@ -106,7 +107,8 @@ func (k *Keeper) status() status {
 	return s
 }
 
-// serveStatus returns the status, if possible after an index was applied. Only then it counts the files up to there.
+// serveStatus returns this host's status. It first waits briefly until the replica has applied
+// index, because only then does the status count the files listed up to that index.
 func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) {
 	wake.Until(ctx, time.Millisecond, entryPatience, func() bool {
 		r := k.replica.Load()
@@ -115,14 +117,16 @@ func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) 
 	return k.status(), nil
 }
 
-// view is the status of one host, usually the leader, and the statuses of hosts after that moment.
+// view is a snapshot of the keepers: the status of one host, usually the leader, and the statuses
+// that the hosts reported after that was taken.
 type view struct {
 	status
 	statuses map[string]status // by node
-	sets     []keeperSet       // only of findLeader
+	sets     []keeperSet       // set only by findLeader
 }
 
-// collectStatuses asks hosts for their status, see serveStatus. It skips hosts that have not answered before.
+// collectStatuses asks hosts for their status as of v.Index, and returns a copy of v with the
+// responses. It skips hosts that have already failed to respond in v.
 func (k *Keeper) collectStatuses(ctx context.Context, v view, hosts []Host) *view {
 	answers := make([]status, len(hosts))
 	var wg sync.WaitGroup
@@ -154,7 +158,8 @@ func (k *Keeper) statusOf(ctx context.Context, node string, index uint64) (s sta
 	return s
 }
 
-// inspectKeepers asks all hosts that are or were keepers, and notes since when each lacks something.
+// inspectKeepers asks all current and former keepers for their status, and records since when each
+// has been behind.
 func (t *Term) inspectKeepers(ctx context.Context) *view {
 	own := status{Pool: t.r.pool, position: t.r.current().position}
 	hosts := uniqueHosts(own.hosts(), t.r.cfg.Announced())
@@ -173,7 +178,8 @@ func (t *Term) inspectKeepers(ctx context.Context) *view {
 	return v
 }
 
-// deficiency returns what a host lacks to be a full copy, or "".
+// deficiency describes what host h lacks to be a complete, working copy. It returns "" if h lacks
+// nothing.
 func (v *view) deficiency(h Host) string {
 	s := v.statuses[h.Node]
 	switch {
@@ -208,8 +214,8 @@ func (k *Keeper) Report(ctx context.Context) api.Keepers {
 	return report
 }
 
-// findLeader asks the keepers. It returns the view and the node of the leader, or without a leader the view of the
-// newest replica.
+// findLeader asks the keepers for their status. It returns the leader's view, the keepers, and the
+// leader's node id. If there is no leader, it returns the view of the most up-to-date replica.
 func (k *Keeper) findLeader(ctx context.Context) (v *view, hosts []Host, leader string) {
 	announced := k.cfg.Announced()
 	v = k.collectStatuses(ctx, view{}, announced)
@@ -227,8 +233,8 @@ func (k *Keeper) findLeader(ctx context.Context) (v *view, hosts []Host, leader 
 	return v, hosts, leader
 }
 
-// adoptNewest sets the status of v to that of the leader, and returns its node. Without a leader, it sets the status
-// of the newest replica.
+// adoptNewest copies the leader's status into v, and returns the leader's node id. If there is no
+// leader, it copies the status of the most up-to-date replica, and returns "".
 func (v *view) adoptNewest() (leader string) {
 	for node, s := range v.statuses {
 		newerEpoch := s.Epoch > v.Epoch

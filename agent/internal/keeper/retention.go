@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// Retention has limits for ended jobs.
+// Retention limits how many finished jobs are kept, and for how long.
 type Retention struct {
 	Age   time.Duration
 	Tasks int
@@ -17,10 +17,11 @@ func (s *Settings) reportedRetention() schema.KeeperRetention {
 	return schema.KeeperRetention{Seconds: s.Retain.Seconds(), Tasks: s.RetainTasks, Bytes: s.RetainBytes}
 }
 
-// retentionPair has the limits of this host, and those of the keepers.
+// retentionPair is this host's own retention limits, together with the keepers' limits.
 type retentionPair struct{ own, keepers Retention }
 
-// warnOfOwnRetention logs the limits of this host that the keepers do not use, once after each change of either.
+// warnOfOwnRetention warns about each retention limit set on this host that differs from the
+// keepers' limit. It warns once after each change to either, using last to remember them.
 func (r *replica) warnOfOwnRetention(last *retentionPair) {
 	s := r.current().Settings
 	if r.cfg.OwnRetention == nil || len(s.Wanted) == 0 {

@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A salvaged replica may lack records although its log looks complete. It is a fault, which a leader mends with a new
-// copy. It counts only if this host is the only keeper, or becomes that by Recover.
+// errSalvaged is the fault of a salvaged replica, which may lack records although its log looks
+// complete. A leader repairs it by sending a new copy. The replica is used only if this host is the
+// only keeper, or Recover makes it so.
 
 var errSalvaged = errors.New(reasonSalvaged)
 
@@ -17,7 +18,8 @@ var errPartial = errors.New("this host has only some of the jobs, because it was
 // journalDir returns the directory of the records.
 func (k *Keeper) journalDir() string { return filepath.Join(k.cfg.Dir, "journal", Name) }
 
-// openStored opens the replica at the start. aside is the result of prepareAside. The caller holds k.changing.
+// openStored opens the existing replica at startup. aside is the result of prepareAside. The caller
+// holds k.changing.
 func (k *Keeper) openStored(aside func(*storage) error) error {
 	switch {
 	case !journal.WasSalvaged(k.journalDir()):
@@ -30,7 +32,8 @@ func (k *Keeper) openStored(aside func(*storage) error) error {
 	return k.open(k.prepareSalvaged)
 }
 
-// prepareSalvaged returns errSalvaged unless this host is the only keeper.
+// prepareSalvaged recovers a salvaged replica if this host is the only keeper. Otherwise it returns
+// errSalvaged.
 func (k *Keeper) prepareSalvaged(s *storage) error {
 	st := s.current()
 	if st.ID != 0 && (len(st.Members) != 1 || st.Members[0].ID != st.ID) {

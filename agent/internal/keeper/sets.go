@@ -11,17 +11,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A pool has two sets of keepers if the second was named while the first was off. Each set has its own key, and so its
-// own member pool. Their logs cannot be merged, so both run until the user ends one.
+// A pool has two sets of keepers if the second was chosen while the first was off. Each set has its
+// own key, and therefore its own keepers' node. Their logs can't be merged, so both keep running
+// until the user ends one.
 
-// keeperSet is the keepers that have one key.
+// keeperSet is a group of keepers that share a key, and so replicate the same jobs.
 type keeperSet struct {
-	pool  string   // the node id of its member pool
-	names []string // of its keepers that have answered
-	runs  bool     // its member pool runs
+	pool  string   // the id of this set's node
+	names []string // the keepers that responded
+	runs  bool     // this set's node is running
 }
 
-// setsOf groups hosts by their statuses. The first set gets the new jobs, see server.PoolOf.
+// setsOf groups hosts into sets of keepers, based on their statuses. The first set is the one that
+// gets new jobs, matching server.PoolOf.
 func setsOf(hosts []Host, statuses map[string]status) []keeperSet {
 	byPool := map[string]keeperSet{}
 	for _, h := range hosts {
@@ -47,8 +49,9 @@ func setsOf(hosts []Host, statuses map[string]status) []keeperSet {
 	})
 }
 
-// chooseSet notes the sets among some hosts, and limits the view to one. That is the set of this host if it is a
-// keeper, so that the user can address each set.
+// chooseSet records the sets of keepers among hosts, and restricts the view to one of them. If this
+// host is a keeper, it chooses its own set, so that the user can manage each set from one of its
+// hosts.
 func (v *view) chooseSet(hosts []Host, self string) {
 	v.sets = setsOf(hosts, v.statuses)
 	if len(v.sets) < 2 {
@@ -86,7 +89,8 @@ func (v *view) setsProblem() string {
 	return fmt.Sprintf("the pool has %d sets of keepers: %s; %s", len(v.sets), strings.Join(places, ", and "), remedy)
 }
 
-// addCopies completes a report with what concerns whole copies: faults, further sets, and copies that were set aside.
+// addCopies adds to a report the problems that concern whole replicas: faults, other sets of
+// keepers, and replicas that were set aside.
 func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, hosts []Host) {
 	if problem := v.fullProblem(hosts); problem != "" && !strings.Contains(report.Problem, lacksSpace) {
 		report.Problem = strings.TrimPrefix(report.Problem+nextProblem+problem, nextProblem)
@@ -103,8 +107,9 @@ func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, ho
 	report.SetAside = k.collectAside(ctx, v)
 }
 
-// StillKeeping returns those of some former keepers that may still be keepers. It asks them. A host that has no replica
-// any more is replaced by the keepers that it remembers itself, because these may be its successors.
+// StillKeeping asks the given former keepers, and returns the hosts that may still be keepers. If a
+// host no longer has a replica, the keepers that it remembers are asked in its place, because they
+// may be its successors.
 func (k *Keeper) StillKeeping(ctx context.Context, hosts []Host) (keeping []Host) {
 	asked := map[string]bool{}
 	for queue := slices.Clone(hosts); len(queue) > 0; queue = queue[1:] {

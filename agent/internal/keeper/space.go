@@ -16,11 +16,11 @@ import (
 // removalDelay is how long the other keepers may keep a file that the master has dropped.
 const removalDelay = spareTime + (sweepRounds+4)*reconcileInterval
 
-// termSpace has what the leader knows of the space of the keepers.
+// termSpace is what the leader knows about the keepers' disk space.
 type termSpace struct {
-	view        atomic.Pointer[view] // the latest; nil before the first
-	maxRetained atomic.Int64         // the lowest limit that a keeper has reported; 0: none
-	writeFailed atomic.Bool          // a file has not fit on the disk of this host, see handOver
+	view        atomic.Pointer[view] // from the latest inspection; nil before the first
+	maxRetained atomic.Int64         // the lowest limit that a keeper has reported, or 0
+	writeFailed atomic.Bool          // a file didn't fit on this host's disk; read by handOver
 	overQuota   atomic.Bool          // that write has failed although the disk reports enough space
 }
 
@@ -30,7 +30,8 @@ func (k *Keeper) freeBytes() int64 {
 	return free + min(k.cfg.Caches.UnusedBytes(), math.MaxInt64-free)
 }
 
-// keepRoomForLog removes unused entries of the caches in advance, because a write to the log does not ask for room.
+// keepRoomForLog evicts unused cache entries in advance, because a write to the Raft log doesn't
+// make the caches free space.
 func (k *Keeper) keepRoomForLog() {
 	if k.cfg.Caches.SpareBytes() == 0 {
 		return
@@ -51,12 +52,14 @@ func (t *Term) noteSpace(v *view) {
 	}
 }
 
-// MaxRetainedBytes is journal.Journal.MaxRetainedBytes for the keeper with the lowest limit.
+// MaxRetainedBytes returns the lowest value of journal.MaxRetainedBytes that any keeper has
+// reported.
 func (t *Term) MaxRetainedBytes() int64 {
 	return cmp.Or(t.space.maxRetained.Load(), journal.MaxRetainedBytes())
 }
 
-// freeOfVoters returns the free bytes of the keepers in ascending order. It has at least one. own is that of this host.
+// freeOfVoters returns the free bytes of each voter in ascending order, using own for this host.
+// The result is never empty.
 func (t *Term) freeOfVoters(own int64) (free []int64) {
 	v := t.space.view.Load()
 	if v == nil || len(v.Conf.Voters) == 0 {
@@ -78,23 +81,26 @@ func (t *Term) freeOfVoters(own int64) (free []int64) {
 	return free
 }
 
-// LeastFreeBytes returns the least free space that another keeper has reported, without what it needs to accept jobs.
+// LeastFreeBytes returns the smallest free space that another keeper has reported, minus the
+// reserve that it needs to accept jobs.
 func (t *Term) LeastFreeBytes() int64 { return t.freeOfVoters(math.MaxInt64)[0] - minFreeBytes }
 
-// FreeBytesOfMajority is like LeastFreeBytes for a majority that includes this host.
+// FreeBytesOfMajority returns the free space available on a majority of the keepers that includes
+// this host, minus the reserve needed to accept jobs.
 func (t *Term) FreeBytesOfMajority() int64 {
 	own := t.r.freeBytes()
 	free := t.freeOfVoters(own)
 	return min(own, free[(len(free)-1)/2]) - minFreeBytes
 }
 
-// Shortage is journal.Journal.Shortage for a majority of the keepers. A keeper that does not answer counts as one with
-// room, so that the disk of one host never removes jobs that three keep.
+// Shortage reports how much space a majority of the keepers lacks, like journal.Journal.Shortage. A
+// keeper that doesn't respond is assumed to have space, so that one host's full disk never causes
+// the removal of jobs that three hosts keep.
 func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
 	free := t.freeOfVoters(t.r.freeBytes())
 	ofMajority := free[(len(free)-1)/2]
 
-	// Try does not count the size of records, see checkSpace.
+	// Ignore the size of the records, as Try does (see checkSpace).
 	missing := fileBytes + minFreeBytes - ofMajority
 	if missing <= 0 {
 		return journal.Shortage{Exempt: true}
@@ -107,8 +113,9 @@ func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
 	return s
 }
 
-// checkBacklog returns an error if the goroutine run is far behind, as when it waits for a full disk. A handler that
-// waited for it would hold its connection, while the sender gives up and opens the next.
+// checkBacklog returns an error if the run goroutine is far behind, as when it is waiting for a
+// full disk. A handler that waited for it would keep its connection open, while the sender gives up
+// and opens another.
 func (r *replica) checkBacklog() error {
 	if len(r.work) < cap(r.work)/2 {
 		return nil

@@ -13,14 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Sync returns when a majority has a file on disk. The master calls it before it writes a record that names the file.
-// The error wraps blob.ErrFull if disks are full.
+// Sync blocks until a majority of the keepers have a file on disk. The master calls it before
+// writing a record that refers to the file. If disks are full, the error wraps blob.ErrFull.
 func (t *Term) Sync(hash string) (err error) {
 	for range maxSyncTries {
 		err = t.spread(hash)
 		if err == nil {
 			t.r.files.mu.Lock()
-			defer t.r.files.mu.Unlock() // see sweep
+			defer t.r.files.mu.Unlock() // so that this write is ordered with sweep's
 			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
 			return nil
 		}
@@ -68,8 +68,9 @@ func (t *Term) spread(hash string) (err error) {
 	return err
 }
 
-// store returns when a member has a file of this host on its disk. If it is no longer needed before its turn, the member
-// finds it in the list.
+// store makes member m fetch a file from this host, and blocks until the file is on m's disk. If
+// needed is canceled while the file is waiting for its turn, store gives up, and m finds the file
+// in the replicated list later.
 func (t *Term) store(needed context.Context, m member, hash string) error {
 	if m.ID == t.r.ID {
 		return t.Blobs().Sync(hash)
@@ -80,7 +81,7 @@ func (t *Term) store(needed context.Context, m member, hash string) error {
 		select {
 		case turns <- struct{}{}:
 		case <-needed.Done():
-			return ErrDeposed // otherwise nobody reads the answer
+			return ErrDeposed // unless we were deposed, nobody reads this result
 		}
 	}
 	defer func() { <-turns }()
@@ -91,7 +92,8 @@ func (t *Term) store(needed context.Context, m member, hash string) error {
 	return nil
 }
 
-// majority reports whether something holds for most voters. During a change it must hold for the old and the new ones.
+// majority reports whether holds is true for a majority of the voters. During a membership change,
+// it must be true for a majority of both the old and the new voters.
 func (p *position) majority(holds func(id uint64) bool) bool {
 	for _, voters := range [][]uint64{p.Conf.Voters, p.Conf.VotersOutgoing} {
 		against := slices.DeleteFunc(slices.Clone(voters), holds)
@@ -102,24 +104,27 @@ func (p *position) majority(holds func(id uint64) bool) bool {
 	return true
 }
 
-// A keeper gets few files at a time, so that each finds a connection of an earlier one. A handshake costs more than a small file.
+// Only a few files are sent to a keeper at a time, so that each can reuse the connection of an
+// earlier one. A handshake costs more than a small file.
 const (
 	smallFilesAtOnce = 3
 	largeFilesAtOnce = 2
 	largeFileBytes   = 4 << 20
 
-	// Round trips bound the rate of a keeper whose Config.TravelTime exceeds farTravelTime.
+	// A keeper whose Config.TravelTime exceeds farTravelTime gets more files at once, because round
+	// trips limit its rate.
 	farFilesAtOnce = 16
 	farTravelTime  = 200 * time.Millisecond
 )
 
-// fileLane names the files that take turns.
+// fileLane identifies a group of file transfers to one node that share a concurrency limit.
 type fileLane struct {
 	node   string
 	atOnce int
 }
 
-// turnsFor returns a channel that has a token for each such file on its way to a node.
+// turnsFor returns the semaphore that limits concurrent transfers to node, for files of the same
+// size class as hash.
 func (t *Term) turnsFor(node, hash string) chan struct{} {
 	lane := fileLane{node, smallFilesAtOnce}
 	if t.Blobs().SizeOf(hash) >= largeFileBytes {

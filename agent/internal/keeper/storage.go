@@ -17,28 +17,31 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Kinds of records beside those of the master. The kinds below kindState are replicated.
+// These kinds of journal records are used in addition to the master's. Kinds below kindState are
+// replicated.
 const (
-	kindFile     journal.Kind = 48 // by the first half of a hash: a file that all keepers keep, see files.go
-	kindSettings journal.Kind = 49 // only in entries of the log: new Settings
-	kindState    journal.Kind = 64 // by the zero ID: see state
-	kindVote     journal.Kind = 65 // by the zero ID: the hard state of Raft
-	kindEntry    journal.Kind = 66 // by its index: an entry that is not applied yet
+	kindFile     journal.Kind = 48 // a file that all keepers keep, keyed by the first half of its hash
+	kindSettings journal.Kind = 49 // new Settings; occurs only in log entries
+	kindState    journal.Kind = 64 // the replica's state, under the zero ID
+	kindVote     journal.Kind = 65 // Raft's hard state, under the zero ID
+	kindEntry    journal.Kind = 66 // a log entry that isn't applied yet, keyed by its index
 )
 
 var errNoState = errors.New("the replica has no state")
 
-// Settings are replicated.
+// Settings is the keepers' configuration, which is replicated through the log.
 type Settings struct {
-	Wanted []Host // the keepers that the user has named; none: the keepers end
-	Boot   int64  // of the last start of the member pool
+	Wanted []Host // the keepers that the user has chosen; empty ends the keepers
+	Boot   int64  // increases each time the keepers' node starts
 
-	// The limits for ended jobs, as in master.Config. They do not depend on the leader, or another one would remove files.
+	// These limit how many finished jobs are kept, as in master.Config. They are replicated because
+	// a new leader with limits of its own would remove files.
 	Retain      time.Duration
 	RetainTasks int
 	RetainBytes int64
 
-	// Releases has, by node, the release that each keeper has reported last. Leaders before release 5 drop it.
+	// Releases is the release that each keeper last reported, by node id. Leaders before release 5
+	// drop this field.
 	Releases map[string]release.Number `json:",omitempty"`
 }
 
@@ -52,7 +55,7 @@ type member struct {
 type position struct {
 	Index, Term uint64
 	Conf        raftpb.ConfState
-	Members     []member // those of Conf, the newest last
+	Members     []member // the members in Conf, newest last
 	Settings
 }
 
@@ -87,16 +90,17 @@ func (p *position) hosts() []Host {
 // identity is what a host gets when it becomes a keeper.
 type identity struct {
 	ID    uint64
-	Key   []byte // the seed of the key of the member pool
+	Key   []byte // the seed of the key of the keepers' node
 	Epoch uint64 // when the keepers were last recovered, in Unix milliseconds; 0: never
-	Since uint64 // the index that the leader had applied; older leaders know nothing of this ID
+	Since uint64 // the leader's applied index at the time; older leaders don't know this ID
 }
 
-// state is the record of kindState.
+// state is a replica's persistent state, stored as the record of kindState.
 type state struct {
 	identity
 	position
-	// Whole is the index from which the records are consistent, see copy.go.
+	// Whole is the log index from which the records are consistent again after receiving a copy.
+	// copy.go explains why.
 	Whole uint64
 }
 
@@ -106,7 +110,7 @@ type storage struct {
 	journal *journal.Journal
 	stop    func(error) // stops the replica
 	vote    raftpb.HardState
-	savedAt time.Time // of the last entry
+	savedAt time.Time // when the last entry was saved
 
 	mu      sync.Mutex // guards the fields below
 	state   state
@@ -161,8 +165,9 @@ func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
 	return s.setStateLater(st, rs...)
 }
 
-// setStateLater is setState for records that the log has on disk already. They share the syncs of the next entry, unless a
-// reader comes first, or none follows within idleFlushDelay.
+// setStateLater is like setState, but delays the write, which is safe for records that are already
+// on disk in the log. They are synced along with the next entry, or earlier if a reader needs them
+// or no entry follows within idleFlushDelay.
 func (s *storage) setStateLater(st state, rs ...journal.Record) <-chan error {
 	b, _ := json.Marshal(&st) // cannot fail for these fields
 	applied := make(chan struct{})
@@ -185,7 +190,8 @@ func (s *storage) setStateLater(st state, rs ...journal.Record) <-chan error {
 
 const idleFlushDelay = 2 * time.Second
 
-// flushIfIdle writes the records of setStateLater if no further entry seems to come.
+// flushIfIdle writes the records that setStateLater has delayed, if no entry has been saved for
+// idleFlushDelay.
 func (s *storage) flushIfIdle() {
 	if time.Since(s.savedAt) >= idleFlushDelay {
 		s.journal.Flush()
@@ -203,7 +209,7 @@ func (s *storage) storedEntries() (entries []raftpb.Entry, err error) {
 	return entries, err
 }
 
-// load fills the memory from the journal.
+// load initializes the in-memory Raft storage from the journal.
 func (s *storage) load() error {
 	st := s.current()
 	if st.ID == 0 {
@@ -211,7 +217,7 @@ func (s *storage) load() error {
 	}
 
 	if st.Index > 0 {
-		s.ApplySnapshot(st.snapshot()) // fails only for an older one
+		s.ApplySnapshot(st.snapshot()) // only fails for an outdated snapshot
 	}
 
 	entries, err := s.storedEntries()
@@ -224,7 +230,8 @@ func (s *storage) load() error {
 	return errors.Join(s.Append(entries), s.SetHardState(s.vote))
 }
 
-// Snapshot implements raft.Storage. The records follow when the message is sent.
+// Snapshot implements raft.Storage. The snapshot contains only the position. sendCopy adds the
+// records when the message is sent.
 func (s *storage) Snapshot() (raftpb.Snapshot, error) {
 	st := s.current()
 	return st.snapshot(), nil
@@ -241,7 +248,7 @@ func entryID(index uint64) (id tasks.ID) {
 	return id
 }
 
-// removeEntries appends records that remove the entries after an index, up to another.
+// removeEntries appends to rs the records that delete the log entries from after+1 through last.
 func removeEntries(rs []journal.Record, after, last uint64) []journal.Record {
 	for i := after + 1; i <= last; i++ {
 		rs = append(rs, journal.Record{Kind: kindEntry, ID: entryID(i)})

@@ -12,34 +12,39 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// Applied entries stay in memory for keepers that are behind. They are dropped in segments. Usually the tail has one
-// complete segment and the current one. A keeper that gets a copy needs all entries that follow it, so the tail grows
-// until that keeper has caught up. Otherwise each copy would be too old on arrival.
+// Applied log entries stay in memory for keepers that are behind, and are dropped a segment at a
+// time. This tail of the log usually consists of one complete segment and the current one. A keeper
+// that is receiving a copy of all records needs every entry that follows the copy, so the tail
+// grows until that keeper has caught up. Otherwise, each copy would be out of date by the time it
+// was received.
 
 const (
 	maxTailBytes = 32 << 20
 	segmentBytes = maxTailBytes / 2
-	// minEntryBytes is the least that an entry counts.
+	// minEntryBytes is the minimum size that an entry is counted as.
 	minEntryBytes = 2 << 10
 
-	// A copy holds minHeldBytes of entries, and as many more as it has sent, up to maxHeldBytes. If entries grow faster than
-	// the copy travels, its receiver cannot catch up anyway.
+	// For a keeper that is receiving a copy, the tail retains minHeldBytes of entries plus as many
+	// bytes as the copy has sent, up to maxHeldBytes. If the log grows faster than the copy is
+	// sent, the receiver can't catch up anyway.
 	minHeldBytes = 2 * maxTailBytes
 	maxHeldBytes = min(1<<30, math.MaxInt/8)
-	// holdPatience is how long entries are held for a keeper that has its copy and confirms no further entry.
+	// holdPatience is how long entries are retained for a keeper that has received its copy, but
+	// then confirms no further entries.
 	holdPatience = time.Minute
 )
 
-// tail describes the applied entries in memory. Only the goroutine run uses it.
+// tail tracks the applied log entries that are still in memory. Only the run goroutine uses it.
 type tail struct {
 	segments []uint64         // the last index of each complete segment, the oldest first
 	bytes    int              // of the current segment
-	holds    map[uint64]*hold // by the ID of the receiver of a copy
+	holds    map[uint64]*hold // by the Raft ID of the keeper that is receiving a copy
 }
 
-// hold keeps the entries that follow a copy.
+// hold keeps log entries in memory for a keeper that is receiving a copy of all records, and will
+// need the entries that follow it.
 type hold struct {
-	sentBytes atomic.Int64 // of the copy; its sender adds to it
+	sentBytes atomic.Int64 // bytes of the copy sent so far; updated by writeCopy
 	index     uint64       // the receiver needs the entries after this one
 	advanced  time.Time    // when the copy arrived or index last grew; zero while the copy is on its way
 }
@@ -53,7 +58,7 @@ func (t *tail) count(e *raftpb.Entry) {
 	}
 }
 
-// holdFor keeps the entries that follow the snapshot of a message.
+// holdFor starts retaining the log entries that follow the snapshot in m, for m's receiver.
 func (t *tail) holdFor(m *raftpb.Message) *hold {
 	if t.holds == nil {
 		t.holds = map[uint64]*hold{}
@@ -64,7 +69,8 @@ func (t *tail) holdFor(m *raftpb.Message) *hold {
 	return h
 }
 
-// copyEnded releases the entries after a copy that has failed. After one that has arrived, holdPatience begins.
+// copyEnded records the outcome of sending a copy. If it failed, the hold on the entries is
+// released. If it succeeded, the holdPatience period starts.
 func (t *tail) copyEnded(id uint64, h *hold, outcome raft.SnapshotStatus) {
 	h.advanced = time.Now()
 	if outcome == raft.SnapshotFailure && t.holds[id] == h {

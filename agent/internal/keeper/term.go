@@ -24,13 +24,14 @@ import (
 // ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.
 var ErrDeposed = taskerr.ErrDeposed
 
-// leadRetry is the time between two starts of the member pool on one host.
+// leadRetry is how long the leader waits before it tries again to start the keepers' node.
 const leadRetry = 2 * time.Second
 
-// Term is the time in which this host leads. It implements master.Journal.
+// Term represents one period during which this host is the leader. It implements master.Journal, by
+// replicating the writes.
 type Term struct {
 	r      *replica
-	number uint64 // of Raft
+	number uint64 // the Raft term
 	after  uint64 // entries up to this index are not of this Term
 	ctx    context.Context
 	end    context.CancelFunc
@@ -42,17 +43,17 @@ type Term struct {
 	// mu guards the fields below.
 	mu           sync.Mutex
 	queue        []write
-	proposed     [][]write     // for each entry that is not committed yet
+	proposed     [][]write     // the writes in each proposed entry that isn't committed yet
 	reported     chan struct{} // closed when all results so far were reported
 	aborted      bool
 	unwritten    []unwritten
 	fileTurns    map[fileLane]chan struct{}
-	full, ending error                // why Try fails at the moment
-	lacking      map[string]time.Time // by node: since when a keeper lacks something; it is replaced, never changed
-	problem      error                // why the member pool does not run
+	full, ending error                // reasons why Try currently rejects writes, or nil
+	lacking      map[string]time.Time // since when each keeper has been behind, by node; replaced, never modified
+	problem      error                // why the keepers' node isn't running
 }
 
-// Master is what the keepers need of the master of the member pool.
+// Master is what this package needs from the master that runs in the keepers' node.
 type Master interface {
 	MakeRoom(bytes int64) bool
 	SetRetain(age time.Duration, tasks int, bytes int64)
@@ -78,7 +79,7 @@ func newTerm(r *replica, number uint64) *Term {
 	return t
 }
 
-// lead runs the member pool until the Term ends.
+// lead runs the keepers' node until the Term ends.
 func (t *Term) lead() {
 	t.r.leading <- struct{}{}
 	defer func() { <-t.r.leading }()
@@ -101,11 +102,11 @@ func (t *Term) lead() {
 	}
 }
 
-// runPool starts the member pool with a new boot, and returns when it has ended.
+// runPool starts the keepers' node with a new boot number, and returns when it has stopped.
 func (t *Term) runPool() error {
 	t.r.fetchAll(t.ctx)
 	handedOver := t.handOver()
-	if handedOver { // a master would report the files that have not fit here as lost
+	if handedOver { // a master would report the files that didn't fit here as lost
 		wake.Wait(t.ctx, time.After(leadRetry))
 	}
 	if t.ctx.Err() != nil {
@@ -124,7 +125,7 @@ func (t *Term) runPool() error {
 		return err
 	}
 
-	t.r.awaitApplied() // the entries of earlier Terms
+	t.r.awaitApplied() // wait for the entries of earlier Terms
 	t.r.files.forgetMaster()
 	defer t.r.files.follow()
 	defer t.master.Store(nil)
@@ -145,25 +146,26 @@ func (t *Term) set(field *error, err error) {
 	*field = err
 }
 
-// Key returns the seed of the key of the member pool.
+// Key returns the seed of the key of the keepers' node.
 func (t *Term) Key() []byte { return t.r.Key }
 
-// Node returns the id of the member pool.
+// Node returns the id of the keepers' node.
 func (t *Term) Node() string { return t.r.pool }
 
-// TempDir returns a directory for other files of the member pool, which is empty at each start.
+// TempDir returns a directory for the other files of the keepers' node. It is emptied each time
+// that node starts.
 func (t *Term) TempDir() string { return filepath.Join(t.r.cfg.Dir, "tmp") }
 
-// Boot returns the boot of the member pool, which is larger than all before.
+// Boot returns the boot id of the keepers' node, which increases each time that node starts.
 func (t *Term) Boot() string { return strconv.FormatInt(t.Settings().Boot, 36) }
 
 // Settings returns the replicated settings.
 func (t *Term) Settings() Settings { return t.r.current().Settings }
 
-// Ended reports whether the user has ended the keepers. The member pool then leaves.
+// Ended reports whether the user has ended the keepers, in which case their node leaves the pool.
 func (t *Term) Ended() bool { return len(t.Settings().Wanted) == 0 }
 
-// Blobs returns the store for the files of the member pool, which must not close it.
+// Blobs returns the store for the files of the keepers' node. The caller must not close it.
 func (t *Term) Blobs() *blob.Store { return t.r.files.store }
 
 func (t *Term) changeSettings(change func(*Settings)) error {
@@ -176,18 +178,20 @@ func (t *Term) changeSettings(change func(*Settings)) error {
 	return t.commit(journal.Record{Kind: kindSettings, Value: b})
 }
 
-// commit is Write that waits.
+// commit writes rs, and blocks until a majority has them on disk or the write fails.
 func (t *Term) commit(rs ...journal.Record) error {
 	result := make(chan error, 1)
 	t.Write(func(err error) { result <- err }, rs...)
 	return <-result
 }
 
-// Write is journal.Journal.Write. It calls done when a majority has the records on disk.
+// Write replicates rs, and calls done once a majority has them on disk. It corresponds to
+// journal.Journal.Write.
 func (t *Term) Write(done func(error), rs ...journal.Record) { t.add(write{done, rs}, false) }
 
-// Try is journal.Journal.Try. A committed entry cannot be rejected, so Try goes by the space that the keepers have
-// reported.
+// Try is like Write, but rejects the records if the keepers are short of disk space or are being
+// ended. A committed entry can't be rejected, so Try decides in advance, from the space that the
+// keepers have reported.
 func (t *Term) Try(done func(error), rs ...journal.Record) { t.add(write{done, rs}, len(rs) > 0) }
 
 func (t *Term) add(w write, mayReject bool) {
@@ -205,8 +209,8 @@ func (t *Term) add(w write, mayReject bool) {
 	}
 }
 
-// reportLocked calls the functions of writes, after those of earlier calls. Raft does not wait for them, because they
-// take the lock of the master.
+// reportLocked calls the done functions of writes with err, after those of all earlier calls. It
+// does so in a goroutine, so that Raft doesn't wait for them to take the master's lock.
 func (t *Term) reportLocked(err error, writes ...write) {
 	before := t.reported
 	reported := make(chan struct{})
@@ -220,7 +224,8 @@ func (t *Term) reportLocked(err error, writes ...write) {
 	}()
 }
 
-// propose makes entries of the queue. The goroutine of the replica calls it, as it does committed.
+// propose packs the queued writes into log entries, and proposes them to Raft. Like committed, it
+// is called from the replica's run goroutine.
 func (t *Term) propose() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -275,23 +280,24 @@ func (t *Term) abort() {
 	t.queue = nil
 }
 
-// Get is journal.Journal.Get.
+// Get reads a record, as journal.Journal.Get does. It sees all completed writes.
 func (t *Term) Get(k journal.Kind, id tasks.ID) ([]byte, error) {
 	isWanted := func(r journal.Record) bool { return r.Kind == k && r.ID == id }
 	return t.reader(isWanted).Get(k, id)
 }
 
-// Scan is journal.Journal.Scan.
+// Scan iterates over records, as journal.Journal.Scan does. It sees all completed writes.
 func (t *Term) Scan(k journal.Kind, after tasks.ID, each func(tasks.ID, []byte) error) error {
 	return t.reader(ofKind(k)).Scan(k, after, each)
 }
 
-// IDs is journal.Journal.IDs.
+// IDs iterates over record IDs, as journal.Journal.IDs does. It sees all completed writes.
 func (t *Term) IDs(k journal.Kind, after tasks.ID, each func(tasks.ID) error) error {
 	return t.reader(ofKind(k)).IDs(k, after, each)
 }
 
-// IDsBefore is journal.Journal.IDsBefore.
+// IDsBefore iterates over record IDs, as journal.Journal.IDsBefore does. It sees all completed
+// writes.
 func (t *Term) IDsBefore(k journal.Kind, before tasks.ID, each func(tasks.ID) error) error {
 	return t.reader(ofKind(k)).IDsBefore(k, before, each)
 }

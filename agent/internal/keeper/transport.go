@@ -32,10 +32,10 @@ const (
 	proofHeader = "Scagent-Keeper"
 	// maxFrameBytes bounds a message. It is above the largest write of a journal.
 	maxFrameBytes = 80 << 20
-	// maxJSONBytes bounds the other requests.
+	// maxJSONBytes limits the size of a request with a JSON body.
 	maxJSONBytes = 64 << 10
-	// silenceLimit bounds the wait for the next bytes of messages or of a copy, apart from the distance. The receiver of a
-	// copy cannot vote meanwhile.
+	// silenceLimit is how long to wait for the next bytes of a request with messages or a copy,
+	// plus an allowance for latency. A keeper can't vote while it is waiting for a copy.
 	silenceLimit = 5 * time.Second
 	// busyLimit is how long a message waits for room in the queue of the replica. It is below sendTimeout, so that the
 	// sender gets an answer and keeps its connection.
@@ -46,7 +46,49 @@ var errNoKeeper = &api.Error{Code: api.CodeCannotKeep, Message: "it is not a kee
 
 var errBusy = &api.Error{Code: api.CodeCannotKeep, Message: "this keeper is busy", Status: http.StatusServiceUnavailable}
 
-// Handler serves other nodes. The caller must let only those through that may submit.
+// Handler returns the handler for requests from other nodes. The caller must admit only nodes that
+// may submit jobs.
+//
+// # Routes
+//
+// These routes are below /scagent/v1/keep/. Errors have the same form as in the HTTP API.
+//
+//   - POST status returns the newest format that the host supports, its free space and, on a
+//     keeper, the state of its replica.
+//   - POST change sends the leader the wanted keepers and their limits.
+//   - POST assign comes from the leader. It tells the host to start an empty replica with the given
+//     Raft ID and key, or to give up its replica if the ID is 0.
+//   - POST messages carries Raft messages (raftpb.Message), each preceded by its length as a
+//     uvarint. Entries are sent in separate requests, so other messages may overtake them.
+//   - POST copy carries a snapshot message followed by all records, with the same framing (see
+//     copy.go).
+//   - GET files/SHA256 returns one of the replica's files, or 507 if it is larger than the header
+//     Scagent-Room allows.
+//   - POST files/SHA256 tells the keeper to fetch that file from the caller.
+//   - GET files/SHA256/outline, …/chunks and …/listing, and POST …/ranges and …/filechunks, return
+//     parts of a file, as for blobs (see content.Store.ServeHTTP).
+//
+// The first three have JSON bodies. The others require the header Scagent-Keeper. Its value is the
+// hexadecimal SHA-256 of two concatenated values: the key of the keepers' node, and the time of the
+// last recovery in 8 bytes (Unix milliseconds, or 0).
+//
+// # Routes of the keepers' node
+//
+// The keepers' node has its own port. There it serves the routes about a single task or run, and
+// also these, all of which respond like the HTTP API:
+//
+//	GET   tasks, runs, ids/ID, tasks/ID/retry, ready (like /readyz)
+//	POST  tasks, batches, tasks/ID/retry
+//
+// A submission or retry carries a random Scagent-Ticket. The leader calls PUT upload/TICKET on the
+// sender before it copies the first file. It then accepts the job only after DELETE upload/TICKET
+// has succeeded. If the request breaks between the two calls, the sender revokes the ticket, and
+// repeats the request with a new one. A revoked ticket gets 404, so no job is accepted twice.
+//
+// The header Scagent-User gives the submitting user. In each forwarded POST, Scagent-Caller gives
+// USER@HOST, which is the owner of a new job or the user who cancels one. A renamed host adds its
+// original name in Scagent-First-Host. The keepers' node fetches a submission's contents from the
+// caller before it responds.
 func (k *Keeper) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+Path+"status", withJSON(k.serveStatus))
@@ -94,7 +136,8 @@ func (id *identity) proof() string {
 	return fmt.Sprintf("%x", sha256.Sum256(binary.BigEndian.AppendUint64(bytes.Clone(id.Key), id.Epoch)))
 }
 
-// askHost posts to a route that any host serves, and sends no proof. For this host it calls serve.
+// askHost calls one of the JSON routes that every host serves, which need no proofHeader. If node
+// is this host, it calls serve directly.
 func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, serve func(context.Context, In) (Out, error), in In) (out Out, err error) {
 	if node == k.cfg.Self.Node {
 		return serve(ctx, in)
@@ -103,7 +146,8 @@ func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, se
 	return out, err
 }
 
-// call sends a request to another keeper, see server.Peers.Call. It ends when that leaves the pool.
+// call sends a request to another keeper with server.Peers.Call. The request is canceled if that
+// keeper leaves the pool.
 func (r *replica) call(ctx context.Context, method, node, route string, in, out any) error {
 	ctx, cancel := r.cfg.WhilePresent(ctx, node)
 	defer cancel()
@@ -117,7 +161,7 @@ func (r *replica) send(m raftpb.Message) {
 	st := r.current()
 	node := cmp.Or(st.member(m.To).Node, r.senders[m.To])
 	switch {
-	case node == "" || node == r.cfg.Self.Node: // a former replica of this host
+	case node == "" || node == r.cfg.Self.Node: // addressed to an unknown node, or to this host's former replica
 		return
 	case m.Type == raftpb.MsgSnap:
 		h := r.tail.holdFor(&m)
@@ -178,7 +222,7 @@ type steadyBody struct {
 }
 
 func (b *steadyBody) Read(p []byte) (n int, err error) {
-	if b.err != nil { // a deadline after the end of the body would end the connection
+	if b.err != nil { // setting a deadline after the body has ended would break the connection
 		return 0, b.err
 	}
 
@@ -188,7 +232,7 @@ func (b *steadyBody) Read(p []byte) (n int, err error) {
 }
 
 func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
-	f, size, err := r.files.store.GetUnrepaired(req.PathValue("hash")) // two keepers must not wait for each other
+	f, size, err := r.files.store.GetUnrepaired(req.PathValue("hash")) // don't repair it, or two keepers could wait for each other
 	if errors.Is(err, blob.ErrCorrupt) || errors.Is(err, blob.ErrDamaged) {
 		return fmt.Errorf("%w: its copy is damaged", blob.ErrNotFound)
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// unwritten is a group of committed writes whose records the journal may not have yet. On a full disk that lasts, and
-// the master goes on reading the other records.
+// unwritten is a group of committed writes whose records may not have reached the journal yet. On a
+// full disk that can take a long time, during which the master can still read other records.
 type unwritten struct {
-	records []journal.Record // without their values, which the master may change by now
+	records []journal.Record // without their values, which the master may have changed since
 	written <-chan struct{}  // closed when the journal has them
 }
 
@@ -37,7 +37,8 @@ func (t *Term) noteUnwrittenLocked(writes []write) {
 	t.unwritten = append(slices.DeleteFunc(t.unwritten, unwritten.isWritten), u)
 }
 
-// reader returns the journal when it has all matching records whose writes were reported.
+// reader returns the journal for reading. It first waits until every committed record for which
+// matches is true has been written to it.
 func (t *Term) reader(matches func(journal.Record) bool) journal.Reader {
 	t.mu.Lock()
 	t.unwritten = slices.DeleteFunc(t.unwritten, unwritten.isWritten)
@@ -53,7 +54,7 @@ func (t *Term) reader(matches func(journal.Record) bool) journal.Reader {
 	return t.r.journal
 }
 
-// ofKind returns a condition for reader.
+// ofKind returns a predicate that matches records of kind k.
 func ofKind(k journal.Kind) func(journal.Record) bool {
 	return func(r journal.Record) bool { return r.Kind == k }
 }

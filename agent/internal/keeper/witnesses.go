@@ -7,17 +7,19 @@ import (
 )
 
 const (
-	// maxWitnesses bounds the members that a replica asks for the end at once, besides its own keepers.
+	// maxWitnesses is how many members, besides its own keepers, a replica asks at once whether the
+	// keepers have ended.
 	maxWitnesses = 8
-	// witnessInterval is the least time between two such questions to one member.
+	// witnessInterval is the minimum time before the same member is asked again.
 	witnessInterval = 30 * time.Second
 )
 
-// witnesses chooses the members that a replica asks for the end of the keepers. It has the time of the last question to
-// each, so that all members of a large pool get their turn.
+// witnesses chooses the members that a replica asks whether its keepers have ended. It records when
+// each was last asked, so that every member of a large pool gets its turn.
 type witnesses map[Host]time.Time
 
-// next returns the members whose last question is the oldest, and records a new one.
+// next returns up to maxWitnesses members that were asked least recently, and records that they are
+// being asked now.
 func (w witnesses) next(members []Host, now time.Time) []Host {
 	maps.DeleteFunc(w, func(h Host, _ time.Time) bool { return !slices.Contains(members, h) })
 

@@ -12,8 +12,9 @@ import (
 // together, and the newer one may have to catch up.
 const yieldPatience = 10 * time.Second
 
-// YieldUnlessReadable passes the lead to a newer keeper if a master could not read all records. It returns ErrDeposed
-// if it did. The member pool calls it before it contacts workers, because they would stop the tasks that it does not know.
+// YieldUnlessReadable transfers leadership to a newer keeper if the master m couldn't read all the
+// records, and then returns ErrDeposed. The keepers' node calls it before contacting workers,
+// because they would stop any tasks that the master doesn't know.
 func (t *Term) YieldUnlessReadable(ctx context.Context, m Master) error {
 	if m.ReadsAll() {
 		return nil
@@ -43,8 +44,9 @@ func (t *Term) hasNewerKeeper(v *view) bool {
 	return false
 }
 
-// yield asks Raft to pass the lead to the newest successor, if that is newer than this host. So keepers never take turns
-// over a record that none of them can read.
+// yield asks Raft to transfer leadership to the successor with the newest release. It does so only
+// if that release is newer than this host's, so that keepers don't pass leadership around over a
+// record that none of them can read.
 func (t *Term) yield(v *view) {
 	var next member
 	newest := t.r.cfg.Release

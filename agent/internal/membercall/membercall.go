@@ -66,7 +66,7 @@ func (c Call) Do(ctx context.Context, client *http.Client, answer any) error {
 		return fmt.Errorf("prepare the request: %w", err)
 	}
 	maps.Copy(req.Header, c.Header)
-	req.Close = true // an idle connection would occupy a place at a relay
+	req.Close = true // an idle connection would use up one of a relay's slots
 
 	res, err := client.Do(req)
 	if err != nil {

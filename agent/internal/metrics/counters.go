@@ -12,7 +12,7 @@ type counter struct {
 	name  string // of the metric
 	kind  prometheus.ValueType
 	value uint64
-	help  string // empty: only "scagent info" has it, because a more detailed metric replaces it
+	help  string // if empty, only "scagent info" shows it; a more detailed metric replaces it
 
 	// The counters of a group share the name, and differ in labelValue. Both are empty for other counters.
 	label, labelValue string
@@ -26,7 +26,8 @@ func gauge(name string, value uint64, help string) counter {
 	return counter{name: name, kind: prometheus.GaugeValue, value: value, help: help}
 }
 
-// group returns the counters of one metric with a label.
+// group returns one counter for each key of counts. They share a metric name, and the key is the
+// value of label.
 func group[K comparable](name, label string, counts map[K]uint64, help string) (list []counter) {
 	for k, n := range counts {
 		c := count(name, n, help)
@@ -37,7 +38,8 @@ func group[K comparable](name, label string, counts map[K]uint64, help string) (
 	return list
 }
 
-// Counters returns the counters of "scagent info" by name. The name of a counter of a group ends in its label value.
+// Counters returns the counters that "scagent info" shows, by name. For a counter with a label, the
+// label's value is appended to the name.
 func (p *Parts) Counters() map[string]uint64 {
 	all := map[string]uint64{}
 	for _, c := range p.counters() {

@@ -1,8 +1,9 @@
-// Package metrics has the figures of an agent: the counters of Info, and all metrics in the format of
-// Prometheus. It has no counters of its own, but reads those of the agent's parts when it is asked.
+// Package metrics reports an agent's statistics, both as the counters in Info and as Prometheus
+// metrics. It keeps no counters of its own, but reads them from the agent's components on each
+// request.
 //
-// The labels of a metric have few values, never ids, names or commands, because Prometheus keeps a time
-// series for each value.
+// Labels have only a few possible values, and never contain ids, names or commands, because
+// Prometheus keeps a time series for each value.
 package metrics
 
 import (
@@ -40,7 +41,8 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Parts are the parts of an agent. They are constant from its start on, except for the atomic ones.
+// Parts lists the components of an agent from which metrics are read. Apart from the atomic fields,
+// they don't change once the agent has started.
 type Parts struct {
 	Version, Cluster string
 
@@ -55,23 +57,24 @@ type Parts struct {
 
 	Fallbacks *fallback.Log
 
-	// The agent may lack these parts.
+	// These may be nil or empty, since not every agent has them.
 	Socket  *home.Listener
 	Worker  *worker.Worker
 	Beacon  *beacon.Beacon
 	PKI     *secret.PKI
 	Journal string // its directory
 
-	PoolMaster atomic.Pointer[master.Master] // of the member pool, while this host runs it
+	PoolMaster atomic.Pointer[master.Master] // the master of the keepers' node, while this host runs it
 	APIRefused atomic.Uint64                 // requests that the local API refused
 
-	askKeepers  singleflight.Group // see recentKeepers
+	askKeepers  singleflight.Group // lets concurrent calls of recentKeepers share one request
 	lastKeepers atomic.Pointer[api.Keepers]
 }
 
-// Handler serves the metrics of the agent while it is ready, and those of Go and of the process.
+// Handler serves the metrics of the Go runtime and the process, plus the agent's own metrics while
+// ready returns true.
 func (p *Parts) Handler(ready func() bool) http.Handler {
-	handler := sync.OnceValue(func() http.Handler { // most agents are never asked
+	handler := sync.OnceValue(func() http.Handler { // built lazily, since most agents are never scraped
 		r := prometheus.NewRegistry()
 		r.MustRegister(collector{p, ready}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 		return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 8})
@@ -123,7 +126,7 @@ func (p collector) Collect(out chan<- prometheus.Metric) {
 // sender sends metrics.
 type sender struct {
 	out    chan<- prometheus.Metric
-	common labels // are added to those of each metric
+	common labels // labels added to every metric
 }
 
 type labels = prometheus.Labels
@@ -142,7 +145,7 @@ func (s sender) linkTraffic(direction string, bytes, frames uint64) {
 	s.counter("link_frames", "Frames on links to other nodes.", float64(frames), l)
 }
 
-// counters sends the counters that are metrics.
+// counters sends the counters in list, skipping any that only "scagent info" shows.
 func (s sender) counters(list []counter) {
 	for _, c := range list {
 		l := labels{}
@@ -211,7 +214,8 @@ func (p *Parts) sendPool(s sender) {
 // keepersPatience is how long the metrics wait for the keepers.
 const keepersPatience = 200 * time.Millisecond
 
-// recentKeepers asks the keepers. If a silent one delays the answer, it returns the previous answer, or nil.
+// recentKeepers returns the keepers' current status. If that takes longer than keepersPatience
+// because a keeper isn't responding, it returns the previous status, or nil.
 func (p *Parts) recentKeepers() *api.Keepers {
 	answered := p.askKeepers.DoChan("", func() (any, error) {
 		k := p.Keepers(p.Conns.Context)
@@ -294,7 +298,7 @@ func sizeOfFiles(dir string) (n int64) {
 const Path = "/metrics"
 
 const (
-	maxConns     = 64               // of Listen; more wait
+	maxConns     = 64               // for Listen; further connections wait
 	writeTimeout = 30 * time.Second // for a client to read an answer
 )
 

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/histogram"
 )
 
-// ownerLabel marks the series about the jobs of the keepers. The series about the jobs of this node lack it.
+// ownerLabel is set on the series for the keepers' jobs, and absent from the series for this node's
+// own jobs.
 const ownerLabel = "owner"
 
 // taskCounters returns the counters of a master.

@@ -15,7 +15,7 @@ import (
 
 var kinds = []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS, tasks.Node, tasks.Python}
 
-// codesByState has the codes with which a task ends in each state.
+// codesByState lists the codes with which a task can end in each state.
 var codesByState = map[tasks.State][]tasks.Code{
 	tasks.StateDone:      {tasks.OK},
 	tasks.StateCancelled: {tasks.Cancelled},
@@ -26,7 +26,7 @@ var codesByState = map[tasks.State][]tasks.Code{
 	},
 }
 
-// noEndings returns every way in which a task can end, with no tasks.
+// noEndings returns a zero count for every way in which a task can end.
 func noEndings() map[master.Ending]master.Ended {
 	all := map[master.Ending]master.Ended{}
 	for _, kind := range kinds {
@@ -39,15 +39,15 @@ func noEndings() map[master.Ending]master.Ended {
 	return all
 }
 
-// withAllRejections adds the missing reasons for which a worker rejects attempts.
+// withAllRejections returns counts plus a zero for each rejection reason that hasn't occurred yet.
 func withAllRejections(counts map[tasks.Code]uint64) map[tasks.Code]uint64 {
 	all := map[tasks.Code]uint64{tasks.Refused: 0, tasks.Busy: 0, tasks.Draining: 0}
 	maps.Copy(all, counts)
 	return all
 }
 
-// withUsualOutcomes adds the missing run times of success and of the usual failure of each kind. It leaves out the
-// other outcomes, because a histogram has a series for each bucket.
+// withUsualOutcomes returns ran plus empty histograms for the success and the usual failure of each
+// kind of task. It doesn't add other outcomes, because a histogram costs one series per bucket.
 func withUsualOutcomes(ran map[worker.Ending]histogram.Times) map[worker.Ending]histogram.Times {
 	all := map[worker.Ending]histogram.Times{}
 	for _, kind := range kinds {
@@ -63,7 +63,8 @@ func withUsualOutcomes(ran map[worker.Ending]histogram.Times) map[worker.Ending]
 	return all
 }
 
-// withAllGossipReasons adds the missing reasons for which gossip is refused.
+// withAllGossipReasons returns counts plus a zero for each reason for refusing gossip that hasn't
+// occurred yet.
 func withAllGossipReasons(counts map[string]uint64) map[string]uint64 {
 	all := map[string]uint64{}
 	for _, reason := range membership.RefusalReasons() {

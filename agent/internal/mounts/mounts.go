@@ -1,4 +1,5 @@
-// Package mounts asks a worker whether it can mount the directories of a task, and answers that question.
+// Package mounts lets a master ask a worker whether it can mount a task's directories. It
+// implements both the request and the handler.
 package mounts
 
 import (
@@ -23,7 +24,8 @@ const (
 // Check returns why this node cannot mount one of the directories, or the zero value.
 type Check func([]tasks.Mount) tasks.Mismatch
 
-// ServeHTTP answers a master. The route has checked its right to submit.
+// ServeHTTP runs the check for a master. The router has already verified that the caller may submit
+// jobs.
 func (check Check) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer(w, r, tasks.CheckMounts, check)
 }
@@ -46,7 +48,8 @@ func answer[Question any](w http.ResponseWriter, r *http.Request, validate func(
 	membercall.Answer(w, check(question))
 }
 
-// Ask returns the result of another node's Check. The hosts of client are node ids.
+// Ask runs Check on another node, and returns the result. The client must accept node ids as host
+// names.
 func Ask(ctx context.Context, client *http.Client, node string, mounts []tasks.Mount) (tasks.Mismatch, error) {
 	return ask(ctx, client, node, Path, mounts)
 }
@@ -61,5 +64,6 @@ func ask(ctx context.Context, client *http.Client, node, path string, question a
 	return tasks.Mismatch{Code: tasks.MismatchNoMount, Needs: shortLine(why.Needs), Detail: shortLine(why.Detail)}, nil
 }
 
-// shortLine bounds a text of a worker, which the master stores and shows.
+// shortLine shortens a worker's message to one line of limited length, since the master stores and
+// displays it.
 func shortLine(text string) string { return tasks.Shorten(tasks.Line(text), maxTextLength) }

@@ -11,7 +11,8 @@ import (
 // ProjectPath is the route that takes a Project, and returns a tasks.Mismatch.
 const ProjectPath = "/scagent/v1/project-path"
 
-// Project is the question whether a task would see its project at the submitter's path.
+// Project is a request that asks a worker whether a task would see its project at the same path as
+// on the submitting host.
 type Project struct {
 	Project *tasks.Project `json:"project"`
 	InImage bool           `json:"in_image,omitempty"`
@@ -26,10 +27,12 @@ func (q Project) validate() error {
 	return sample.Validate()
 }
 
-// CheckProject returns why this node cannot show the path, or the zero value.
+// CheckProject returns why this node can't mount the project at the submitter's path, or the zero
+// value if it can.
 type CheckProject func(Project) tasks.Mismatch
 
-// ServeHTTP answers a master. The route has checked its right to submit.
+// ServeHTTP runs the check for a master. The router has already verified that the caller may submit
+// jobs.
 func (check CheckProject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer(w, r, Project.validate, check)
 }

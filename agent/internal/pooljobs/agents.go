@@ -23,7 +23,8 @@ const (
 
 var errSilent = errors.New("the agent does not answer")
 
-// OfPool asks each agent that can have jobs. A failed one counts as silent, because its tasks may still hold slots.
+// OfPool lists the open jobs of the whole pool, by asking every agent that can have jobs. An agent
+// that has failed is reported as not responding, because its tasks may still occupy slots.
 func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
 	all := schema.PoolJobs{Jobs: []schema.PoolJob{}}
 	if !s.Submits {

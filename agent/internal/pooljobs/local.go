@@ -1,4 +1,5 @@
-// Package pooljobs lists the open jobs of all agents, for scagent tasks -pool. It asks them during a request, and stores nothing.
+// Package pooljobs lists the open jobs of all agents, for scagent tasks -pool. It asks the agents
+// on each request, and stores nothing.
 package pooljobs
 
 import (
@@ -16,18 +17,19 @@ import (
 // Path is the route on a node's port.
 const Path = "/scagent/v1/open-jobs"
 
-// maxJobs bounds the list of one agent, and that of the pool.
+// maxJobs is the maximum number of jobs listed, both for one agent and for the whole pool.
 const maxJobs = 10_000
 
 // Service answers requests about open jobs. Its fields are constant.
 type Service struct {
-	Master  *master.Master // nil: this node has no jobs
+	Master  *master.Master // nil if this node has no jobs
 	Conns   *reach.Connector
 	Submits bool // this node has the right to submit
-	IsPool  bool // it is the member of the keepers, whose jobs each submitter can list
+	IsPool  bool // this is the keepers' node, whose jobs any submitter can list
 }
 
-// ServeHTTP answers another member. The route has checked its right to submit.
+// ServeHTTP lists this node's open jobs for another member. The router has already checked that the
+// member may submit jobs.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if membercall.RefuseBrowser(w, r) {
 		return
@@ -36,7 +38,8 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	membercall.Answer(w, s.local(s.IsPool))
 }
 
-// local returns the jobs of this node. mayList says that the reader can list them by other means too.
+// local returns this node's open jobs. It includes their ids and commands only if mayList is set,
+// meaning that the reader could list them by other means anyway.
 func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 	if s.Master == nil {
 		return nil
@@ -51,7 +54,7 @@ func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 			Running:  j.Running,
 			Waiting:  j.Waiting,
 			Wait:     j.Wait,
-			QueuedAt: schema.Time{Time: j.QueuedAt.Truncate(time.Second)}, // the exact time is a part of the id
+			QueuedAt: schema.Time{Time: j.QueuedAt.Truncate(time.Second)}, // the exact time would reveal part of the id
 		}
 		if mayList {
 			job.ID = j.ID
@@ -62,7 +65,8 @@ func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 	return largest(list)
 }
 
-// largest sorts jobs, and returns the first maxJobs.
+// largest sorts list with the jobs that use the most slots first, and returns at most maxJobs of
+// them.
 func largest(list []schema.PoolJob) []schema.PoolJob {
 	slices.SortFunc(list, func(a, b schema.PoolJob) int {
 		return cmp.Or(

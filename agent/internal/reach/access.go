@@ -14,15 +14,16 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Access decides which hosts may connect to this node, and which ones it connects to:
+// Access decides which hosts may connect to this node, and which hosts it connects to. There are
+// three modes, called postures:
 //
-//   - open, without a secret: hosts on the networks of this host, see port.Neighbours.
-//   - insecure, without a secret and without LAN: every host.
-//   - secured, with a secret: every host that proves that it has the secret.
+//   - open (no secret): hosts on this host's own networks, as defined by port.Neighbours.
+//   - insecure (no secret, and LAN is nil): every host.
+//   - secured: every host that proves that it has the secret.
 type Access struct {
 	Keys *secret.Keyring  // nil without a secret
 	LAN  *port.Neighbours // nil except in the open posture
-	// Insecure is set in the insecure posture. Networks for tests have neither LAN nor Insecure.
+	// Insecure is set in the insecure posture. On a test network, neither LAN nor Insecure is set.
 	Insecure bool
 }
 
@@ -51,7 +52,8 @@ func (a *Access) CheckSubmit() error {
 	return api.ErrWorkerToken
 }
 
-// TLS returns the configuration for connections of a sort to a node; nil in a pool without a secret.
+// TLS returns the client configuration for a connection of the given sort to node, or nil in a pool
+// without a secret.
 func (a *Access) TLS(sort port.Sort, node string) *tls.Config {
 	if a.Keys == nil {
 		return nil
@@ -75,8 +77,9 @@ func (a *Access) MayDial(addr string) error {
 	return nil
 }
 
-// CheckSeeds rejects seeds that this node must not contact: addresses beyond the LAN in the open
-// posture, and with a secret trackers without TLS. Names are checked when they are dialled.
+// CheckSeeds returns an error if addrs includes a seed that this node must not contact: an address
+// outside the LAN in an open pool, or a tracker without TLS in a pool with a secret. Host names are
+// checked later, when they are dialed.
 func (a *Access) CheckSeeds(addrs []string) error {
 	for _, s := range addrs {
 		if a.Secured() && strings.HasPrefix(strings.ToLower(s), "http://") {
@@ -142,8 +145,8 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 	return wire.Work, nil
 }
 
-// Admitted describes for people who can connect to this node. pki says that its certificates are those of the
-// user's own authority.
+// Admitted returns a phrase for users that says who can connect to this node. Set pki if the node's
+// certificates come from the user's own certificate authority.
 func (c *Connector) Admitted(pki bool) string {
 	switch {
 	case c.Secured() && pki:

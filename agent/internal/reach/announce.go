@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// An announcement tells a worker that a master has a run for it, and no link. The worker then dials
-// the master, unless the master's own dial succeeds first. It is a gossip user message:
+// An announcement tells a worker that a master has a run for it, but no link to it yet. The worker
+// then dials the master, unless the master's own dial succeeds first. It is a gossip user message:
 //
 //	offset  size  field
 //	0       1     type, MessageAnnounce
@@ -20,8 +20,9 @@ import (
 //	17      16    first 16 bytes of the master's node id, decoded from base32
 //	33      5·n   first 5 bytes of the id of each addressed node; n = 0: every worker
 //
-// A master addresses one node, and appends dialMark. Up to release 7, a master may address many nodes
-// in a broadcast, and dials only after 150 ms. Workers of these releases read the mark as another node.
+// A master addresses one node, and appends dialMark. Up to release 7, a master may address many
+// nodes in a broadcast, and dials only after 150 ms. Workers of those releases read the mark as
+// just another node.
 const (
 	announceMaster = 17 // offset of the master's id
 	announceHead   = 33
@@ -30,16 +31,18 @@ const (
 
 	// dialMark is the last entry of the addressed nodes if the master is already dialling.
 	dialMark = "\x00\x00\x00\x00\x00"
-	// headStart is how long a worker waits for that dial, so that a link usually costs one
-	// handshake. The distance of the master extends it.
+	// headStart is how long a worker waits for the master's dial before dialing itself, so that a
+	// link usually costs only one handshake. It is extended for a distant master.
 	headStart = 100 * time.Millisecond
-	// overtakenBy is how long before an announcement the link of the same dial may have opened.
+	// overtakenBy is how much earlier than its announcement the master's connection may reach the
+	// worker.
 	overtakenBy = time.Second
 
-	maxDials = 64 // concurrent dials that other nodes have caused
+	maxDials = 64 // limit on concurrent dials that other nodes have triggered
 )
 
-// Announce tells a worker that this node dials it for a run. It sends one packet, which may get lost.
+// Announce tells the worker node that this node is dialing it for a run. It sends a single packet,
+// which may be lost.
 func (c *Connector) Announce(run [16]byte, node string) {
 	msg := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16), nodeBytes(node, nodePrefixBytes), []byte(dialMark))
 	if err := c.Pool.Send(node, msg); err != nil {
@@ -47,7 +50,8 @@ func (c *Connector) Announce(run [16]byte, node string) {
 	}
 }
 
-// LinkOpened records a new link to a node, which settles the announcements of that node.
+// LinkOpened records that a link to node has opened, so that this node doesn't dial it in response
+// to a pending announcement.
 func (c *Connector) LinkOpened(node string) { c.linked.Put(node, struct{}{}) }
 
 // onAnnouncement dials the master of an announced run, if this node is a worker that the
@@ -66,7 +70,7 @@ func (c *Connector) onAnnouncement(msg []byte) {
 
 	masterDials := bytes.HasSuffix(addressed, []byte(dialMark))
 	if masterDials && c.isClosed(master) {
-		return // a dial from here could not be faster
+		return // the master accepts no connections, so our dial couldn't be faster
 	}
 
 	// The master's dial cannot reach a node that accepts no connections.
@@ -93,8 +97,9 @@ func (c *Connector) otherMemberWithPrefix(prefix []byte) (node string, ok bool) 
 	return "", false
 }
 
-// awaitDial gives the dial of a master its head start, and reports whether this node still needs to dial. A link
-// that has already closed counts too, because the master of a short command has ended by then.
+// awaitDial gives the master's own dial a head start, and then reports whether this node still
+// needs to dial. A link that has opened and already closed counts too, because the master of a
+// short command may have exited by then.
 func (c *Connector) awaitDial(ctx context.Context, master string) (needed bool) {
 	wait := headStart + c.TravelTime(master)
 	if !wake.Wait(ctx, time.After(wait)) {
@@ -105,7 +110,8 @@ func (c *Connector) awaitDial(ctx context.Context, master string) (needed bool) 
 	return !linked
 }
 
-// spawn calls f in a goroutine, unless too many dials are running. See Config.Spawn.
+// spawn calls f in a goroutine, with a context that ends after Timeout. It returns false instead if
+// maxDials are already running.
 func (c *Connector) spawn(f func(context.Context)) bool {
 	if !wake.TryPut(c.dials, struct{}{}) {
 		return false

@@ -29,15 +29,16 @@ const (
 	tagBytes    = 8
 
 	maxFrame    = 4<<10 - 2       // larger than any packet; a longer frame ends the connection
-	maxQueued   = 64              // frames that wait for a slow connection; further ones replace the oldest
-	idleAfter   = 3 * time.Second // after the last frame, an idle frame is sent
-	silentAfter = 9 * time.Second // after the last frame, the other end counts as dead
+	maxQueued   = 64              // frames queued for a slow connection; more replace the oldest
+	idleAfter   = 3 * time.Second // an idle frame is sent after this long without sending
+	silentAfter = 9 * time.Second // the other end counts as dead after this much silence
 )
 
 var errFrame = errors.New("not a frame of a relay")
 
-// carrier is one end of the connection between a node and its relay. A relay has a thousand of them, and most are
-// idle. So a carrier has a queue and a writing goroutine only while frames wait.
+// carrier is one end of the connection between a node and its relay. A relay may have a thousand of
+// them, mostly idle, so a carrier has a queue and a writer goroutine only while there are frames to
+// send.
 type carrier struct {
 	conn    net.Conn
 	dropped *atomic.Uint64
@@ -141,7 +142,7 @@ func (c *carrier) run(in io.Reader, handle func(to [8]byte, packet []byte)) erro
 	return err
 }
 
-// frameBuffers has the buffers for incoming frames. A carrier needs none while it waits.
+// frameBuffers pools the buffers for incoming frames, so that an idle carrier doesn't need one.
 var frameBuffers = sync.Pool{New: func() any { return new([maxFrame]byte) }}
 
 func (c *carrier) read(in io.Reader, handle func(to [8]byte, packet []byte)) error {
@@ -182,7 +183,8 @@ func readFrame(in io.Reader, n int, handle func(to [8]byte, packet []byte)) erro
 	return nil
 }
 
-// withoutBuffer returns a reader for what in has buffered and for the rest of c. It does not retain in.
+// withoutBuffer returns a reader that yields the bytes buffered in in, followed by the rest of c.
+// It doesn't retain in, so the buffer can be freed.
 func withoutBuffer(in *bufio.Reader, c net.Conn) io.Reader {
 	buffered, _ := in.Peek(in.Buffered())
 	return io.MultiReader(bytes.NewReader(bytes.Clone(buffered)), c)

@@ -33,49 +33,51 @@ type ConnectorConfig struct {
 	Nearby *port.Neighbours // networks of this host; nil on a test network
 	Relays bool             // this node relays for others, if it has a secret
 
-	// Advertise is the address at which other nodes reach this one. Invalid: the addresses of Iface, or
-	// of all interfaces if it is empty.
+	// Advertise is the address at which other nodes reach this one. If it is the zero value, the
+	// node announces the addresses of Iface, or of all interfaces if Iface is empty.
 	Advertise netip.AddrPort
 	Iface     string
 
-	// Rotated and Heard handle MessageRotated and the rest of a MessageBus. They must not block.
+	// Rotated handles a MessageRotated. Heard handles a MessageBus, without its first byte. Neither
+	// may block.
 	Rotated func()
 	Heard   func(from string, msg []byte)
-	// Call sends a token on the link to a node, and reports whether there is one.
+	// Call asks node to connect back, by sending a token over the link to it. It reports whether
+	// there is such a link.
 	Call func(node string, t port.Token) bool
 	// Link opens a link to a node.
 	Link   func(ctx context.Context, node string) error
 	Logger *slog.Logger
 }
 
-// Connector connects this node to the members of its pool, directly, on request or through relays. It
-// handles the gossip messages and the HTTP requests of other nodes for that. Its methods may be called
-// from any goroutine.
+// Connector connects this node to the other members of its pool: directly, by asking them to
+// connect back, or through relays. It also handles the gossip messages and HTTP requests with which
+// other nodes do the same. It is safe for concurrent use.
 type Connector struct {
 	ConnectorConfig
-	*Dialer                  // of connections to members
+	*Dialer                  // opens connections to members
 	Pool    *membership.Pool // must be set before it starts
-	Relay   *Relay           // nil: this node does not relay for others
+	Relay   *Relay           // nil if this node doesn't relay for others
 	tether  *Tether          // Watch starts it only in a pool with a secret
 
-	Client, Bulk *http.Client    // to members, whose ids are the hosts of the URLs; Bulk for large contents
-	Submitters   *http.Client    // to members that prove that they may submit
-	Keepers      *http.Transport // the same, without a limit for the time until the answer
+	Client, Bulk *http.Client    // take node ids as URL hosts; Bulk is for large contents
+	Submitters   *http.Client    // only connects to members that prove that they may submit
+	Keepers      *http.Transport // like Submitters, but with no response timeout
 	Raft         *http.Transport // for the messages among keepers
 	Trackers     *http.Client    // to trackers, by URL
 
-	BadMessages atomic.Uint64 // see Handle
+	BadMessages atomic.Uint64 // malformed or unknown gossip messages, counted by Handle
 
-	addrsChanged wake.Signal // Endpoints may have another result, see Follow
+	addrsChanged wake.Signal // tells Follow that the result of Endpoints may have changed
 
 	started   time.Time
-	sessions  sessions       // that this node has opened
-	dials     chan struct{}  // has a token for each dial that another node has caused
+	sessions  sessions       // TLS connections that this node has opened
+	dials     chan struct{}  // a semaphore for the dials that other nodes have triggered
 	notJoined rate.Sometimes // limits log lines that strangers can cause with announcements
 	strangers strangers
 	outside   atomic.Pointer[outside]
-	probing   atomic.Int32                        // tests that this node makes for others
-	probed    membership.Recent[string, struct{}] // the nodes that it has tested
+	probing   atomic.Int32                        // connection tests in progress for other nodes
+	probed    membership.Recent[string, struct{}] // nodes that were tested recently
 	linked    membership.Recent[string, struct{}] // the nodes to which a link has opened
 	wg        sync.WaitGroup                      // the dials
 }
@@ -145,8 +147,9 @@ func (c *Connector) makeClients() {
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// fewAtOnce spreads a burst of dials, because a port resets the connections of a host with too many open handshakes. Dials to a
-// silent node delay the others only briefly.
+// fewAtOnce wraps dial to spread out a burst of dials, because a node's port resets connections
+// from a host that has too many handshakes open. A dial to an unresponsive node delays the others
+// only briefly.
 func fewAtOnce(dial dialFunc) dialFunc {
 	const atOnce, maxWait = 16, 500 * time.Millisecond
 	turns := make(chan struct{}, atOnce)
@@ -163,8 +166,8 @@ func fewAtOnce(dial dialFunc) dialFunc {
 	}
 }
 
-// Beat returns a channel that is ready at the next multiple of d since the start of the pool. The periodic checks
-// of an idle agent therefore run together with its probes, and cost no wake-up of their own.
+// Beat returns a channel that fires at the next multiple of d since the pool started. This aligns
+// an idle agent's periodic checks with its gossip probes, so that they cause no extra wake-ups.
 func (c *Connector) Beat(d time.Duration) <-chan time.Time {
 	return time.After(c.Pool.UntilBeat(d))
 }
@@ -195,8 +198,8 @@ func (c *Connector) CloseIdle() {
 	c.Raft.CloseIdleConnections()
 }
 
-// DialAt opens a connection of a sort to an address. The node there must have the given id, unless that
-// is empty.
+// DialAt opens a connection of the given sort to addr. Unless node is empty, the node at that
+// address must have that id.
 func (c *Connector) DialAt(ctx context.Context, sort port.Sort, node, addr string) (net.Conn, error) {
 	if err := c.MayDial(addr); err != nil {
 		return nil, err
@@ -208,7 +211,7 @@ func (c *Connector) DialAt(ctx context.Context, sort port.Sort, node, addr strin
 		return nil, err
 	}
 
-	if !c.Secured() { // otherwise secure measures, which also proves that the node has answered
+	if !c.Secured() { // with TLS, secure measures the round trip, and proves who answered
 		c.noteRoundTrip(node, began)
 		return conn, nil
 	}
@@ -228,17 +231,19 @@ func (c *Connector) secure(ctx context.Context, sort port.Sort, node string, con
 	return conn, err
 }
 
-// noteRoundTrip records an exchange with a node that has just ended, unless the node is unknown.
+// noteRoundTrip records the time since began as a round-trip sample for node. It does nothing if
+// node is empty.
 func (c *Connector) noteRoundTrip(node string, began time.Time) {
 	if node != "" {
 		c.Pool.NoteRoundTrip(node, time.Since(began))
 	}
 }
 
-// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime.
+// TravelTime returns how much to add to timeouts for node, to allow for its network latency.
+// membership.Pool.TravelTime has the details.
 func (c *Connector) TravelTime(node string) time.Duration { return c.Pool.TravelTime(node) }
 
-// dialDirect opens a connection of a sort to one of the endpoints of a member.
+// dialDirect opens a connection of the given sort to one of a member's own addresses.
 func (c *Connector) dialDirect(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
 	at, err := c.Pool.Endpoints(node)
 	if err != nil {
@@ -283,11 +288,12 @@ func (c *Connector) AskTracker(ctx context.Context, url string) (addrs []string,
 	return slices.Compact(addrs), nil
 }
 
-// submitterTimeout limits the time to connect to a submitter, and the time until the head of its answer.
+// submitterTimeout is the timeout for connecting to a node that may submit, and for receiving its
+// response headers.
 const submitterTimeout = 10 * time.Second
 
-// dialSubmitter is DialHTTP for nodes that may submit. In a secured pool they must prove it: a node with
-// a worker token owns no task, and knows no newer secret, whatever its id.
+// dialSubmitter is like DialHTTP, but in a secured pool it requires the node to prove that it may
+// submit. A node with only a worker token can't own tasks or know a newer secret, whatever its id.
 func (c *Connector) dialSubmitter(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, submitterTimeout)
 	defer cancel()
@@ -319,8 +325,8 @@ func (c *Connector) provesFullSecret(conn net.Conn) bool {
 	return err == nil && p.Submit
 }
 
-// newTrackerClient returns a client for the URLs of trackers. In a secured pool it presents this node's
-// certificate to https servers, and requires one of the cluster.
+// newTrackerClient returns a client for tracker URLs. In a secured pool, it presents this node's
+// certificate to https servers, and requires them to present a certificate of the same cluster.
 func (c *Connector) newTrackerClient() *http.Client {
 	d := &net.Dialer{Control: func(_, addr string, _ syscall.RawConn) error { return c.MayDial(addr) }} // names are already resolved
 	t := &http.Transport{DialContext: d.DialContext, IdleConnTimeout: time.Minute}
@@ -340,8 +346,8 @@ func (c *Connector) newTrackerClient() *http.Client {
 	return &http.Client{Transport: t}
 }
 
-// Request sends a request without a body to a member, with one of the clients. Its error includes answers
-// that are no success.
+// Request sends a request without a body to a member, using client, which should be one of the
+// Connector's clients. It returns an error for a status of 300 or above.
 func (c *Connector) Request(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+path, nil)
 	if err != nil {
@@ -357,7 +363,7 @@ func (c *Connector) Request(ctx context.Context, client *http.Client, method, no
 	return res, err
 }
 
-// Proven returns the node that the client certificate of a request names, or "" without certificates.
+// Proven returns the node id in the client certificate of r, or "" if the pool has no secret.
 func (c *Connector) Proven(r *http.Request) string {
 	if c.Keys == nil {
 		return ""
@@ -369,8 +375,9 @@ func (c *Connector) Proven(r *http.Request) string {
 	return p.Node
 }
 
-// Sender returns the member that sends a request. In a secured pool its certificate names it, otherwise
-// api.AskerHeader, because the port accepts only neighbours. ok is false if it is not present in the pool.
+// Sender returns the member that sent r. In a secured pool, the client certificate identifies it.
+// Otherwise the AskerHeader is trusted, because the port only accepts hosts on the local network.
+// ok is false if the sender isn't a present member.
 func (c *Connector) Sender(r *http.Request) (m membership.Member, ok bool) {
 	node := c.Proven(r)
 	if c.Keys == nil {
@@ -390,7 +397,7 @@ func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Cont
 	return c.WhileExpected(ctx, node, 0)
 }
 
-// WhileExpected is WhilePresent, but gives a node that has failed some time to return.
+// WhileExpected is like WhilePresent, but gives a failed node up to patience to come back.
 func (c *Connector) WhileExpected(ctx context.Context, node string, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	first, _ := c.Pool.Member(node)
@@ -425,9 +432,9 @@ func (c *Connector) answer(ctx context.Context, node string, t port.Token) error
 	return c.Port.Admit(conn)
 }
 
-// dialToken opens a connection that a member expects with a token.
+// dialToken opens a connection to a member that is expecting one with the token t.
 func (c *Connector) dialToken(ctx context.Context, node string, t port.Token) (net.Conn, error) {
-	at, err := c.Pool.Endpoints(node) // never an address from the call itself
+	at, err := c.Pool.Endpoints(node) // never dial an address taken from the request itself
 	if err != nil {
 		return nil, err
 	}

@@ -15,15 +15,18 @@ import (
 )
 
 const (
-	// followInterval is the longest time from a change of the network until Follow checks the addresses of this host.
+	// followInterval is the longest time between a network change and Follow checking this host's
+	// addresses.
 	followInterval = 5 * time.Second
-	// settleTime is the shortest such time. port.Neighbours may not know of the change for a second.
+	// settleTime is the minimum time that Follow waits after a network change, because
+	// port.Neighbours may take a second to notice it.
 	settleTime = 1500 * time.Millisecond
 )
 
-// Endpoints returns the addresses at which others can reach this node, the best first: Advertise, or
-// all addresses of the host that match the bound one. Without a secret only addresses on the LAN count;
-// alone is the reason why there are none.
+// Endpoints returns the addresses at which others can reach this node, best first. That is
+// Advertise if it is set, and otherwise all of the host's addresses that match the bound address.
+// In an open pool, only addresses on the LAN count. If there are none, list contains just the
+// loopback address, and alone says why.
 func (c *Connector) Endpoints() (list []netip.AddrPort, alone, err error) {
 	if c.Advertise.IsValid() {
 		return []netip.AddrPort{c.Advertise}, nil, nil
@@ -78,14 +81,16 @@ func (c *Connector) FirstEndpoints() ([]netip.AddrPort, error) {
 	return list, nil
 }
 
-// outside has an address at which a router or a cloud forwards connections to this host. That address is
-// valid only while own lists the current addresses of the host: on another network it means nothing.
+// outside is an external address from which a router or cloud provider forwards connections to this
+// host. It is valid only while the host's addresses still equal own, because it means nothing on
+// another network.
 type outside struct {
 	at  netip.AddrPort
 	own []netip.AddrPort
 }
 
-// with returns the addresses of the host with the outside address in front.
+// with returns own with the external address in front. It returns own unchanged if o is nil or no
+// longer valid.
 func (o *outside) with(own []netip.AddrPort) []netip.AddrPort {
 	if o == nil || !slices.Equal(o.own, own) {
 		return own
@@ -94,7 +99,8 @@ func (o *outside) with(own []netip.AddrPort) []netip.AddrPort {
 	return list[:min(len(list), membership.MaxEndpoints)]
 }
 
-// Follow updates the pool when the addresses of this host change, and the beacon unless that is nil.
+// Follow watches this host's addresses until the agent stops. When they change, it updates the
+// pool, and also b unless that is nil.
 func (c *Connector) Follow(b *beacon.Beacon) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -121,12 +127,14 @@ func (c *Connector) Follow(b *beacon.Beacon) {
 			continue
 		}
 		if b != nil {
-			b.SetAddr(list[0]) // the list was checked
+			b.SetAddr(list[0]) // can't fail, since the list was checked
 		}
 	}
 }
 
-// Rank returns how well this host can reach an address of another node, see membership.Config.
+// Rank rates how easily this host can reach addr, for membership.Config.Rank. It returns 0 for one
+// of this host's own networks, 1 for another network, and -1 for an IP version that this host
+// lacks.
 func (c *Connector) Rank(addr netip.Addr) int {
 	switch {
 	case c.Nearby.Has(addr):

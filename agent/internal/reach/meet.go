@@ -52,16 +52,18 @@ func meeting(t port.Token, node, relay string) []byte {
 	return slices.Concat([]byte{MessageMeet}, t[:], nodeBytes(node, nodePrefixBytes), tag[:])
 }
 
-// Deliver is part of membership.Relays.
+// Deliver passes a gossip packet to a client of this node's relay, and reports whether there is
+// such a client. It implements membership.Relays.
 func (c *Connector) Deliver(to [8]byte, packet []byte) bool {
 	return c.Relay != nil && c.Relay.Deliver(to, packet)
 }
 
-// Send is part of membership.Relays.
+// Send sends a gossip packet through this node's relays, and reports whether it has any. It
+// implements membership.Relays.
 func (c *Connector) Send(to [8]byte, packet []byte) bool { return c.tether.Send(to, packet) }
 
-// relays returns the nodes that may relay for this one, trackers first. Apart from that, each node
-// sorts them in another order, which distributes the work.
+// relays returns the nodes that could relay for this one, trackers first. Beyond that, the order is
+// different on each node, which spreads the load.
 func (c *Connector) relays() []string {
 	tag := func(node string) uint64 {
 		t := membership.TagOf(node)
@@ -106,7 +108,8 @@ func (c *Connector) connectRelay(ctx context.Context, node string) (net.Conn, *b
 // upgradeHeaders end the request for RelayPath and its answer.
 const upgradeHeaders = "Connection: Upgrade\r\nUpgrade: " + relayProtocol + "\r\n\r\n"
 
-// upgrade makes a connection for HTTP one of a client of the relay. The reader reads from it.
+// upgrade switches an HTTP connection to the relay protocol, which makes this node a client of the
+// relay. Further reads must use the returned reader.
 func upgrade(conn net.Conn, node string) (*bufio.Reader, error) {
 	const request = "POST " + RelayPath + " HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n" + upgradeHeaders
 	if _, err := fmt.Fprintf(conn, request, node); err != nil {
@@ -169,8 +172,9 @@ func (c *Connector) ServeMeeting(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// relaysFor returns the relays that can join this node and another one: the relays of either. If
-// neither has a relay, and one has only IPv4 and the other only IPv6, it returns nodes that have both.
+// relaysFor returns the relays that can connect this node with node, which are the relays of either
+// of them. If neither has a relay, and one has only IPv4 and the other only IPv6, it returns nodes
+// that have both.
 func (c *Connector) relaysFor(node string) []string {
 	list := c.Pool.RelaysOf(node)
 	for _, id := range c.Pool.RelaysOf(c.ID) {
@@ -185,7 +189,8 @@ func (c *Connector) relaysFor(node string) []string {
 	return slices.DeleteFunc(list, func(id string) bool { return id == c.ID || id == node })
 }
 
-// dualStackRelays returns the first relays that have an address of this host's family and one of the member's.
+// dualStackRelays returns up to MaxRelays candidate relays that have addresses of both this host's
+// IP version and m's.
 func (c *Connector) dualStackRelays(m *membership.Member) (list []string) {
 	inMembersFamily := func(e netip.AddrPort) bool { return e.Addr().Is4() == m.Endpoints[0].Addr().Is4() }
 

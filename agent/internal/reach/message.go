@@ -7,7 +7,7 @@ import (
 
 // The first byte of a gossip user message is its type. Numbers are appended and never reused.
 const (
-	MessageAnnounce = 1 // a run needs a link to a worker, see announce.go
+	MessageAnnounce = 1 // a master needs a link to a worker; layout in announce.go
 	MessageRotated  = 2 // there may be a newer secret
 	MessageBus      = 3 // package bus defines the other bytes
 	MessageCall     = 4 // a request for a connection, see below
@@ -22,8 +22,8 @@ const (
 //	1       16    token, see port.Expect
 //	17      5     first 5 bytes of the id of the addressed node
 const (
-	callToken  = 1  // offset, also in a meeting
-	callNode   = 17 // offset, also in a meeting
+	callToken  = 1  // offset in both a call and a meeting
+	callNode   = 17 // offset in both a call and a meeting
 	callLength = 22
 )
 

@@ -34,23 +34,25 @@ const (
 	probePatience = 10 * time.Second // shortest time between two tests of a node
 	probeFailures = 2                // consecutive failures after which the node counts as closed
 	maxProbes     = 8                // concurrent tests for other nodes
-	maxProbeTries = 5                // most members to ask in a test, which ends when two have tried
+	maxProbeTries = 5                // members to ask in one test, which ends once two have tried
 )
 
-// When many hosts start together, they may be too busy to answer in time. The test would add to their load, and its
-// failure too. In a pool of more than crowd members, a node therefore waits until no member has joined for a while.
+// When many hosts start together, they may be too busy to respond in time. A connection test would
+// add to their load, and so would its failure. In a pool of more than crowd members, a node
+// therefore delays the test until no member has joined for probeCalm.
 const (
 	crowd         = 16
 	probeCalm     = 5 * time.Second
-	maxProbeDelay = 30 * time.Second // from the start
+	maxProbeDelay = 30 * time.Second // the longest delay, counted from the node's start
 )
 
-// inCommonStart reports whether this node has lately started in a large pool that still changes.
+// inCommonStart reports whether this node started recently in a large pool whose membership is
+// still changing.
 func (c *Connector) inCommonStart() bool {
 	return time.Since(c.started) < maxProbeDelay && c.Pool.StableFor() < probeCalm && c.Present() > crowd
 }
 
-// identifyTimeout limits Identify, apart from the distance.
+// identifyTimeout is the timeout for Identify, before the allowance for network latency.
 const identifyTimeout = 2 * time.Second
 
 // probeAnswer is the answer to a request for ProbePath.
@@ -58,7 +60,8 @@ type probeAnswer struct {
 	Open []netip.AddrPort `json:"open"` // addresses at which the node answered
 }
 
-// Identify asks the node at an address which process it is. It must have the given id.
+// Identify asks the process listening on the address at who it is. ok reports whether it is the
+// node with the given id.
 func (c *Connector) Identify(ctx context.Context, node string, at netip.AddrPort) (a doctor.Answer, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout+c.TravelTime(node))
 	defer cancel()
@@ -105,7 +108,7 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 		return !mayProbe(at.Addr()) || slices.Contains(own, at)
 	})
 
-	// Each address at which the node does not answer is cleared.
+	// Try all addresses at once, and zero the ones at which the node doesn't answer.
 	var wg sync.WaitGroup
 	for i, at := range list {
 		wg.Go(func() {
@@ -188,10 +191,10 @@ type probed struct {
 	open  []netip.AddrPort // addresses at which they reached it
 }
 
-// requestProbes asks two members to connect to this node, and prefers trackers and members on
-// other networks. Members on a network of this host are near; their results do not show
-// whether far ones can connect, and count only if no far one has tried. If all members
-// are near, the first success suffices.
+// requestProbes asks two members to connect to this node, preferring trackers and members on other
+// networks. A result from a member on one of this host's own networks doesn't show whether distant
+// members can connect, so it counts only if no distant member has tried. If all members are on this
+// host's networks, the first success is enough.
 func (c *Connector) requestProbes() probed {
 	others := c.Pool.Others()
 	isNear := func(m *membership.Member) bool { return c.Nearby == nil || c.Nearby.Has(m.AddrPort.Addr()) } // a test network counts as one
@@ -234,7 +237,7 @@ func (c *Connector) requestProbes() probed {
 }
 
 func (c *Connector) requestProbe(node string) ([]netip.AddrPort, error) {
-	travel := 2 * c.TravelTime(node) // for this request, and for that of the node
+	travel := 2 * c.TravelTime(node) // for our request, and for the member's connection back
 	ctx, cancel := context.WithTimeout(c.Context, 3*probeTimeout+travel)
 	defer cancel()
 

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// Timeout limits one attempt to connect to a node, in all ways together. The distance of the node extends it.
+	// Timeout limits one attempt to connect to a node, covering all the ways that Dialer tries. It
+	// is extended for a distant node.
 	Timeout = 5 * time.Second
 
 	// A Dialer tries up to three ways at the same time: it dials the node, asks the node to connect
@@ -40,8 +41,8 @@ type Config struct {
 	Dial func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
 	// Expect is Port.Expect.
 	Expect func() *port.Expected
-	// Ask sends the token to the node, which passes it to Dialer.Called. try counts from 0; later
-	// tries may be more expensive. Ask must not block.
+	// Ask asks node to connect back, by sending it the token, which it passes to Dialer.Called. try
+	// counts from 0, and later tries may use more expensive means. Ask must not block.
 	Ask func(node string, t port.Token, try int)
 	// Secure performs the TLS handshake on a connection that the node has opened.
 	Secure func(ctx context.Context, sort port.Sort, node string, c net.Conn) (net.Conn, error)
@@ -58,7 +59,7 @@ type Config struct {
 	// Meet connects to a node through a relay, including TLS.
 	Meet func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
 
-	// TravelTime returns what the distance of a node adds to time limits.
+	// TravelTime returns how much to add to timeouts for a distant node.
 	TravelTime func(node string) time.Duration
 
 	Logger *slog.Logger
@@ -68,8 +69,8 @@ type Config struct {
 type Dialer struct {
 	cfg Config
 
-	ways     membership.Recent[string, way]          // by node: the last successful way
-	answered membership.Recent[port.Token, struct{}] // requests, which can arrive several times
+	ways     membership.Recent[string, way]          // the way that last worked, by node
+	answered membership.Recent[port.Token, struct{}] // requests already answered, since they may be received repeatedly
 }
 
 // way is a way to connect to a node.
@@ -90,8 +91,8 @@ func New(cfg Config) *Dialer {
 	return &Dialer{cfg: cfg}
 }
 
-// Dial connects to the node within Timeout. Its error is that of the direct dial, so that
-// errors.Is(err, syscall.ECONNREFUSED) is true if nobody listens there.
+// Dial connects to the node within Timeout. If it fails, it returns the error from the direct dial,
+// so that errors.Is(err, syscall.ECONNREFUSED) is true if nothing is listening there.
 func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
 	travel := d.cfg.TravelTime(node)
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout+travel, errTimeout{Timeout + travel})
@@ -127,11 +128,11 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 	last, _ := d.ways.Get(node, membership.Forever)
 	var (
 		expected *port.Expected
-		called   <-chan net.Conn // of expected
+		called   <-chan net.Conn // set once we have asked the node to connect back
 		ask      = time.NewTimer(askAfter)
 		asked    = 0
 		meet     = time.NewTimer(meetAfter)
-		failed   error            // the error to return: that of the direct dial or, if it has none yet, of the relay
+		failed   error            // the direct dial's error, or the relay's until there is one
 		giveUp   <-chan time.Time // when the other ways have had enough time
 	)
 	if last == byCall || last == byRelay {
@@ -213,7 +214,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 func (d *Dialer) afterDial(node string, last way, err error) (time.Duration, error) {
 	refused := errno.Is(err, syscall.ECONNREFUSED)
 	switch {
-	case d.cfg.Closed(node): // in this network, another host may have the node's address and refuse
+	case d.cfg.Closed(node): // a refusal may come from another host with the same address
 		return d.patience(node), fmt.Errorf("host %s doesn't accept connections: %v", node, err)
 	case !unanswered(err), refused && last == byDial:
 		return 0, err
@@ -223,8 +224,8 @@ func (d *Dialer) afterDial(node string, last way, err error) (time.Duration, err
 	return d.patience(node), err
 }
 
-// patience returns how long the other ways may take if the node may still run. A relay may need the
-// whole Timeout.
+// patience returns how long to keep trying the other ways after a failed dial, when the node may
+// still be running. A relay may need the whole Timeout.
 func (d *Dialer) patience(node string) time.Duration {
 	if d.cfg.Relayed(node) {
 		return Timeout
@@ -267,9 +268,9 @@ func (d *Dialer) remember(node string, w way) {
 // Forget forgets the last way to a node that has left.
 func (d *Dialer) Forget(node string) { d.ways.Forget(node) }
 
-// Called opens a connection that a node has requested, and does not wait for it. It ignores
-// repeated requests. It also ignores a request while too many connections are being opened; the
-// node repeats it.
+// Called starts opening the connection that node has requested, and returns without waiting. It
+// ignores duplicate requests. It also ignores a request while too many connections are being
+// opened, since the node will repeat it.
 func (d *Dialer) Called(node string, t port.Token) {
 	if !d.answered.PutOnce(t, struct{}{}, Timeout) {
 		return

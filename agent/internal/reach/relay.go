@@ -20,7 +20,7 @@ const (
 	meetTimeout    = 5 * time.Second
 )
 
-// ErrFull is the error when a relay has no room.
+// ErrFull is returned when a relay has reached its limit of clients or connections.
 var ErrFull = errors.New("this relay is full")
 
 // Relay serves nodes that accept no connections. It forwards gossip packets for its clients, the
@@ -47,7 +47,7 @@ type RelayStats struct {
 	Delivered      uint64 // packets to clients
 	Dropped        uint64 // packets for clients that read too slowly
 	Joined         uint64 // pairs
-	Bytes          uint64 // between pairs that have ended
+	Bytes          uint64 // carried between pairs that have since closed
 }
 
 // NewRelay returns the Relay of a port. pass forwards a packet of a client to a node, and must not retain the packet.
@@ -64,8 +64,9 @@ func (r *Relay) Full() bool {
 	return r.ctx.Err() != nil || len(r.clients) >= maxClients
 }
 
-// Serve makes the node with the tag a client until its connection ends. The Relay owns the
-// connection, which replaces an older one of the node. in reads from c. Serve does not wait.
+// Serve registers the node with the given tag as a client until its connection ends, and returns
+// immediately. The Relay takes ownership of c, which replaces any older connection from that node.
+// in must read from c.
 func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 	client := newCarrier(c, &r.dropped)
 	frames := withoutBuffer(in, c)
@@ -162,7 +163,7 @@ func (r *Relay) join(expected *port.Expected) {
 	for i := range pair {
 		wg.Go(func() {
 			from, to := pair[i], pair[1-i]
-			n, err := io.Copy(to, from) // by the kernel, where both are TCP
+			n, err := io.Copy(to, from) // the kernel does the copying if both are TCP
 			r.carried.Add(uint64(n))
 			if err != nil || !closeWrite(to) {
 				to.Close()

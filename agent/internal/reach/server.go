@@ -12,19 +12,20 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// Caller says which clients may call a route of the port in a secured pool. In the other postures every
-// client may call every route, because the port accepts only allowed hosts.
+// Caller says which clients may call a route in a secured pool. In a pool without a secret, every
+// client may call every route, because the port itself only accepts allowed hosts.
 type Caller int
 
 const (
 	Members    Caller = iota + 1 // nodes, by their certificate
 	Submitters                   // nodes whose certificate lets them submit
 	Anyone                       // also programs such as curl, with a signature: see secret.SignRequest
-	Invited                      // every client; the handler checks the key of an invitation, or of a node
+	Invited                      // any client; the handler itself checks an invitation's or a node's key
 )
 
-// A guest is a connection without a client certificate. It stays open between requests. Without a secret
-// the connections of all members are guests, and many workers fetch contents from one master at once.
+// These limit the number of guests, which are connections without a client certificate. A guest
+// stays open between requests. The limits are higher without a secret, because all members are then
+// guests, and many workers fetch contents from one master at once.
 const (
 	maxGuests          = 2048
 	maxGuestsPerSource = 256
@@ -42,11 +43,11 @@ type Server struct {
 	mux      http.ServeMux
 	crowd    *port.Crowd
 	nonces   secret.Nonces
-	sessions sessions // of clients with a verified certificate
+	sessions sessions // connections of clients with a verified certificate
 }
 
-// HTTP returns the HTTP server. Requests are small and must arrive soon. Answers can be large, and have no
-// time limit.
+// HTTP returns the http.Server for the port. It has short read timeouts because requests are small,
+// and no write timeout because responses can be large.
 func (s *Server) HTTP() *http.Server {
 	s.crowd = port.NewCrowd(maxGuests, maxGuestsPerSource)
 	if s.Access.Secured() {
@@ -63,7 +64,8 @@ func (s *Server) HTTP() *http.Server {
 	}
 }
 
-// watchGuests closes new guests when there are too many.
+// watchGuests tracks the connections that have no client certificate, and closes a new one if there
+// are too many.
 func (s *Server) watchGuests(c net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
@@ -93,7 +95,8 @@ func hasVerifiedCertificate(c net.Conn) bool {
 	return len(state.PeerCertificates) > 0 && !secret.IsKeyOnly(&state)
 }
 
-// Handle serves a pattern to some clients.
+// Handle registers h for pattern. In a secured pool, only the kind of client given by to may call
+// it.
 func (s *Server) Handle(pattern string, to Caller, h http.HandlerFunc) {
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if s.Access.Secured() && to != Invited {

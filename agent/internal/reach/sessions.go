@@ -35,7 +35,8 @@ func (s *sessions) add(c net.Conn) {
 	s.conns = append(s.conns, weak.Make(t))
 }
 
-// closeRejected closes the connections whose other end has no accepted secret.
+// closeRejected closes the connections whose peer authenticated with a secret that keys no longer
+// accepts.
 func (s *sessions) closeRejected(keys *secret.Keyring) {
 	s.mu.Lock()
 	conns := slices.Clone(s.conns)
@@ -47,7 +48,7 @@ func (s *sessions) closeRejected(keys *secret.Keyring) {
 			continue
 		}
 		if _, err := keys.PeerOf(t); err != nil {
-			t.NetConn().Close() // the Close of TLS can wait for the other end
+			t.NetConn().Close() // tls.Conn.Close could block on the other end
 		}
 	}
 }

@@ -14,17 +14,20 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// When many hosts start together, each hears all others as strangers. One join usually makes most of them members.
-// A node therefore joins one stranger at a time, and waits longer after each, so that gossip can name the others.
+// A stranger is a node that has announced itself on the LAN, but isn't a member yet. When many
+// hosts start together, each sees all the others as strangers, though one join usually makes most
+// of them members. A node therefore joins one stranger at a time, and waits longer after each, so
+// that gossip can introduce the rest.
 
 const (
-	maxStrangers = 64 // waiting; further ones replace the oldest
+	maxStrangers = 64 // limit on waiting strangers; more replace the oldest
 
 	minJoinPause = 100 * time.Millisecond
 	maxJoinPause = 5 * time.Second
 	// joinPauseReset is the time without a join after which the pause is short again.
 	joinPauseReset = 3 * maxJoinPause
-	// joinPatience is how long a join delays the next one. A firewall may drop its connection.
+	// joinPatience is the longest that one join delays the next, since a firewall may silently drop
+	// its connection.
 	joinPatience = time.Second
 )
 
@@ -72,7 +75,8 @@ func (s *strangers) take() (h beacon.Heard, ok bool) {
 	return h, true
 }
 
-// nextPause returns the pause after a join that has taken some time. A slow join suggests an overloaded host.
+// nextPause returns how long to pause after a join, given how long that join took. A slow join
+// suggests an overloaded host.
 func (s *strangers) nextPause(took time.Duration) time.Duration {
 	if time.Since(s.joined) > joinPauseReset {
 		s.pause = 0
@@ -82,8 +86,9 @@ func (s *strangers) nextPause(took time.Duration) time.Duration {
 	return s.pause
 }
 
-// JoinStranger joins the pool of a node that has announced itself on the LAN, unless the node is a member by its
-// turn. It does not block. The node repeats its announcement.
+// JoinStranger queues a join with a node that has announced itself on the LAN, and doesn't block.
+// The join is skipped if the node has become a member by the time its turn comes. It isn't retried,
+// since the node repeats its announcement.
 func (c *Connector) JoinStranger(h beacon.Heard) {
 	if start := c.strangers.add(h); start {
 		c.wg.Go(c.joinStrangers)

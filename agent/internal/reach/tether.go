@@ -23,17 +23,17 @@ const (
 // needs them if it accepts no connections.
 type Tether struct {
 	conns *Connector
-	stop  context.CancelFunc // ends the calls of keep; nil: there are none; belongs to the caller of Want
-	wg    sync.WaitGroup     // calls of keep
+	stop  context.CancelFunc // stops the keep goroutines, or nil; used only by Want
+	wg    sync.WaitGroup     // the keep goroutines
 	lost  atomic.Uint64      // packets dropped for slow relays
 
 	mu     sync.Mutex // guards the fields below
 	relays map[string]*carrier
-	tried  membership.Recent[string, struct{}] // the last attempt or failure of a relay
+	tried  membership.Recent[string, struct{}] // when each relay was last tried or lost
 }
 
-// Want sets whether relays are needed. If not, it waits until the connections are closed. Only one
-// goroutine may call it.
+// Want starts or stops maintaining the connections to relays. When stopping, it waits until they
+// are closed. Only one goroutine may call it.
 func (t *Tether) Want(yes bool) {
 	switch {
 	case yes && t.stop == nil:

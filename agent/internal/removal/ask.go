@@ -21,7 +21,7 @@ func (m knownMember) removedHost(id string) api.KnownHost {
 	return h
 }
 
-// lastingHosts returns the known members that keep their keys when they are off.
+// lastingHosts returns the known members whose keys survive a restart.
 func (r *Remover) lastingHosts() (hosts []api.KnownHost) {
 	for id, m := range r.known() {
 		if !m.Transient {
@@ -31,8 +31,9 @@ func (r *Remover) lastingHosts() (hosts []api.KnownHost) {
 	return hosts
 }
 
-// findLeftOut returns the hosts that members know, and this node does not. It asks only members that stay. The
-// result is a warning: no answer adds an heir.
+// findLeftOut returns the hosts that other members know but this node doesn't, and that would
+// therefore not get the new secret. It asks only members that are staying. The result is just a
+// warning: a response never adds a host to those that get the secret.
 func (r *Remover) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (leftOut []api.KnownHost) {
 	var witnesses []string
 	for _, h := range stay {
@@ -81,7 +82,7 @@ func (r *Remover) deliver(hosts []api.KnownHost, absentToo bool) {
 	}
 
 	forEachNode(ids, func(id string) (struct{}, error) {
-		answer, err := r.visit(r.conns.Context, id) // it goes on if the client disconnects
+		answer, err := r.visit(r.conns.Context, id) // not the request's context, so that it continues if the client disconnects
 		r.recordAnswer(visited[id], answer, err)
 		return struct{}{}, nil
 	})

@@ -29,23 +29,26 @@ const (
 	exchangeTimeout  = 5 * time.Second
 )
 
-// exchange is the request and the answer of Path. Both ends have proved their node keys.
+// exchange is the body of both the request and the response for Path. Both ends have proved their
+// node keys.
 type exchange struct {
-	Claims secret.Claims `json:"claims"`          // of the sender
-	Grant  *grant        `json:"grant,omitempty"` // for the receiver
+	Claims secret.Claims `json:"claims"`          // proof of which secrets the sender has
+	Grant  *grant        `json:"grant,omitempty"` // a removal for the receiver to adopt
 
 	WantKnown bool `json:"want_known,omitempty"` // the request asks for Known
 
 	// Only answers have the fields below.
 	Known       []api.KnownHost `json:"known,omitempty"`        // the members whose keys the sender knows
 	Refusal     string          `json:"refusal,omitempty"`      // why the sender has not adopted the grant of the request
-	FileProblem string          `json:"file_problem,omitempty"` // see api.KnownHost
+	FileProblem string          `json:"file_problem,omitempty"` // the value for api.KnownHost.FileProblem
 
-	// Removals has the newest removals of the sender, if the two have no common secret. See split.go.
+	// Removals lists the sender's newest removals if the two nodes have no secret in common, so
+	// that split.go can detect a split.
 	Removals []secret.Removal `json:"removals,omitempty"`
 }
 
-// message returns what this node sends to a node with some claims.
+// message builds the exchange to send to node. It includes a grant if node's claims show that it
+// needs one.
 func (r *Remover) message(node string, claims secret.Claims) exchange {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,7 +61,7 @@ func (r *Remover) message(node string, claims secret.Claims) exchange {
 	}
 }
 
-// Serve serves Path to the holders of known keys.
+// Serve handles an exchange on Path. It accepts only nodes whose keys it knows.
 func (r *Remover) Serve(w http.ResponseWriter, req *http.Request) {
 	node, err := secret.KeyHolder(req.TLS)
 	if err != nil || !r.recognizes(req.Context(), node) {
@@ -94,7 +97,8 @@ func (r *Remover) Serve(w http.ResponseWriter, req *http.Request) {
 	_ = json.NewEncoder(w).Encode(out) // an error means that the client is gone
 }
 
-// recognizes reports whether a node is a known member or an heir.
+// recognizes reports whether node is a known member, or is entitled to the secret of the newest
+// removal.
 func (r *Remover) recognizes(ctx context.Context, node string) bool {
 	if r.hasKey(node) {
 		return true
@@ -175,7 +179,8 @@ func (r *Remover) send(ctx context.Context, node string, out exchange) (in excha
 	return in, nil
 }
 
-// dial connects to the last addresses of a known member. It uses no relay, because relays need a common secret.
+// dial connects to a known member at its last known addresses. It doesn't use relays, because they
+// require a shared secret.
 func (r *Remover) dial(ctx context.Context, node string) (net.Conn, error) {
 	r.mu.Lock()
 	addrs := r.state.Known[node].Addrs
@@ -194,7 +199,8 @@ func (r *Remover) dial(ctx context.Context, node string) (net.Conn, error) {
 	})
 }
 
-// visit asks a member for its claims, and sends it the grant that it needs. It returns the last answer.
+// visit asks a member which secrets it has, and then sends it the grant that it needs, if any. It
+// returns the member's last response.
 func (r *Remover) visit(ctx context.Context, node string) (exchange, error) {
 	in, err := r.send(ctx, node, r.message(node, nil))
 	if err != nil {
@@ -214,8 +220,9 @@ func pickNodes(ids []string, n int) []string {
 	return ids[:min(len(ids), n)]
 }
 
-// visitAbsent visits some members that do not answer in gossip. They may have another secret than this node.
-// Without a packet under another key, only some members of a large pool do so.
+// visitAbsent contacts a few members that aren't responding to gossip, since they may have a
+// different secret from this node. Unless heardOtherKey reports a packet encrypted with an unknown
+// key, only a random subset of a large pool does this.
 func (r *Remover) visitAbsent(alive int, heardOtherKey bool) {
 	absent := slices.DeleteFunc(r.reachable(), func(id string) bool {
 		m, _ := r.conns.Pool.Member(id)
@@ -234,9 +241,10 @@ func (r *Remover) visitAbsent(alive int, heardOtherKey bool) {
 	}
 }
 
-// isVisitor decides at random whether this node visits absent members. All members notice an absence at the same time,
-// and a member that is only slow could not bear a handshake with each. A node that has missed a removal finds most
-// members absent, and always visits them.
+// isVisitor decides at random whether this node should contact absent members. All members notice
+// an absence at the same time, and a member that is merely slow couldn't cope with a handshake from
+// each of them. A node that has missed a removal sees most members as absent, so it always contacts
+// them.
 func isVisitor(alive, absent int) bool {
 	return rand.N(max(1, alive)) < meanVisitors*absent
 }
@@ -287,8 +295,8 @@ func (r *Remover) catchUp(offered map[string]*grant) error {
 	return err
 }
 
-// mostWitnessed returns the grant whose removal more members have than any other. It prefers a whole secret to its
-// token.
+// mostWitnessed returns the grant for the removal that the most members have, or an error if there
+// is a tie. It prefers a grant with the full secret to one with only the worker token.
 func mostWitnessed(offers map[string]*grant) (*grant, error) {
 	witnesses := map[string]int{}
 	grants := map[string]*grant{}

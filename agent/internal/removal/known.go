@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// known returns a copy of the known members, without the member pool.
+// known returns a copy of the known members, without the keepers' node.
 func (r *Remover) known() map[string]knownMember {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -30,7 +30,7 @@ func (r *Remover) noteMembers(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if len(r.state.Grants) != removalsBefore { // the list and the proofs are older than the secret
+	if len(r.state.Grants) != removalsBefore { // a removal happened meanwhile, so the list and proofs are outdated
 		return
 	}
 
@@ -77,8 +77,9 @@ func (r *Remover) isGone(id string, m knownMember, now time.Time) bool {
 	return now.Sub(m.Seen) > keepKnown
 }
 
-// newcomers returns the members that must prove the current secret before they are remembered, and the number of
-// adopted removals. After a removal, gossip can still list the removed hosts and identities that they have made.
+// newcomers returns the members that must prove that they have the current secret before they are
+// remembered. It also returns the number of adopted removals. The proof is needed because, after a
+// removal, gossip can still list the removed hosts and any identities that they have made up.
 func (r *Remover) newcomers(others []*membership.Member) (ids []string, removals int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,7 +95,8 @@ func (r *Remover) newcomers(others []*membership.Member) (ids []string, removals
 	return ids, len(r.state.Grants)
 }
 
-// prove connects to members, and returns the certified rights of those that have an accepted secret.
+// prove connects to the given members, and returns the rights in the certificate of each one that
+// has an accepted secret.
 func (r *Remover) prove(ctx context.Context, ids []string) map[string]secret.Peer {
 	return forEachNode(ids, func(id string) (secret.Peer, error) {
 		ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Remove shuts hosts out of the pool, see client.Client.Remove.
+// Remove locks hosts out of the pool. It implements client.Client.Remove.
 func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
 	r.making.Lock()
 	defer r.making.Unlock()
@@ -113,8 +113,8 @@ func (r *Remover) knownHosts(ctx context.Context) []api.KnownHost {
 	return hosts
 }
 
-// findHost returns the host with a name or an id, if it can be removed. An id takes precedence, because a host
-// chooses its name.
+// findHost returns the host with the given name or id, or an error if it can't be removed. An id
+// takes precedence, because a host can choose any name.
 func (r *Remover) findHost(hosts []api.KnownHost, name string) (api.KnownHost, error) {
 	isID := hasKnownHost(hosts, name)
 	var found []api.KnownHost
@@ -183,11 +183,11 @@ func (r *Remover) markTokens(ctx context.Context, hosts []api.KnownHost) {
 	}
 }
 
-// applyRemoval replaces the secret of this node, and sends the new one to the hosts that stay. It marks those that
-// confirm it. The others fetch it later.
+// applyRemoval replaces this node's secret, and sends the new one to the hosts that are staying. It
+// records in plan which of them confirmed it. The others fetch it later.
 func (r *Remover) applyRemoval(plan *api.Removal) error {
 	if plan.Repeated() {
-		r.deliver(plan.Stay, true) // a member without the new secret counts as failed by now
+		r.deliver(plan.Stay, true) // include absent members: one without the new secret appears failed
 		return nil
 	}
 

@@ -41,7 +41,8 @@ func (r *Remover) RemovedOwner(task tasks.ID) (name string, removed bool) {
 	return "", false
 }
 
-// findRemoved returns the host with a name or an id that an earlier removal has shut out. A member takes precedence.
+// findRemoved returns the previously removed host with the given name or id. It finds nothing if
+// the name belongs to a current member.
 func (r *Remover) findRemoved(members []api.KnownHost, name string) (api.KnownHost, bool) {
 	removed := r.removedHosts()
 	if m, ok := removed[name]; ok {
@@ -59,8 +60,9 @@ func (r *Remover) findRemoved(members []api.KnownHost, name string) (api.KnownHo
 	return api.KnownHost{}, false
 }
 
-// RemovedAt returns the name of the removed host at an address. The key of the node there decides. If no node
-// answers, the last addresses of the removed hosts decide.
+// RemovedAt reports whether the host at an address was removed, and returns its name. It identifies
+// the host by the key of the node there. If no node responds, it compares the address with the
+// removed hosts' last addresses.
 func (r *Remover) RemovedAt(ctx context.Context, at netip.AddrPort) (name string, ok bool) {
 	removed := r.removedHosts()
 	if len(removed) == 0 {
@@ -79,8 +81,8 @@ func (r *Remover) RemovedAt(ctx context.Context, at netip.AddrPort) (name string
 	return "", false
 }
 
-// keyHolderAt returns the id in the certificate of the node at an address, or "". It breaks off the handshake, so
-// the id is not proved, and serves only for a diagnosis.
+// keyHolderAt returns the node id in the certificate presented at an address, or "". It aborts the
+// handshake, so the id is unverified and only good for diagnostics.
 func (r *Remover) keyHolderAt(ctx context.Context, at netip.AddrPort) (id string) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout/2)
 	defer cancel()

@@ -24,14 +24,14 @@ const (
 	askAlone     = 10 * time.Second // between two searches for a removal while no other member is present
 	askAbsent    = time.Minute      // between two exchanges with absent members otherwise
 	sleptAfter   = 30 * time.Second // a longer pause between two checks means that the host was suspended
-	refreshSeen  = time.Hour        // how exact knownMember.Seen is on disk
+	refreshSeen  = time.Hour        // how often knownMember.Seen is saved to disk
 	maxRoutine   = 3                // absent members that are asked without a sign of a removal
-	meanVisitors = 16               // members of a large pool that ask one absent member at a check
+	meanVisitors = 16               // mean number of members that contact one absent member per check
 	maxWitnesses = 32               // members that are asked which removal they have
 	maxNewcomers = 8                // new members whose secret is checked at a time
 )
 
-// Agent is the part of an agent that a removal consults and changes.
+// Agent is what a Remover needs from the agent.
 type Agent interface {
 	// Keepers returns the keepers of the pool, all of which must stay.
 	Keepers(ctx context.Context) api.Keepers
@@ -41,19 +41,21 @@ type Agent interface {
 	Expel(id string)
 }
 
-// Remover makes, adopts and passes on removals. It implements rotation.Removals.
+// Remover removes hosts from the pool, adopts the removals that other members make, and passes them
+// on. It implements rotation.Removals.
 type Remover struct {
-	// Constant from the start of the agent on.
+	// These don't change once the agent has started.
 	agent    Agent
 	rotation *rotation.Rotation
-	path     string // of the state
+	path     string // the state file
 	conns    *reach.Connector
 
 	making     sync.Mutex     // serializes the removals that this node makes
 	notAdopted rate.Sometimes // limits a log line that each check would repeat
-	splitLog   rate.Sometimes // likewise
+	splitLog   rate.Sometimes // limits the log line about a split pool
 
-	// mu guards the fields below. It is held while the state is written. Lock order: that of the rotation, then mu.
+	// mu guards the fields below, and is held while the state is written. If the Rotation's lock is
+	// needed too, take that first.
 	mu      sync.Mutex
 	state   state
 	away    bool      // this node may have missed a removal
@@ -80,7 +82,8 @@ func (r *Remover) Load(h *home.Home) (err error) {
 	return err
 }
 
-// Connect sets the connections to other nodes. They need the secret, so they do not exist at Load.
+// Connect sets the connections to other nodes. It is separate from Load because they can only be
+// created once the secret is known.
 func (r *Remover) Connect(conns *reach.Connector) { r.conns = conns }
 
 // Watch remembers the members, and looks for removals until the agent ends.
@@ -96,7 +99,7 @@ func (r *Remover) Watch() {
 		alone := nowAlive <= 1
 		away := r.updateAway(alone)
 		heardOtherKey := nowRefused > refused
-		hasSign := heardOtherKey || nowAlive < alive // of a removal
+		hasSign := heardOtherKey || nowAlive < alive // there may have been a removal
 		mustCatchUp := !alone || hasSign || time.Since(asked) >= askAlone
 
 		switch {
@@ -130,7 +133,8 @@ func (r *Remover) countAlive() (n int) {
 	return n
 }
 
-// updateAway records a check, and reports whether this node may have missed a removal.
+// updateAway records the time of this check, and reports whether this node may have missed a
+// removal.
 func (r *Remover) updateAway(alone bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -211,14 +215,15 @@ func (r *Remover) Newest() *secret.Secret {
 	return r.state.Grants[len(r.state.Grants)-1].Secret.Secret
 }
 
-// bases returns the secrets whose removals this node accepts.
+// bases returns the secrets on which a removal may be based for this node to accept it.
 func (r *Remover) bases() secret.Chain {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.state.bases(r.conns.Keys.Chain(), time.Now())
 }
 
-// applies reports whether a grant is a valid removal of one of the bases, with this node as an heir.
+// applies reports whether this node can adopt g: it must be valid, not adopted yet, signed with one
+// of bases, and give this node the new secret.
 func (r *Remover) applies(g *grant, bases secret.Chain) bool {
 	if g == nil || !g.valid() {
 		return false
@@ -228,7 +233,8 @@ func (r *Remover) applies(g *grant, bases secret.Chain) bool {
 	return isHeir && !adopted && g.Removal.SignedBy(bases)
 }
 
-// adopt replaces all secrets of this node by that of a grant. After an error nothing has changed.
+// adopt replaces all of this node's secrets with the secret in g. If it returns an error, nothing
+// has changed.
 func (r *Remover) adopt(g grant) error {
 	install := func() error {
 		err := r.store(g)

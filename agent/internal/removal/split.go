@@ -12,13 +12,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Two hosts can replace the same secret before either learns of the other. Adoptions are final, so the pool then has
-// two parts. Members only report that: either removal may come from a stolen host, so the user must choose.
+// Two hosts can each replace the same secret before either learns of the other. Adoption is final,
+// so the pool then splits into two parts. Members only report the split. Either removal may have
+// come from a stolen host, so the user must choose.
 
-// maxShownRemovals bounds the removals in an answer. Each lists all heirs, and they must fit maxExchangeBytes.
+// maxShownRemovals is the maximum number of removals in a response. Each one lists all the
+// remaining members, and together they must fit in maxExchangeBytes.
 const maxShownRemovals = 4
 
-// sharesSecret reports whether claims name a secret of the keyring.
+// sharesSecret reports whether claims include one of this node's secrets.
 func (r *Remover) sharesSecret(claims secret.Claims) bool {
 	return slices.ContainsFunc(r.conns.Keys.History(), func(e secret.Entry) bool {
 		_, claimed := claims[e.Secret.Cluster()]
@@ -43,7 +45,8 @@ func (r *Remover) removalsInForce() (removals []*secret.Removal) {
 	return removals
 }
 
-// shownRemovals returns the removals for a member that has another secret.
+// shownRemovals returns this node's newest removals, for the response to a member that has a
+// different secret.
 func (r *Remover) shownRemovals() (shown []secret.Removal) {
 	all := r.removalsInForce()
 	for _, removal := range all[max(0, len(all)-maxShownRemovals):] {
@@ -107,7 +110,8 @@ func (r *Remover) FindSplit(ctx context.Context) (f api.Finding, found bool) {
 	return splitFinding(r.knownNames(otherPart), r.knownNames(removedThere)), true
 }
 
-// splitWitnesses returns the members to ask, absent ones first. Those of a new split still count as alive.
+// splitWitnesses returns the members to ask about a split. Absent members come first, but live ones
+// are included because just after a split, the other part still appears alive.
 func (r *Remover) splitWitnesses() []string {
 	var absent, alive []string
 	for _, id := range r.reachable() {
@@ -134,8 +138,9 @@ func (r *Remover) knownNames(ids []string) (names []string) {
 	return names
 }
 
-// splitFinding describes a split. The hosts that only the other part has removed can get the secret of this part, so
-// they must go before that secret is copied.
+// splitFinding describes a split pool and how to repair it. The hosts that only the other part has
+// removed can still get this part's secret, so they must be removed here too before that secret is
+// copied.
 func splitFinding(otherPart, removedThere []string) api.Finding {
 	others := strings.Join(otherPart, ", ")
 	steps := fmt.Sprintf("copy this host's secret file, or a new worker token, to %s, and restart the agent there", others)

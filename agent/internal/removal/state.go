@@ -21,7 +21,8 @@ const (
 	keepKnown = 30 * 24 * time.Hour
 	// maxKnown bounds the remembered members. Further ones are not remembered.
 	maxKnown = 8192
-	// maxFormer bounds state.Former. The oldest secrets take precedence.
+	// maxFormer is the maximum length of state.Former. When it is full, the oldest secrets are
+	// kept.
 	maxFormer = 16
 )
 
@@ -34,9 +35,10 @@ type state struct {
 	// Withdrawn has the public ids of the secrets that removals have replaced on this node.
 	Withdrawn []string `json:"withdrawn,omitempty"`
 
-	// Former has the secrets that this node has replaced because another member said so. That member may have been
-	// a removed host, so a removal of these secrets is still valid for secret.Grace. Former applies only while the
-	// current secret has the public id FormerOf: a secret from the user's file ends it.
+	// Former lists the secrets that this node replaced because another member told it to. That
+	// member may have been a host that is being removed, so a removal based on one of these secrets
+	// remains valid for secret.Grace. Former applies only while the current secret has the public
+	// id FormerOf, so a new secret from the user's file cancels it.
 	Former   []formerSecret `json:"former,omitempty"`
 	FormerOf string         `json:"former_of,omitempty"`
 }
@@ -46,12 +48,12 @@ type knownMember struct {
 	Name      string           `json:"name"`
 	Addrs     []netip.AddrPort `json:"addrs"`
 	Seen      time.Time        `json:"seen"`
-	Outdated  bool             `json:"outdated,omitempty"`  // its version knows no removals
-	Transient bool             `json:"transient,omitempty"` // its key ends with its process
-	Shared    bool             `json:"shared,omitempty"`    // the member pool, whose key every former keeper has
+	Outdated  bool             `json:"outdated,omitempty"`  // its release doesn't support removals
+	Transient bool             `json:"transient,omitempty"` // its key lasts only as long as its process
+	Shared    bool             `json:"shared,omitempty"`    // the keepers' node, whose key every former keeper has
 }
 
-// grant is a removal with its new secret, or with the token of that.
+// grant is a removal together with its new secret, or with that secret's worker token.
 type grant struct {
 	Removal *secret.Removal `json:"removal"`
 	Secret  storedSecret    `json:"secret"`
@@ -108,7 +110,8 @@ func (s *state) withdraws(c secret.Chain) bool {
 	return slices.ContainsFunc(c, func(e secret.Entry) bool { return slices.Contains(s.Withdrawn, e.Secret.Cluster()) })
 }
 
-// bases returns the secrets whose removals this node accepts.
+// bases returns the secrets on which a removal may be based: the accepted secrets, plus the
+// unexpired ones in s.Former.
 func (s *state) bases(accepted secret.Chain, now time.Time) secret.Chain {
 	bases := slices.Clone(accepted)
 	if s.FormerOf != accepted.Current().Cluster() {
@@ -164,10 +167,12 @@ func (s *state) after(g grant, old secret.Chain) state {
 	return next
 }
 
-// grantFor returns the grant that a node needs next, or nil. The node has proved its key.
+// grantFor returns the grant that node needs next, or nil. The caller must have verified node's
+// key.
 //
-// A node that has missed several removals gets one after the other. It must be an heir of all of them, and they
-// must lead to a secret that is still accepted.
+// A node that has missed several removals gets them one at a time. Every one of them must list it
+// as an heir (a node that gets the new secret), and they must lead to a secret that is still
+// accepted.
 func (s *state) grantFor(node string, claims secret.Claims, accepted secret.Chain, now time.Time) *grant {
 	var later *secret.Removal
 	for _, g := range slices.Backward(s.Grants) {

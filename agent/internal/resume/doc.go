@@ -1,4 +1,5 @@
-// Package resume reads a remote content, and continues at the first missing byte after a break.
+// Package resume reads remote content, and resumes at the first missing byte if the connection
+// breaks.
 //
-// The caller makes the requests, and decides which breaks to retry and how long to pause.
+// The caller makes the requests, and decides which failures to retry and how long to wait.
 package resume

@@ -8,8 +8,8 @@ type Reader struct {
 	Body io.ReadCloser
 	// Open requests the content from an offset on. Read returns its error without a retry.
 	Open func(offset int64) (io.ReadCloser, error)
-	// BackOff is called after a break. It returns nil when it is time for the next request, and otherwise the error
-	// for Read.
+	// BackOff is called after a read fails. It should wait and return nil to make the Reader try
+	// again, or return the error that Read should report.
 	BackOff func(failure error) error
 	// Progress is called when new bytes have arrived.
 	Progress func()

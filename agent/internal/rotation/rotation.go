@@ -33,7 +33,8 @@ const (
 	maxAnswerBytes = 16 << 10
 )
 
-// Removals has the removals of hosts that this node has adopted. Each of them has replaced the secret.
+// Removals gives access to the host removals that this node has adopted. Each removal replaces the
+// secret.
 type Removals interface {
 	// HasAdopted reports whether there is any removal.
 	HasAdopted() bool
@@ -48,11 +49,11 @@ type Removals interface {
 // Rotation keeps the secret of an agent up to date. Its exported fields are constant from the start of the agent on.
 type Rotation struct {
 	// Open needs these fields.
-	File     string          // with the secret
-	Copy     string          // in the state directory, with replacements that this node learned from the pool
-	PKI      *secret.PKI     // nil without certificates of the user's own authority
-	Removals Removals        // nil with PKI, and for the member pool
-	Leader   *secret.Keyring // of the host of the member pool, which has no secrets of its own; nil for other nodes
+	File     string          // the configured secret file
+	Copy     string          // a copy in the state directory, with newer secrets learned from the pool
+	PKI      *secret.PKI     // nil unless the user has their own certificate authority
+	Removals Removals        // nil with PKI, and for the keepers' node
+	Leader   *secret.Keyring // for the keepers' node, which has no secrets, its host's keyring; otherwise nil
 
 	// The other methods need these too.
 	Conns      *reach.Connector
@@ -61,16 +62,17 @@ type Rotation struct {
 	Announced  wake.Signal // a member has announced a newer secret
 
 	mu   sync.Mutex // serializes changes of the secrets, and guards read
-	read string     // changes with the file
+	read string     // secret.Modified of File when it was last read
 
-	fileErr atomic.Pointer[error] // why the last write of the file has failed; nil: it has not
+	fileErr atomic.Pointer[error] // the error from the last write to File, or nil
 
 	// Only Watch uses the fields below.
-	loggedEnd       time.Time // the end of a certificate that was logged
-	loggedReloadErr string    // why new certificates cannot be used, as it was logged
+	loggedEnd       time.Time // the certificate expiry time that was last warned about
+	loggedReloadErr string    // the certificate reload error that was last logged
 }
 
-// Open returns the keyring of the node with a key. hosts are the names and addresses for its certificate.
+// Open loads the secret, and returns the keyring for the node with the given key. hosts are the
+// names and addresses to put in its certificate.
 func (r *Rotation) Open(key ed25519.PrivateKey, hosts []string) (*secret.Keyring, error) {
 	chain, err := r.load()
 	if err != nil {
@@ -79,8 +81,9 @@ func (r *Rotation) Open(key ed25519.PrivateKey, hosts []string) (*secret.Keyring
 	return secret.NewKeyring(secret.Config{Chain: chain, Key: key, PKI: r.PKI, Hosts: hosts, Leader: r.Leader})
 }
 
-// Replace calls install, which replaces all secrets in the keyring, while no other change is in progress. Unless that
-// fails, it stores the new secret, closes the connections with older ones, and calls done.
+// Replace calls install, which must replace all the secrets in the keyring, while no other change
+// is in progress. If install succeeds, Replace stores the new secret, closes the connections that
+// use older ones, and calls done.
 func (r *Rotation) Replace(install func() error, done func()) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,8 +103,7 @@ func (r *Rotation) withdrawn(c secret.Chain) bool {
 	return r.Removals != nil && r.Removals.Withdraws(c)
 }
 
-// load reads the file with the secret. If the state directory has a replacement for that secret, load
-// returns it too.
+// load reads the secret file, and merges in any newer secrets from the copy in the state directory.
 func (r *Rotation) load() (secret.Chain, error) {
 	if r.Leader != nil {
 		return r.Leader.History(), nil
@@ -118,7 +120,7 @@ func (r *Rotation) load() (secret.Chain, error) {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return nil, fmt.Errorf("%w; hint: if the secret in %s is correct, move this file away", err, r.File)
-	case r.withdrawn(chain): // the agent may not write to the file
+	case r.withdrawn(chain): // File is outdated, perhaps because the agent can't write to it
 		chain = kept
 	case kept.Has(chain.Current()) && kept.Current().Full() == chain.Current().Full():
 		chain = kept.Reload(chain)
@@ -130,8 +132,9 @@ func (r *Rotation) load() (secret.Chain, error) {
 	return chain, nil
 }
 
-// Watch looks for a newer secret until the agent ends: in the file, and on other
-// members when there is a sign of one.
+// Watch looks for a newer secret until the agent stops. It checks the secret file on every tick. It
+// asks other members when something suggests that they have a newer secret, and otherwise every
+// askInterval.
 func (r *Rotation) Watch() {
 	var (
 		refused uint64 // packets encrypted with unknown keys
@@ -164,7 +167,7 @@ func (r *Rotation) Watch() {
 			r.Conns.Logger.Info("agent: a replaced secret is no longer accepted")
 			r.Recheck()
 		}
-		if !r.Conns.Keys.History().Has(before.Current()) { // a removal
+		if !r.Conns.Keys.History().Has(before.Current()) { // a removal has replaced all secrets
 			r.Disconnect()
 		}
 	}
@@ -243,8 +246,8 @@ func (r *Rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Ch
 	}
 }
 
-// renewCertificates reads the certificates of Config.PKI again if their files have changed, and logs a
-// warning when their end is near.
+// renewCertificates reloads the certificates in r.PKI if their files have changed, and logs a
+// warning when they are about to expire.
 func (r *Rotation) renewCertificates() {
 	if r.PKI == nil {
 		return
@@ -329,7 +332,7 @@ func (r *Rotation) fetch(node string) (secret.Chain, error) {
 // tokens to the others. Nodes reject the answer of a node that has only a token itself.
 func (r *Rotation) Serve(w http.ResponseWriter, req *http.Request) {
 	peer, err := r.Conns.Keys.PeerOfTLS(req.TLS)
-	if err != nil { // does not happen: authorized has checked it
+	if err != nil { // can't happen, since the router has checked the certificate
 		http.Error(w, "expected a host's certificate", http.StatusForbidden)
 		return
 	}

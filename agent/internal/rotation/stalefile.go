@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// A secret file is stale if it has a secret that a removal has replaced. The agent ignores such a file, and also
-// each rotation of it, because it cannot tell that rotation from one of the removed host.
+// A secret file is stale if it contains a secret that a removal has replaced. The agent ignores a
+// stale file. It also ignores any rotation of that secret, because it can't tell whether the
+// removed host made it.
 
 // fileIsStale reports whether the file has a secret that a removed host knows.
 func (r *Rotation) fileIsStale() bool {

@@ -1,9 +1,12 @@
-// Package service decides whether two agents of one program are copies of one service, without I/O or a clock.
+// Package service decides whether two agents of the same program are copies of one service. It does
+// no I/O, and reads no clock.
 //
-// One executable can run as several services on a host, such as staging and production. Only copies of one service share
-// state directories, jobs and keys. Two agents stay apart if their secrets differ, or if their names differ and they share no function.
+// One executable can run as several services on a host, such as staging and production. Only copies
+// of the same service share state directories, jobs and keys. Two agents are kept apart if their
+// secrets differ, or if their names differ and they have no function in common.
 //
-// Releases up to 8 have recorded neither secrets nor functions. Their directories go by the name, and by their jobs.
+// Releases up to 8 recorded neither secrets nor functions, so their directories are judged by the
+// agent's name and by their jobs.
 package service
 
 import (
@@ -13,46 +16,50 @@ import (
 
 // Record is what a state directory says about the service that has last used it. It is a part of owner.json.
 type Record struct {
-	SecretFile string   `json:"secret_file,omitempty"` // an absolute path; empty: no secret
-	Secrets    []string `json:"secrets,omitempty"`     // the public ids of the secret, and of those that it has replaced
+	SecretFile string   `json:"secret_file,omitempty"` // an absolute path, or empty if there is no secret
+	Secrets    []string `json:"secrets,omitempty"`     // public ids of the current secret and the ones it replaced
 
 	Functions []string `json:"functions,omitempty"`
-	// Inherited has the further functions whose jobs have keys here since release 8, in which all services of a program shared
-	// their keys. These services stay together while such jobs exist, or each schedule would run twice.
+	// Inherited lists other functions whose jobs have keys in this directory that date from release
+	// 8, in which all services of a program shared their keys. Those services are kept together
+	// while such jobs exist, or each schedule would run twice.
 	Inherited []string `json:"inherited,omitempty"`
 
 	Started time.Time `json:"started,omitzero"`
 	Secured time.Time `json:"secured,omitzero"` // the first start of the service with a secret
 }
 
-// SharesSecret reports whether both have no secret, or one secret that may have been rotated, or replaced in its file.
+// SharesSecret reports whether r and other have the same secret, or both have none. A secret counts
+// as the same after it has been rotated, or replaced in the same file.
 func (r *Record) SharesSecret(other *Record) bool {
 	return r.SecretFile == other.SecretFile || overlap(r.Secrets, other.Secrets)
 }
 
 func (r *Record) functions() []string { return slices.Concat(r.Functions, r.Inherited) }
 
-// Own describes the agent that asks.
+// Own describes the current agent, which is looking for copies of itself.
 type Own struct {
 	Record
 	Name string // as configured
 
-	// MayBeRenamed says that all directories of the program had one name at the start, and not this one.
+	// MayBeRenamed means that, at startup, all of the program's directories had the same name, and
+	// it differed from Name.
 	MayBeRenamed bool
 }
 
-// Other describes the last agent in a directory.
+// Other describes the agent that last used a state directory.
 type Other struct {
 	Record
 	Name string
 
-	// IsOld says that it has left no Record. Functions are then those of its jobs.
+	// IsOld means that the agent left no Record. Functions is then taken from its jobs.
 	IsOld bool
-	// IsSecretUnknown says that SecretFile is not known. Secrets may have some ids.
+	// IsSecretUnknown means that SecretFile isn't known. Secrets may still contain some ids.
 	IsSecretUnknown bool
 	// HadSecret says that the directory has files which only an agent with a secret writes.
 	HadSecret bool
-	// WasInPool says that jobs have passed between it and a directory of the agent that asks. So both had one secret.
+	// WasInPool means that this directory has exchanged jobs with one of the current agent's
+	// directories, so both had the same secret.
 	WasInPool bool
 }
 
@@ -63,8 +70,8 @@ type Relation int
 const (
 	Copy Relation = iota
 	OtherSecret
-	OtherFunctions // and another name
-	Unknown        // another name, and an unknown secret
+	OtherFunctions // the names differ, and no function is shared
+	Unknown        // the names differ, and the other agent's secret is unknown
 )
 
 // RelationTo compares two agents of one program and cluster.
@@ -88,7 +95,8 @@ func (own *Own) compareSecrets(other *Other) Relation {
 		return Unknown
 	}
 
-	// An agent that has started without a secret after this service got one is not its predecessor.
+	// A service that has gained a secret is still the same service, unless the other agent started
+	// without one after that.
 	wasAdded := other.SecretFile == "" && own.Name == other.Name && !other.Started.After(own.Secured)
 	if wasAdded || own.SharesSecret(&other.Record) {
 		return Copy
@@ -96,7 +104,9 @@ func (own *Own) compareSecrets(other *Other) Relation {
 	return OtherSecret
 }
 
-// sharesWork also holds for two agents that only submit. The jobs of an old directory may be such submissions.
+// sharesWork reports whether two agents have a function in common, or both only submit jobs. For an
+// old directory, it is enough that either has no functions, because its jobs may have been mere
+// submissions.
 func (own *Own) sharesWork(other *Other) bool {
 	if overlap(own.functions(), other.functions()) {
 		return true

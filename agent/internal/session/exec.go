@@ -60,7 +60,8 @@ func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *req
 	return nil
 }
 
-// obey applies the messages of the client to its command, until their stream fails. terminal may be nil.
+// obey applies the client's control messages (resize and stop) to its command, until reading from
+// control fails. terminal may be nil.
 func obey(control io.Reader, terminal *process.Terminal, stop context.CancelCauseFunc) {
 	messages := json.NewDecoder(control)
 	for {
@@ -94,8 +95,8 @@ func (s *Service) whyNotStarted(task tasks.ID, err error) *schema.Error {
 	return refusal(schema.CodeUnsupported, "%s: %v", s.Name, err)
 }
 
-// wholeInput withholds an error until the command has exited, so that the command cannot mistake a part of its input for
-// the whole.
+// wholeInput is the command's standard input. It holds back a read error until the command has
+// exited, so that the command can't mistake truncated input for complete input.
 type wholeInput struct {
 	stream io.Reader
 	exited <-chan struct{}

@@ -22,8 +22,9 @@ const (
 // maxChoices is how many tasks the error for a job with several tasks lists.
 const maxChoices = 10
 
-// find returns the one task that id stands for, if a session can enter it. That is the newest round, unless exec
-// names a kept directory.
+// find returns the single task that id refers to, if a session can enter it. It uses the task's
+// newest round, unless an exec request gives the id of a task whose directory was kept by
+// -keep-failed.
 func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequest) (*schema.TaskStatus, error) {
 	deadline := time.Now().Add(startPatience)
 	for {
@@ -50,7 +51,8 @@ func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequ
 	}
 }
 
-// findKept returns the task with exactly this id while its directory is kept, or nil.
+// findKept returns the task with exactly this id if its work directory is still being kept, and nil
+// otherwise.
 func (s *Service) findKept(ctx context.Context, id tasks.ID) (*schema.TaskStatus, error) {
 	round, err := s.Jobs.Get(ctx, jobs.Ref{ID: id})
 	if err != nil {
@@ -70,7 +72,8 @@ func isStillKept(task *schema.TaskStatus) bool {
 	return kept > 0 && task.FinishedAt != nil && time.Since(task.FinishedAt.Time) < kept
 }
 
-// choose returns the only task of the overview for an id.
+// choose returns the one task that id refers to in job, or an error that explains why a session
+// can't enter it.
 func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*schema.TaskStatus, error) {
 	hasOthers := id == job.Run && job.Count > 1
 	if hasOthers || len(job.Tasks) != 1 {
@@ -129,7 +132,8 @@ func ended(task tasks.ID) *schema.Error {
 	return refusal(schema.CodeNotRunning, "task %s has already finished; hint: see the result with: scagent status %[1]s", task)
 }
 
-// notKept advises -keep-failed, unless a worker has already declined that.
+// notKept returns the error for a failed task whose directory is gone. It suggests -keep-failed,
+// unless a worker has already declined to keep the directory.
 func notKept(id tasks.ID, job *schema.RunOverview) *schema.Error {
 	for _, task := range job.Tasks {
 		if why := task.Cause.OrZero().NotKept; why != "" {

@@ -15,7 +15,8 @@ import (
 // maxConnections limits the open connections of a session. Further ones are refused.
 const maxConnections = 1024
 
-// serveForward joins each stream of the client to a port, until the task ends.
+// serveForward connects each stream that the client opens to the requested port, until the task
+// ends.
 func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *request) error {
 	taskEnded, err := s.Worker.Ended(req.idOnWorker())
 	if err != nil {
@@ -43,14 +44,14 @@ func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *
 	return nil
 }
 
-// forwarder has the connections of a session.
+// forwarder manages the forwarded connections of one session.
 type forwarder struct {
 	entrance  *host.Entrance
 	port      int
 	taskEnded <-chan struct{}
 	open      *semaphore.Weighted
 
-	drained context.Context // closes all connections, even if the client stays
+	drained context.Context // once done, all connections are closed, even if the client stays
 	cutOff  context.CancelFunc
 }
 
@@ -86,10 +87,10 @@ func (f *forwarder) carry(ctx context.Context, stream *duplex.Stream) {
 		cut()
 	}()
 
-	stream.JoinThrough(ctx, conn, port) // both programs learn of an error from a reset
+	stream.JoinThrough(ctx, conn, port) // on an error, both programs see a connection reset
 }
 
-// drain waits for the open connections, and cuts them off when their bytes stop moving.
+// drain waits for the open connections to finish, and cuts them off if they stall.
 func (f *forwarder) drain(ctx context.Context, conn *duplex.Conn) {
 	go func() {
 		conn.AwaitStall(f.drained)

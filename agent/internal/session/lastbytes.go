@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// The last bytes of a task that has ended are in the buffers of the kernel, so they are few and ready at once. A
-// connection that exceeds these limits leads to another program, and must not outlast the task.
+// After a task has ended, its last bytes are in the kernel's buffers, so there are few of them and
+// they can be read at once. A connection that exceeds these limits must lead to another program,
+// and isn't allowed to outlast the task.
 const (
 	maxLastBytes = 64 << 20
 	portPatience = 5 * time.Second
@@ -21,7 +22,7 @@ const (
 type portReader struct {
 	conn       net.Conn
 	total      atomic.Int64
-	delivering atomic.Bool // the bytes of the last Read wait for the client
+	delivering atomic.Bool // the data from the last Read is still being sent to the client
 }
 
 func (r *portReader) Read(p []byte) (int, error) {
@@ -33,8 +34,8 @@ func (r *portReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// awaitLastBytes returns when the task has ended and none of its bytes remain, or when ctx ends. The time that a slow
-// client takes does not count.
+// awaitLastBytes blocks until the task has ended and its remaining output has been read, or until
+// ctx is done. Time spent waiting for a slow client doesn't count towards portPatience.
 func (r *portReader) awaitLastBytes(ctx context.Context, taskEnded <-chan struct{}) {
 	if !wake.Wait(ctx, taskEnded) {
 		return

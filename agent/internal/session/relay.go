@@ -85,7 +85,7 @@ func (s *Service) connect(ctx context.Context, req *request, task *schema.TaskSt
 // errorOf returns the error in the answer of a worker.
 func errorOf(res *http.Response, worker string) error {
 	var e schema.Error
-	json.NewDecoder(io.LimitReader(res.Body, maxErrorBytes)).Decode(&schema.ErrorBody{Error: &e}) // the port answers in plain text
+	json.NewDecoder(io.LimitReader(res.Body, maxErrorBytes)).Decode(&schema.ErrorBody{Error: &e}) // may fail, since the port sends some errors as plain text
 
 	lacksRoute := res.StatusCode == http.StatusNotFound || res.StatusCode == http.StatusMethodNotAllowed
 	switch {

@@ -13,11 +13,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxRequestBytes has room for the largest request of the local API, even if each of its bytes is escaped.
+// maxRequestBytes is enough for the largest local API request, even if every byte of it is escaped.
 const maxRequestBytes = 8 << 20
 
-// ServeNode serves a session of another node until it ends. The route has checked the node's right to submit. If
-// ServeNode returns an error, it has written nothing.
+// ServeNode serves a session that another node has requested, until it ends. The router has already
+// checked that the node may submit jobs. If ServeNode returns an error, it has written nothing.
 func (s *Service) ServeNode(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err != nil {
@@ -33,7 +33,7 @@ func (s *Service) ServeNode(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	sender, present := s.Conns.Sender(r)
-	if !present { // it may have just joined; the keep-alive of TCP notices its loss
+	if !present { // it may have just joined; rely on TCP keep-alive to notice its loss
 		return s.serve(s.Conns.Context, w, &req, cmp.Or(s.Conns.Proven(r), r.RemoteAddr))
 	}
 

@@ -14,15 +14,16 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Path is the route of a worker for other nodes.
+// Path is the route on which a worker accepts sessions from other nodes.
 const Path = "/scagent/v1/session"
 
-// Service has both ends of sessions. Its fields are constant.
+// Service implements both ends of a session: the client's agent and the worker. Its fields are
+// constant.
 type Service struct {
 	Name     string // of this node
 	Jobs     *jobs.Service
 	Conns    *reach.Connector
-	Worker   *worker.Worker // nil without the role
+	Worker   *worker.Worker // nil if this node isn't a worker
 	Entrance *host.Entrance
 
 	FixedLease bool // sessions end as soon as the other node has failed

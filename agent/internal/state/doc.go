@@ -1,6 +1,6 @@
 // Package state reads and writes what an agent remembers in its state directory between starts: the
-// Identity of the node, and the Settings that were changed at run time. It also finds the queued tasks
-// there that the agent does not run (IdleQueues).
+// node's Identity, and the Settings that were changed at run time. It also finds queued tasks in
+// that directory that the agent isn't running (IdleQueues).
 //
 // Package home claims the directory and writes its files. Package journal stores the tasks.
 //
@@ -9,14 +9,14 @@
 // settings.json has these fields:
 //
 //	version          1
-//	available, data  what scagent available and scagent data have set
+//	available, data  the values set by scagent available and scagent data
 //	vacated, until   true after available -now; the time at which -for ends
-//	given            the configured data at the last start; keys that have changed there since override data
-//	invitations      for each, the hash of its key and the public id of the secret under which it was made
-//	open_pool        the members of the open pool in which the node was before it got a secret, and the user of its
-//	                 tasks
+//	given            the configured data at the last start; keys changed there since override data
+//	invitations      for each, the hash of its key and the public id of the secret it was created under
+//	open_pool        the members of the open pool that the node was in before it got a secret, and the
+//	                 user that its tasks ran as
 //
-// An invitation that names no secret, such as one of an open pool, counts as made under the oldest secret in the secret
-// file. If that file has a single secret and is newer than settings.json, the invitation expires at the start of the
-// agent.
+// An invitation that records no secret, such as one created in an open pool, is treated as created
+// under the oldest secret in the secret file. If that file has a single secret and is newer than
+// settings.json, the invitation expires when the agent starts.
 package state

@@ -11,10 +11,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// readUses returns what the jobs in a state directory are for. No agent uses it. A journal that cannot be read counts as one
-// with other jobs.
+// readUses summarizes the jobs in a state directory, such as which functions they call. No agent
+// may be using the directory. An unreadable journal is treated as containing other kinds of jobs.
 func readUses(stateDir string) (uses master.Uses) {
-	entries, _ := os.ReadDir(filepath.Join(stateDir, "journal")) // an error: it has no jobs
+	entries, _ := os.ReadDir(filepath.Join(stateDir, "journal")) // on an error, assume that there are no jobs
 	for _, e := range entries {
 		if err := journal.View(filepath.Join(stateDir, "journal", e.Name()), uses.Read); err != nil && !isAbsent(err) {
 			uses.HasOthers = true
@@ -23,13 +23,15 @@ func readUses(stateDir string) (uses master.Uses) {
 	return uses
 }
 
-// HasJobs reports whether a state directory that no agent uses has jobs, also ended ones.
+// HasJobs reports whether a state directory contains any jobs, including finished ones. No agent
+// may be using the directory.
 func HasJobs(stateDir string) bool {
 	uses := readUses(stateDir)
 	return !uses.IsEmpty()
 }
 
-// FitOf judges by its jobs whether a state directory was that of a program with some functions.
+// FitOf uses the jobs in a state directory to judge whether it belonged to a program that has the
+// given functions.
 func FitOf(stateDir string, functions []string) home.Fit {
 	uses := readUses(stateDir)
 
@@ -46,11 +48,12 @@ func FitOf(stateDir string, functions []string) home.Fit {
 
 // IsOfKeeper reports whether a state directory has a replica of the pool's jobs.
 func IsOfKeeper(stateDir string) bool {
-	entries, _ := os.ReadDir(filepath.Join(stateDir, backup.ReplicaDir)) // an error: it has none
+	entries, _ := os.ReadDir(filepath.Join(stateDir, backup.ReplicaDir)) // on an error, assume that there is no replica
 	return len(entries) > 0
 }
 
-// OpenFunctions returns those of some functions that have open jobs in a state directory that no agent uses.
+// OpenFunctions returns the names in functions that have unfinished jobs in a state directory. No
+// agent may be using the directory.
 func OpenFunctions(stateDir string, functions []string) []string {
 	if len(functions) == 0 {
 		return nil
@@ -60,11 +63,12 @@ func OpenFunctions(stateDir string, functions []string) []string {
 	return slices.DeleteFunc(slices.Clone(functions), func(name string) bool { return !open[name] })
 }
 
-// HasForgottenKeys reports whether a state directory that no agent uses still has the keys of jobs that a user has removed.
+// HasForgottenKeys reports whether a state directory still contains the keys of jobs that a user
+// has removed. No agent may be using the directory.
 func HasForgottenKeys(stateDir string) bool { return readUses(stateDir).HasForgottenKeys }
 
-// StoredFunctions returns the functions that have jobs in a state directory that no agent uses. Each maps to whether one of its
-// jobs is open.
+// StoredFunctions returns the functions that have jobs in a state directory, each mapped to whether
+// any of its jobs is unfinished. No agent may be using the directory.
 func StoredFunctions(stateDir string) map[string]bool {
 	uses := readUses(stateDir)
 

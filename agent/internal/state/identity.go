@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Identity identifies a node. The id is the hash of a key that stays in the state
-// directory; the boot grows with each start.
+// Identity identifies a node. ID is the hash of Key, which is stored in the state directory. Boot
+// identifies one start of the node, and increases with each start.
 type Identity struct {
 	Key  ed25519.PrivateKey
 	ID   string // 26 characters of base32
@@ -65,10 +65,10 @@ func nextBoot(path string) (string, error) {
 
 	boot := strconv.FormatInt(now, 36)
 	err := home.WriteFile(path, []byte(boot+"\n"), 0o600)
-	if fsutil.NoSpace(err) { // most file systems can still overwrite a file, and on others the clock makes the next boot larger
+	if fsutil.NoSpace(err) { // try overwriting in place; if that fails too, the clock still makes the next boot larger
 		err = nil
 		if f, ferr := os.OpenFile(path, os.O_WRONLY, 0); ferr == nil {
-			f.WriteString(boot) // no shorter than the last one
+			f.WriteString(boot) // at least as long as the old value, so it needs no truncation
 			f.Close()
 		}
 	}

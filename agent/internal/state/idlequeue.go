@@ -59,7 +59,8 @@ func (qs IdleQueues) Explain(id tasks.ID, err error) error {
 	return err
 }
 
-// readQueues returns the queues in a state directory whose journals are closed, by node.
+// readQueues returns the queue in each journal of a state directory, by node id. It skips the
+// journal of the node open, which is in use.
 func readQueues(stateDir, open string) (map[string]master.KeptQueue, error) {
 	entries, err := os.ReadDir(filepath.Join(stateDir, "journal"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -98,8 +99,8 @@ func CountQueued(stateDir string) (n int, err error) {
 	return n, err
 }
 
-// FindIdleQueues finds and logs the queues that the agent of a node does not run. own is the journal of its own
-// queue; why says why that does not run either, or is empty.
+// FindIdleQueues finds and logs the queues that node's agent doesn't run. own is the journal of the
+// node's own queue. If that queue isn't run either, why gives the reason, and is otherwise empty.
 func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, logger *slog.Logger) (idle IdleQueues) {
 	for _, err := range h.Passed {
 		logger.Warn(fmt.Sprintf("agent: skipping an unused state directory, because %v", err))

@@ -13,25 +13,28 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// maxFunctions keeps owner.json below the size that its readers accept.
+// maxFunctions limits the functions recorded in owner.json, to keep it below the size that its
+// readers accept.
 const maxFunctions = 128
 
-// Services gathers the facts by which package service tells the copies of a program from its other services. It implements
-// home.Services. After the claim, its methods may be called from any goroutine.
+// Services gathers the facts that package service needs to tell copies of this service from other
+// services of the same program. It implements home.Services. Once the state directory has been
+// claimed, it is safe for concurrent use.
 type Services struct {
 	env *home.Env
 	own service.Own // constant after the claim
 
-	peers map[string]bool // the old directories with service.Other.WasInPool; constant
-	old   sync.Map        // an oldDir for the path of each directory without a record
+	peers map[string]bool // old directories that exchanged jobs with this service; constant
+	old   sync.Map        // an oldDir for each directory without a record, by path
 }
 
-// oldDir is what this process has learned about one start in a directory of release 8 or older.
+// oldDir caches what this process has learned about the agent that last started in a directory from
+// release 8 or older.
 type oldDir struct {
 	service.Other
 	start       string
 	areJobsRead bool
-	senders     map[string]bool // of its jobs
+	senders     map[string]bool // the nodes that its jobs came from
 }
 
 // NewServices describes an agent that is about to claim a state directory.
@@ -67,7 +70,8 @@ func NewServices(env *home.Env, owner home.Owner, secretFile string, functions [
 	return s, nil
 }
 
-// learnPast adds what a directory says about the earlier starts of this service.
+// learnPast moves s.own.Secured back if dir shows that this service already had its secret at an
+// earlier start.
 func (s *Services) learnPast(dir string) {
 	// This also reads the jobs of an old directory, before the claim locks it.
 	other := s.describe(dir)
@@ -76,7 +80,8 @@ func (s *Services) learnPast(dir string) {
 	}
 }
 
-// findPeers returns the old directories that have exchanged jobs with one of this service. named are those with its name.
+// findPeers returns the old directories that have exchanged jobs with a directory of this service.
+// named lists the directories that have this service's name.
 func (s *Services) findPeers(named []string) map[string]bool {
 	peers := map[string]bool{}
 	for _, own := range named {
@@ -93,7 +98,8 @@ func (s *Services) findPeers(named []string) map[string]bool {
 	return peers
 }
 
-// hasJobsFrom reports whether an old directory has a job that the agent of another one has handed over.
+// hasJobsFrom reports whether the old directory dir contains a job that was handed over by the
+// agent of the directory sender.
 func (s *Services) hasJobsFrom(dir, sender string) bool {
 	stored, isOld := s.old.Load(dir)
 	if !isOld {
@@ -128,7 +134,8 @@ func (s *Services) describe(dir string) service.Other {
 	return other
 }
 
-// describeOld learns the secret of an old agent while that runs, and its functions when it has stopped.
+// describeOld describes the agent of a directory from release 8 or older. Its secret can only be
+// learned while it is running, and its functions only once it has stopped.
 func (s *Services) describeOld(dir, name string) service.Other {
 	stored, isKnown := s.old.Load(dir)
 	known, _ := stored.(oldDir)
@@ -153,7 +160,7 @@ func (s *Services) describeOld(dir, name string) service.Other {
 	return known.Other
 }
 
-// learnSecret reads the file that the running agent of a directory has announced.
+// learnSecret fills in other from the secret file that the agent running in dir has announced.
 func (s *Services) learnSecret(dir string, other *service.Other) {
 	if !other.IsSecretUnknown {
 		return
@@ -174,7 +181,8 @@ func (s *Services) learnSecret(dir string, other *service.Other) {
 	}
 }
 
-// Claim implements home.Services.
+// Claim returns the record to store in dir, which becomes this agent's own state directory. It
+// implements home.Services.
 func (s *Services) Claim(dir string) *service.Record {
 	s.own.Inherited = nil
 
@@ -191,7 +199,8 @@ func (s *Services) Claim(dir string) *service.Record {
 	return &s.own.Record
 }
 
-// Adopt implements home.Services.
+// Adopt returns the record to store in dir, a directory in which this agent has started a
+// caretaker. It implements home.Services.
 func (s *Services) Adopt(dir string) *service.Record {
 	other := s.describe(dir)
 

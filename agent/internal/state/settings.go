@@ -24,25 +24,27 @@ const settingsVersion = 1
 // Values are the values that were set at run time. They stay valid after a restart.
 type Values struct {
 	Version   int             `json:"version"`
-	Available *bool           `json:"available,omitempty"` // nil: never set
-	Data      json.RawMessage `json:"data,omitempty"`      // nil: never set
-	// Given is the data of the configuration at the last start. Keys that have changed there since then
-	// are newer than Data.
+	Available *bool           `json:"available,omitempty"` // nil if never set
+	Data      json.RawMessage `json:"data,omitempty"`      // nil if never set
+	// Given is the data from the configuration at the last start. Keys that have changed in the
+	// configuration since then override Data.
 	Given json.RawMessage `json:"given,omitempty"`
 
-	// With Available false: whether the worker rejects forced tasks too, and when it becomes available by itself.
+	// These apply while Available is false. Vacated makes the worker reject even forced tasks, and
+	// Until is when it becomes available again by itself.
 	Vacated bool      `json:"vacated,omitempty"`
-	Until   time.Time `json:"until,omitzero"` // zero: never
+	Until   time.Time `json:"until,omitzero"` // zero means never
 
 	// Remote is set while another member has taken the worker out of use. It is kept apart from the fields above, which
 	// belong to this host's own user, so that no remote command can undo those.
 	Remote *Outage `json:"remote,omitempty"`
 
 	invite.List
-	OpenPool OpenPool `json:"open_pool,omitzero"` // zero: this node was never in one, or still is
+	OpenPool OpenPool `json:"open_pool,omitzero"` // zero unless this node has moved from an open pool to a secured one
 }
 
-// Outage describes why and for how long a worker is out of use, like Values.Vacated and Values.Until.
+// Outage describes how a worker was taken out of use. Its fields mean the same as Values.Vacated
+// and Values.Until.
 type Outage struct {
 	Vacated bool      `json:"vacated,omitempty"`
 	Until   time.Time `json:"until,omitzero"`
@@ -51,7 +53,7 @@ type Outage struct {
 // RejectsForced reports whether the local or the remote setting makes the worker reject forced tasks too.
 func (v *Values) RejectsForced() bool { return v.Vacated || v.Remote != nil && v.Remote.Vacated }
 
-// EndUnavailable sets the values of an available worker.
+// EndUnavailable marks the worker as available again.
 func (v *Values) EndUnavailable() {
 	available := true
 	v.Available = &available
@@ -59,17 +61,17 @@ func (v *Values) EndUnavailable() {
 	v.Until = time.Time{}
 }
 
-// Settings are the Values together with their file. The zero Settings are not stored.
+// Settings is the Values together with the file that stores them. The zero value has no file.
 type Settings struct {
-	path    string    // empty: they are not stored
+	path    string    // empty if the settings aren't stored
 	written time.Time // when an earlier start last wrote the file
 
 	mu sync.Mutex // also held while the file is written
 	Values
 }
 
-// OpenSettings restores the settings of earlier starts if keep is true. given is the data of the
-// configuration.
+// OpenSettings returns the agent's settings. If keep is true, it restores them from earlier starts,
+// and saves later changes. given is the data from the configuration.
 func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.Logger) (*Settings, error) {
 	k := &Settings{Values: Values{Version: settingsVersion, Given: given}}
 	if !keep {
@@ -105,7 +107,7 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.L
 		return k, nil
 	}
 	k.Data = MergeData(old.Data, old.Given, given)
-	if err := k.save(); !fsutil.NoSpace(err) { // otherwise the next start merges the same again
+	if err := k.save(); !fsutil.NoSpace(err) { // tolerate a full disk; the next start merges the same data again
 		return k, err
 	}
 	return k, nil
@@ -122,7 +124,7 @@ func readSettings(path string) (s Values, err error) {
 	return s, err
 }
 
-// Change calls apply, one call at a time, and stores the changed settings unless it fails.
+// Change lets apply modify the settings, and saves them if apply succeeds. Calls are serialized.
 func (k *Settings) Change(apply func(*Values) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -188,16 +190,16 @@ func keysOf(v any) (keys map[string]any, ok bool) {
 	return keys, ok
 }
 
-// AwaitsGuests reports whether a host may still come with an invitation.
+// AwaitsGuests reports whether there is an invitation that a host may still use.
 func (k *Settings) AwaitsGuests() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.List.Any()
 }
 
-// OpenPool is what a secured node keeps of the open pool that it was in.
+// OpenPool is what a node remembers about the open pool that it was in before it got a secret.
 type OpenPool struct {
-	RunAs   string       `json:"run_as,omitempty"` // the user of its tasks, unless the policy names one
+	RunAs   string       `json:"run_as,omitempty"` // the user that its tasks run as, unless the policy sets one
 	Members []api.Member `json:"members"`
 	Left    time.Time    `json:"left"` // when this node left that pool
 }
@@ -208,7 +210,8 @@ func (k *Settings) Stored() bool { return k.path != "" }
 // WrittenAt returns the time at which an earlier start last wrote the file.
 func (k *Settings) WrittenAt() time.Time { return k.written }
 
-// BindInvitations assigns a secret to the invitations that name none, see invite.List.Bind. It stores any change.
+// BindInvitations ties each invitation that doesn't record a secret to the oldest secret in
+// history, as invite.List.Bind does, and saves any change.
 func (k *Settings) BindInvitations(history secret.Chain) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

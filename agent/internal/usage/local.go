@@ -18,7 +18,8 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Path is the route on a node's port. The body of a POST lists ids of tasks, and the answer names no others.
+// Path is the route on a node's port. A POST takes a list of task ids, and the response covers only
+// those tasks.
 const Path = "/scagent/v1/usage"
 
 // maxBodyBytes limits a request and its answer.
@@ -27,11 +28,12 @@ const maxBodyBytes = 1 << 20
 // Service answers requests about usage. Its fields are constant.
 type Service struct {
 	Self   string         // id of this node
-	Worker *worker.Worker // nil: this node is not a worker
+	Worker *worker.Worker // nil if this node isn't a worker
 	Client *http.Client   // reaches other nodes by their ids
 }
 
-// ServeHTTP answers another member. The route has checked its right to submit.
+// ServeHTTP reports the usage of the requested tasks to another member. The router has already
+// checked that the member may submit jobs.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if membercall.RefuseBrowser(w, r) {
 		return

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// maxWorkers bounds the connections for one answer, which top and the page request again and again.
+	// maxWorkers limits how many workers are contacted for one request, because scagent top and the
+	// web page poll repeatedly.
 	maxWorkers = 32
 	// answerTimeout is short, because scagent status is also the command that explains a silent worker.
 	answerTimeout = 2 * time.Second
@@ -43,7 +44,8 @@ func (s *Service) Of(ctx context.Context, list []schema.TaskStatus) []schema.Tas
 	return all
 }
 
-// runningByWorker returns the tasks whose programs run, for the first maxWorkers workers.
+// runningByWorker groups the tasks whose programs are running by worker. It includes only the first
+// maxWorkers workers.
 func runningByWorker(list []schema.TaskStatus) map[string]jobIDs {
 	workers := map[string]jobIDs{}
 	for i := range list {
@@ -63,7 +65,8 @@ func runningByWorker(list []schema.TaskStatus) map[string]jobIDs {
 	return workers
 }
 
-// translate gives the answer of a worker the ids of the job. It drops tasks that the worker was not asked about.
+// translate replaces the task ids in a worker's response with their ids in the job. It drops tasks
+// that the worker wasn't asked about.
 func (ids jobIDs) translate(answer []schema.TaskUsage) []schema.TaskUsage {
 	var list []schema.TaskUsage
 	for _, u := range answer {
