@@ -58,7 +58,7 @@ type Invitations struct {
 }
 
 // Open prepares the keys with which the node answers guests. If this node can't use invitations,
-// Open records the reason, which Invite and Join then return.
+// Open records the reason. Invite then returns it, and so does Join on a node without a secret.
 func (i *Invitations) Open(cfg Config) (err error) {
 	i.cfg = cfg
 	i.secured = wake.New()
@@ -151,7 +151,7 @@ func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) 
 	return granted, err
 }
 
-// Invite creates an invitation to this node's pool. It implements client.Client.Invite.
+// Invite creates an invitation to this node's pool. It is the agent's side of client.Client.Invite.
 func (i *Invitations) Invite(r api.InviteRequest) (api.Invitation, error) {
 	switch err := i.checkAble(); {
 	case err != nil:

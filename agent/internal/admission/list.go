@@ -84,7 +84,7 @@ func (i *Invitations) bindStored() {
 	}
 }
 
-// List returns this node's open invitations. It implements client.Client.Invitations.
+// List returns this node's open invitations. It is the agent's side of client.Client.Invitations.
 func (i *Invitations) List() ([]api.OpenInvitation, error) {
 	list := []api.OpenInvitation{}
 	if i.unable != nil {
@@ -105,7 +105,7 @@ func (i *Invitations) List() ([]api.OpenInvitation, error) {
 	return list, nil
 }
 
-// Withdraw cancels one of this node's open invitations. It implements
+// Withdraw cancels one of this node's open invitations. It is the agent's side of
 // client.Client.WithdrawInvitation.
 func (i *Invitations) Withdraw(id string) (withdrawn api.OpenInvitation, err error) {
 	if i.unable != nil {

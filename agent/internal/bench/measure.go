@@ -31,8 +31,9 @@ const (
 // payloadFile is the name of the payload file in the work directory of its task.
 const payloadFile = "payload"
 
-// sample calls once n times, and returns the durations in sorted order. If n is 0, it stops after
-// most calls or once the time within has passed, whichever comes first.
+// sample repeats a measurement n times, and returns the durations in sorted order. If n is 0, the
+// parameter most limits the number of measurements, and the parameter within limits their total
+// time.
 func sample(n, most int, within time.Duration, once func() (time.Duration, error)) (all []time.Duration, err error) {
 	start := time.Now()
 	for len(all) < cmp.Or(n, most) {

@@ -90,8 +90,9 @@ func (c *chains) refer(hash string, m *membership.Member, from netip.Addr) (hasP
 	return hasPeers
 }
 
-// note records that member m, whose address is from, has left bytes of a blob to download. It
-// returns the nodes that m can download from, no more than most of them.
+// note records a progress report from member m, whose address is from. left is how many bytes of
+// the blob m still needs. It returns the nodes that m can download from, and most limits their
+// number.
 func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left int64, most int) (peers []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +116,7 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 	return sourcesOf(chain[:i], from, most)
 }
 
-// sourcesOf picks the sources for a node whose address is from, no more than most of them. It
+// sourcesOf picks the sources for a node whose address is from, and most limits their number. It
 // prefers the node's most recent predecessors in the same subnet, followed by predecessors at the
 // same site.
 func sourcesOf(predecessors []*receiver, from netip.Addr, most int) (peers []string) {

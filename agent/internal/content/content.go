@@ -437,7 +437,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	Copy(w, in)
 }
 
-// Copy streams from to the response w, flushing after each read. If reading fails, it aborts the
+// Copy streams a body to the response w, flushing after each read. If reading fails, it aborts the
 // connection so that the client doesn't mistake the body for complete.
 func Copy(w http.ResponseWriter, from io.Reader) {
 	rc := http.NewResponseController(w)

@@ -168,9 +168,9 @@ func submittedBatch(b *fullBatch, o *tasks.Options) schema.Submitted {
 	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
 }
 
-// commit starts the detached batch b, and returns its description, first. If an earlier job has the
-// same key, it returns that job's description instead. If err, the error from adding the tasks,
-// isn't nil, it cancels the batch.
+// commit starts the detached batch b, and returns first, which describes it. If an earlier job has
+// the same key, it returns that job's description instead. err is the error from adding the tasks.
+// If it isn't nil, commit cancels the batch.
 func commit(ctx context.Context, b *fullBatch, first schema.Submitted, err error) (schema.Submitted, error) {
 	if err == nil {
 		err = endUpload(ctx)

@@ -201,7 +201,7 @@ func (f *files) lacking() []string {
 	return slices.Collect(maps.Keys(f.missing))
 }
 
-// sweep removes the files that the master has dropped from the replicated list.
+// sweep updates the replicated list of files, by removing each file that the master has dropped.
 func (t *Term) sweep() {
 	f := t.r.files
 	f.mu.Lock()

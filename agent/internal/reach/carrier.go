@@ -183,8 +183,8 @@ func readFrame(in io.Reader, n int, handle func(to [8]byte, packet []byte)) erro
 	return nil
 }
 
-// withoutBuffer returns a reader that yields the bytes buffered in in, followed by the rest of c.
-// It doesn't retain in, so the buffer can be freed.
+// withoutBuffer returns a reader that yields the bytes that the bufio.Reader has buffered, followed
+// by the rest of c. It doesn't retain the bufio.Reader, so its buffer can be freed.
 func withoutBuffer(in *bufio.Reader, c net.Conn) io.Reader {
 	buffered, _ := in.Peek(in.Buffered())
 	return io.MultiReader(bytes.NewReader(bytes.Clone(buffered)), c)

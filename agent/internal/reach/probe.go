@@ -60,7 +60,7 @@ type probeAnswer struct {
 	Open []netip.AddrPort `json:"open"` // addresses at which the node answered
 }
 
-// Identify asks the process listening on the address at who it is. ok reports whether it is the
+// Identify asks the process at the given address to identify itself. ok reports whether it is the
 // node with the given id.
 func (c *Connector) Identify(ctx context.Context, node string, at netip.AddrPort) (a doctor.Answer, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout+c.TravelTime(node))

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Remove locks hosts out of the pool. It implements client.Client.Remove.
+// Remove locks hosts out of the pool. It is the agent's side of client.Client.Remove.
 func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
 	r.making.Lock()
 	defer r.making.Unlock()

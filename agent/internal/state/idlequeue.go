@@ -59,8 +59,8 @@ func (qs IdleQueues) Explain(id tasks.ID, err error) error {
 	return err
 }
 
-// readQueues returns the queue in each journal of a state directory, by node id. It skips the
-// journal of the node open, which is in use.
+// readQueues returns the queue in each journal of a state directory, by node id. open is the id of
+// the node whose journal is in use, and that journal is skipped.
 func readQueues(stateDir, open string) (map[string]master.KeptQueue, error) {
 	entries, err := os.ReadDir(filepath.Join(stateDir, "journal"))
 	if errors.Is(err, fs.ErrNotExist) {
