@@ -92,12 +92,12 @@ func Example_errors() {
 	c, stop := connect()
 	defer stop()
 
-	_, err := c.Run(context.Background(), tasks.ID{1}) // an ID that no job has
+	_, err := c.ForceLeave(context.Background(), "omega")
 
-	if rejected, ok := errors.AsType[*api.Error](err); ok && rejected.Code == api.CodeUnknownTask {
-		fmt.Println("there is no such job")
+	if rejected, ok := errors.AsType[*api.Error](err); ok && rejected.Code == api.CodeNoMember {
+		fmt.Println("there is no such member")
 	}
-	// Output: there is no such job
+	// Output: there is no such member
 }
 
 func ExampleClient_Members() {
