@@ -14,7 +14,27 @@ import (
 // NvidiaSMI runs the program nvidia-smi and returns its standard output. It kills the program when ctx ends, but may
 // block for longer, because a process that is stuck in the driver can't be killed.
 func NvidiaSMI(ctx context.Context, args ...string) ([]byte, error) {
-	return exec.CommandContext(ctx, "nvidia-smi", args...).Output()
+	var output smiOutput
+	cmd := exec.CommandContext(ctx, "nvidia-smi", args...)
+	cmd.Stdout = &output
+
+	err := cmd.Run()
+	return output, err
+}
+
+// maxSMIBytes is far more than nvidia-smi prints for any real host.
+const maxSMIBytes = 1 << 20
+
+// smiOutput collects the output of nvidia-smi. It fails beyond maxSMIBytes, which closes the program's pipe.
+type smiOutput []byte
+
+func (o *smiOutput) Write(p []byte) (int, error) {
+	if len(*o)+len(p) > maxSMIBytes {
+		return 0, errors.New("its output doesn't end")
+	}
+
+	*o = append(*o, p...)
+	return len(p), nil
 }
 
 // smiArgs make nvidia-smi print a row for each card that the process may open, in the order of the bus:
@@ -65,6 +85,14 @@ func parseMiB(field string) uint64 {
 // usedStep is the precision of GPUReading.UsedBytes. An idle card reports a few MiB, which shouldn't affect the order.
 const usedStep = 256 << 20
 
+// usedRelativeTo returns the card's value for GPUReading.UsedBytes. A card with unknown memory counts as empty.
+func (c smiCard) usedRelativeTo(largest smiCard) uint64 {
+	if c.totalBytes == 0 {
+		return 0
+	}
+	return (largest.totalBytes - c.totalBytes + c.usedBytes) / usedStep * usedStep
+}
+
 // GPUReading is what Read has found out about the offered cards.
 type GPUReading struct {
 	// Model and MemoryBytes describe the card with the least memory. They are zero if the memory of any card is unknown.
@@ -72,10 +100,14 @@ type GPUReading struct {
 	MemoryBytes uint64
 
 	// UsedBytes is roughly the memory in use, by the names from GPUs.Cards. It omits cards that are asleep or unknown.
+	// On a smaller card, it includes the difference to the host's largest card, so the lowest value has the most free memory.
 	UsedBytes map[string]uint64
 
 	// Final means that reading again is of no use, because the only card has been read. Leaving it alone lets it fall asleep.
 	Final bool
+
+	// Asleep means that nvidia-smi wasn't run, because a card is asleep.
+	Asleep bool
 }
 
 // Read asks nvidia-smi about the offered cards. run is like NvidiaSMI. Read may be called concurrently with Working.
@@ -89,6 +121,7 @@ func (s *GPUs) Read(ctx context.Context, run func(context.Context, ...string) ([
 
 	reading := GPUReading{UsedBytes: map[string]uint64{}}
 	if anyNVIDIASleeps(s.root) {
+		reading.Asleep = true
 		for n, name := range names {
 			if !s.Offered[n].sleeps(s.root) {
 				reading.UsedBytes[name] = usedStep // something keeps it awake, so prefer the sleeping cards
@@ -106,16 +139,19 @@ func (s *GPUs) Read(ctx context.Context, run func(context.Context, ...string) ([
 		return GPUReading{}, fmt.Errorf("read the output of nvidia-smi: %w", err)
 	}
 
+	bySize := func(a, b smiCard) int { return cmp.Compare(a.totalBytes, b.totalBytes) }
+	largest := slices.MaxFunc(listed, bySize)
+
 	var possible []smiCard
 	for n, name := range names {
 		candidates := s.candidates(&s.Offered[n], listed)
 		if len(candidates) == 1 {
-			reading.UsedBytes[name] = candidates[0].usedBytes / usedStep * usedStep
+			reading.UsedBytes[name] = candidates[0].usedRelativeTo(largest)
 		}
 		possible = append(possible, candidates...)
 	}
 
-	smallest := slices.MinFunc(possible, func(a, b smiCard) int { return cmp.Compare(a.totalBytes, b.totalBytes) })
+	smallest := slices.MinFunc(possible, bySize)
 	if smallest.totalBytes > 0 {
 		reading.Model = smallest.model
 		reading.MemoryBytes = smallest.totalBytes

@@ -2,7 +2,9 @@ package facts
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"io"
 	"maps"
 	"reflect"
 	"testing"
@@ -23,10 +25,10 @@ func TestReadDescribesTheSmallestOfferedCard(t *testing.T) {
 	const mixed = busy4090 + idle4090 + small3080
 	type used = map[string]uint64
 	large := func(u used, final bool) GPUReading {
-		return GPUReading{"NVIDIA GeForce RTX 4090", 24564 << 20, u, final}
+		return GPUReading{Model: "NVIDIA GeForce RTX 4090", MemoryBytes: 24564 << 20, UsedBytes: u, Final: final}
 	}
 	small := func(u used, final bool) GPUReading {
-		return GPUReading{"NVIDIA GeForce RTX 3080", 10240 << 20, u, final}
+		return GPUReading{Model: "NVIDIA GeForce RTX 3080", MemoryBytes: 10240 << 20, UsedBytes: u, Final: final}
 	}
 	unknown := GPUReading{UsedBytes: used{"0": 0}, Final: true}
 
@@ -36,7 +38,7 @@ func TestReadDescribesTheSmallestOfferedCard(t *testing.T) {
 		env, output string
 		want        GPUReading
 	}{
-		{"mixed cards", threeNVIDIA, "", mixed, small(used{"0": 20 << 30, "1": 0, "2": 1 << 30}, false)},
+		{"mixed cards", threeNVIDIA, "", mixed, small(used{"0": 20 << 30, "1": 0, "2": 15<<30 - usedStep}, false)},
 		{"small card hidden", threeNVIDIA, "CUDA=GPU-b,GPU-aa", mixed, large(used{"0": 20 << 30, "1": 0}, false)},
 		{"number among mixed cards", threeNVIDIA, "CUDA=0", mixed, small(used{}, true)},
 		{"number in the order of the bus", threeNVIDIA, "CUDA=0 ORDER=PCI_BUS_ID", mixed, large(used{"0": 20 << 30}, true)},
@@ -56,6 +58,14 @@ func TestReadDescribesTheSmallestOfferedCard(t *testing.T) {
 	}
 }
 
+func TestEndlessOutputIsCutOff(t *testing.T) {
+	var output smiOutput
+	_, err := io.Copy(&output, io.LimitReader(rand.Reader, 3*maxSMIBytes))
+	if err == nil || len(output) > maxSMIBytes {
+		t.Errorf("kept %d bytes with the error %v, want an error and at most %d", len(output), err, maxSMIBytes)
+	}
+}
+
 func TestReadRejectsOutputWithoutCards(t *testing.T) {
 	if got, err := find(bareHost.with(oneNVIDIA).files(), "").Read(t.Context(), prints("No devices were found\n")); err == nil {
 		t.Errorf("Read = %+v, want an error", got)
@@ -71,7 +81,7 @@ func TestReadDoesNotWakeSleepingCard(t *testing.T) {
 		"CUDA=0": {"0": usedStep}, // the sleeping card is not offered
 	} {
 		got, err := find(bareHost.with(threeNVIDIA, asleep).files(), env).Read(t.Context(), wakes)
-		if err != nil || got.Final || !maps.Equal(got.UsedBytes, want) {
+		if err != nil || got.Final || !got.Asleep || !maps.Equal(got.UsedBytes, want) {
 			t.Errorf("with %q: Read = %+v, %v, want %v in use", env, got, err, want)
 		}
 	}

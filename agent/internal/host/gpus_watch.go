@@ -29,7 +29,7 @@ const (
 //
 // It runs beside Describe, so that a slow nvidia-smi delays nothing else.
 func (r *Resources) WatchGPUs(ctx context.Context, tick func() <-chan time.Time, announce func()) {
-	warned := false
+	warned, toldOfSleep := false, false
 	for ok := true; ok; ok = wake.Wait(ctx, tick()) {
 		began := time.Now()
 		reading, exited, err := r.readGPUs(ctx)
@@ -50,6 +50,11 @@ func (r *Resources) WatchGPUs(ctx context.Context, tick func() <-chan time.Time,
 			wake.Wait(ctx, exited)
 			wake.Wait(ctx, time.After(smiPause))
 			continue
+		}
+
+		if reading.Asleep && r.smallestGPU.Load() == nil && !toldOfSleep {
+			r.cfg.Logger.Info("agent: a GPU is asleep, so facts.gpu_model and facts.gpu_memory are missing until all cards are awake")
+			toldOfSleep = true
 		}
 
 		// The facts outlast a card's sleep and a failed reading, because the hardware stays the same.
