@@ -81,6 +81,9 @@ func TestUnfitInterpreterIsAFaultOfTheWorker(t *testing.T) {
 			" is ":                 func(a *tasks.Attempt) { a.Task.Callee.Version = "3.1" },
 			"absent was not found": func(a *tasks.Attempt) { a.Task.Interpreter = "absent" },
 			"false did not start":  func(a *tasks.Attempt) { a.Task.Interpreter = "false" },
+			"-setup or -env PATH": func(a *tasks.Attempt) {
+				a.Task.Interpreter, a.Env = "absent", map[string]string{"SCAGENT_RESOURCE_GPU": "0"}
+			},
 		} {
 			if got := r.wantFailure(tasks.SetupFailed, text, "count", e); got.Fault != tasks.FaultStart {
 				t.Errorf("%s: the fault is %v", got.Text, got.Fault)
