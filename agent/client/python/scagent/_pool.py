@@ -257,7 +257,8 @@ class Pool:
             self._executor._codec.notices.once(
                 "generator",
                 f"{pickled.name} carries a random generator, and each item "
-                "gets its own copy, so all items draw the same numbers"
+                "gets its own copy, so all items that draw from it without "
+                "reseeding get the same numbers"
                 "; hint: pass a seed with each item, and create the generator "
                 "from it",
             )

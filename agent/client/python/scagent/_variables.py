@@ -118,14 +118,23 @@ def _may_travel(name: str, value: str) -> bool:
 
 
 def _is_temporary(path: str) -> bool:
-    """Reports whether a path is in this process's temporary directory."""
+    """Reports whether a path is in this process's temporary directory.
+
+    The files of a project that happens to lie there don't count.
+    """
     if not os.path.isabs(path):
         return False
 
     with contextlib.suppress(OSError):  # there is no usable directory
         top = os.path.realpath(tempfile.gettempdir())
-        return os.path.realpath(path).startswith(os.path.join(top, ""))
+        here, path = os.path.realpath("."), os.path.realpath(path)
+        is_in_project = _is_below(here, top) and _is_below(path, here)
+        return _is_below(path, top) and not is_in_project
     return False
+
+
+def _is_below(path: str, directory: str) -> bool:
+    return path != directory and path.startswith(os.path.join(directory, ""))
 
 
 @functools.cache

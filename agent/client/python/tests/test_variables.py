@@ -32,3 +32,13 @@ class ForwardingTest(unittest.TestCase):
         self.assertEqual(
             passed.keys() & values, {"TRITON_CACHE_DIR", "MY_RESULTS"}
         )
+
+    def test_project_in_temporary_directory_keeps_its_path(self) -> None:
+        with tempfile.TemporaryDirectory() as project:
+            self.addCleanup(os.chdir, os.getcwd())
+            os.chdir(project)
+            values = {"MPLCONFIGDIR": os.path.join(project, "mpl")}
+            with mock.patch.dict(os.environ, values), self.assertLogs("scagent"):
+                passed = Variables((), {}).for_project()
+
+        self.assertIn("MPLCONFIGDIR", passed)
