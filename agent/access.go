@@ -18,12 +18,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// DefaultSecretFile returns the secret file that the commands of scagent use for this user, or "". That is the file of
-// SCAGENT_SECRET_FILE, or else the one that `scagent secret new` or an invitation has written. With it as Config.SecretFile, a
-// program joins the pool of this user's `scagent agent`.
+// DefaultSecretFile returns the path of the secret file that this user's scagent commands use, or
+// "" if there is none. That is the file named by $SCAGENT_SECRET_FILE, or else the one written by
+// `scagent secret new` or by an invitation. Assign it to Config.SecretFile to join the same pool as
+// this user's `scagent agent`.
 func DefaultSecretFile() string { return secret.Find("", os.Getenv) }
 
-// access returns who may connect to an agent with this configuration, without the keys of its secret.
+// access returns the rules for who may connect to an agent with this configuration. The keys are
+// left unset; openAccess adds them.
 func (c *Config) access() (a reach.Access, err error) {
 	a.Insecure = c.Insecure
 	switch {
@@ -50,7 +52,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		a.id.ID = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
 	}
 
-	if !a.access.Submits() { // a worker token
+	if !a.access.Submits() { // this node has only a worker token
 		a.cfg.Roles = slices.DeleteFunc(slices.Clone(a.cfg.Roles), func(r membership.Role) bool { return r == membership.RoleMaster })
 		if len(a.cfg.Roles) == 0 {
 			return ErrWorkerToken
@@ -104,12 +106,12 @@ func (a *Agent) closeRejected() {
 	a.public.CloseRejected()
 }
 
-// nobody is the default user for tasks of an agent that runs as root without a secret,
-// because every host on the LAN may submit them.
+// nobody is the default user for tasks when the agent runs as root without a secret, because any
+// host on the LAN may then submit tasks.
 const nobody = "nobody"
 
-// taskUser returns the user that tasks run as, or nil for the agent's own. before is the user in the open
-// pool that the node was in, if any.
+// taskUser returns the user that tasks run as, or nil for the agent's own user. If the node was in
+// an open pool before it got its secret, before is the user that its tasks ran as then.
 func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	root := os.Geteuid() == 0
 	secured := c.SecretFile != ""
@@ -141,8 +143,8 @@ func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	return u, checkPassable(stateDir, u)
 }
 
-// checkPassable returns an error if a user cannot reach the files below dir, which the agent may still have to
-// create.
+// checkPassable returns an error if u lacks permission to pass through dir or one of its parents.
+// Directories that don't exist yet are skipped.
 func checkPassable(dir string, u *process.User) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

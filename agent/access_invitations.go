@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// Invite makes an invitation to this node's pool, see client.Client.Invite.
+// Invite creates an invitation with which another host can join this agent's pool, as `scagent
+// invite` does. The other host passes the invitation's code to JoinInvited.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	if err := a.running(); err != nil {
 		return api.Invitation{}, err
@@ -16,9 +17,14 @@ func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	return a.invitations.Invite(r)
 }
 
-// JoinInvited joins the pool of an invitation, and returns the name of the inviting node. An open agent ends
-// soon afterwards, and starts again with the secret. A secured agent never changes its secret for a code: it
-// succeeds only if it has the secret and the rights of the code already.
+// JoinInvited joins a pool with an invitation code, and returns the name of the inviting node.
+//
+// An agent without a secret closes Done soon afterwards, and the program must create it again with
+// the new secret (see Config.NewSecretFile). If now is true, the agent interrupts its running tasks
+// instead of waiting for them.
+//
+// An agent that already has a secret never replaces it. For such an agent, JoinInvited succeeds
+// only if it already has the invitation's secret and rights.
 func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 	if err := a.running(); err != nil {
 		return "", err
@@ -26,8 +32,9 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 	return a.invitations.Join(text, now)
 }
 
-// StartsAgain reports whether the program must create the agent again after Close, because of a copied state
-// directory or a new secret. See Copied and Config.NewSecretFile.
+// StartsAgain reports whether the program must create a new agent after closing this one. That is
+// the case if the state directory turned out to be a copy (see Copied), or if the agent has
+// received a secret (see Config.NewSecretFile).
 func (a *Agent) StartsAgain() bool { return a.invitations.StartsAgain() || a.Copied() }
 
 // openInvitations prepares this node to invite hosts and to be invited.

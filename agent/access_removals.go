@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/agent/internal/removal"
 )
 
-// remove shuts hosts out of the pool, see client.Client.Remove.
+// remove shuts hosts out of the pool by giving the other members a new secret. It serves POST
+// /v1/remove.
 func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
 	if err := a.running(); err != nil {
 		return api.Removal{}, err
@@ -15,7 +16,8 @@ func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal,
 	return a.removals.Remove(ctx, req)
 }
 
-// hostRemovals returns the removals that this host has adopted. The member pool adopts none itself.
+// hostRemovals returns the record of removed hosts. An agent that runs inside another one, such as
+// the keepers' pool member, uses the outer agent's record.
 func (a *Agent) hostRemovals() *removal.Remover {
 	if a.host != nil {
 		return a.host.removals
@@ -36,8 +38,8 @@ func (a removalAgent) Dismiss(ids []string) {
 	}
 }
 
-// Expel takes a removed host off the list of members, and ends the tasks that only it may run. It also stops the tasks
-// that the host has sent to this worker.
+// Expel takes a removed host off the member list, and ends the tasks that no other host may run. It
+// also stops the tasks that the removed host has sent to this worker.
 func (a removalAgent) Expel(id string) {
 	a.pool.Expel(id)
 	a.master.Expel(id)

@@ -36,7 +36,7 @@ func (a *Agent) publicServer() *http.Server {
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)
 	s.Handle(bus.Path, reach.Members, a.bus.Handler(a.conns.Proven).ServeHTTP)
 
-	// Tasks of this node, and the copies of keepers.
+	// Jobs stored on this node, and replication between keepers.
 	switch {
 	case a.term != nil:
 		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready).ServeHTTP)
@@ -62,21 +62,21 @@ func (a *Agent) publicServer() *http.Server {
 	// The processor time and memory of running tasks.
 	s.Handle("POST "+usage.Path, reach.Submitters, a.usageService().ServeHTTP)
 
-	// Who holds the slots.
+	// The jobs that occupy the pool's slots.
 	s.Handle("GET "+pooljobs.Path, reach.Submitters, a.poolJobsService().ServeHTTP)
 
 	// The cache.
 	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
 	s.Handle("DELETE "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
 
-	// Draining, availability and data, for other members.
+	// Requests from other members to drain this host or change its availability or data.
 	s.Handle("POST "+fleet.Path, reach.Submitters, a.fleetService().ServeHTTP)
 
 	// The directories that tasks can mount.
 	s.Handle("POST "+mounts.Path, reach.Submitters, mounts.Check(a.mountMismatch).ServeHTTP)
 	s.Handle("POST "+mounts.ProjectPath, reach.Submitters, mounts.CheckProject(a.projectMismatch).ServeHTTP)
 
-	// The secret.
+	// Invitations, new secrets and removals.
 	if a.invitations.Keys() != nil {
 		s.Handle("POST "+invite.Path, reach.Invited, a.invitations.Serve)
 	}

@@ -11,14 +11,17 @@ import (
 	"github.com/scagent/scagent/agent/port"
 )
 
-// A submission waits for TokenHosts, so these bound its time and its connections.
+// A submission waits for TokenHosts, so these constants limit how long it takes and how many
+// connections it opens at once.
 const (
 	proofTimeout = 2 * time.Second
 	maxProofs    = 32
 )
 
-// TokenHosts returns the ids of the workers that have only a worker token. Only a certificate shows that, so it connects
-// to them. The answer serves a warning: it lacks the workers that do not answer in time, or claim the role master.
+// TokenHosts reports, by node ID, which workers have only a worker token rather than the full
+// secret. It connects to them, because only a worker's certificate reveals this. The result is good
+// enough for a warning, but may be incomplete: it misses workers that don't answer in time or that
+// claim the master role.
 func (b backend) TokenHosts(ctx context.Context) map[string]bool {
 	if b.running() != nil || b.conns.Keys == nil {
 		return nil

@@ -39,55 +39,58 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Agent is a node of the pool. Its methods may be called from any goroutine;
-// those that need the pool fail before Start and after Stop. Most programs need only
-// Handle, Start and Stop, and call through a tasks.Func; see the package comment.
+// Agent is a member of a pool. It runs tasks for other members, and submits tasks to them. Create
+// one with New. Most programs need only Handle, Start and Stop, and make their calls through a
+// tasks.Func, as the package comment shows.
+//
+// Its methods may be called from any goroutine. Those that need the pool return ErrNotStarted
+// before Start, and ErrClosed after Stop.
 type Agent struct {
 	lifetime
 	events
 	queue
-	cfg       Config // constant
-	unlisted  bool   // it was given Config.Temporary and StateDir; cfg.Temporary is false then
+	cfg       Config // constant after New
+	unlisted  bool   // the caller set both Config.Temporary and StateDir; New then clears cfg.Temporary
 	functions *function.Registry
 
-	// The parts, constant from Start on. Each is nil until it is open, so that Close can be
-	// called at any time.
+	// The agent's parts, constant once Start has returned. Each is nil until it is opened, so that
+	// Close can be called at any time.
 	home    *home.Home
 	id      state.Identity
 	name    string
 	names   hostNames
 	port    *port.Port
-	conns   *reach.Connector // to members
+	conns   *reach.Connector // opens connections to other members
 	history *history.Log     // nil without Config.History
-	journal *journal.Journal // nil in an agent that keeps no tasks
+	journal *journal.Journal // nil if the agent stores no tasks on disk
 	clock   *uptime.Clock    // measures the age of journal records; nil without a journal
 
-	keeper       *keeper.Keeper // nil in a pool that cannot have keepers, and in the member pool
-	keeperMemory *keeperMemory  // nil if keeper is
+	keeper       *keeper.Keeper // nil if the pool can't have keepers, and in the keepers' pool member
+	keeperMemory *keeperMemory  // nil if keeper is nil
 	fence        fence
-	term         *keeper.Term // not nil in the member pool, see runPool
-	host         *Agent       // that runs the member pool, or a caretaker
+	term         *keeper.Term // set only in the keepers' pool member (see runPool)
+	host         *Agent       // for a pool member or a caretaker, the agent that runs it; otherwise nil
 
-	siblings       *siblings       // nil unless the agent is a copy of a program
-	siblingsOfHost *siblings       // the same, or for a caretaker those of its host
-	services       *state.Services // nil unless the agent chooses its directory as a program
+	siblings       *siblings       // the other copies of this program on the host; may be nil
+	siblingsOfHost *siblings       // the same as siblings, but in a caretaker, host.siblings
+	services       *state.Services // set only if the agent picks its state directory by Config.Program
 	heir           portHeir
 
 	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain
 
 	access      reach.Access      // who may connect to this node
-	rotation    rotation.Rotation // of the secret
-	removals    *removal.Remover  // of hosts
-	copies      copies            // nodes with the identity of this one
+	rotation    rotation.Rotation // follows changes of the secret
+	removals    *removal.Remover  // tracks hosts that were removed from the pool
+	copies      copies            // detects other nodes with this node's identity
 	invitations admission.Invitations
-	runAs       *process.User  // user that tasks run as; nil: the agent's own
-	runners     *host.Runners  // nil without the role worker
-	gpus        *facts.GPUs    // nil without the role worker
-	worker      *worker.Worker // nil without the role
+	runAs       *process.User  // the user that tasks run as; nil for the agent's own user
+	runners     *host.Runners  // nil without the worker role
+	gpus        *facts.GPUs    // nil without the worker role
+	worker      *worker.Worker // nil without the worker role
 	facts       facts.Facts
 	resources   *host.Resources
 	health      *doctor.Health
-	mounts      *host.Mounts // nil without the role worker
+	mounts      *host.Mounts // nil without the worker role
 	hub         *wire.Hub
 	pool        *membership.Pool
 	document    ownDocument
@@ -95,27 +98,28 @@ type Agent struct {
 	figures     figures
 	beacon      *beacon.Beacon // nil without Config.Multicast
 	settings    *state.Settings
-	public      reach.Server // for other hosts
+	public      reach.Server // serves HTTP requests from other hosts
 	local       localAPI
 	started     time.Time
 
-	returnTimer *time.Timer  // ends a limited time out of use; the lock of settings guards it
-	returnAt    atomic.Value // time.Time: that end, for readers that must not wait for the disk
+	returnTimer *time.Timer  // makes the worker available again after a set time; guarded by the settings lock
+	returnAt    atomic.Value // the time.Time of that return, for readers that must not wait for the disk
 
 	parts metrics.Parts
 	bench bench.Runner
 
 	// For Config.IdleExit.
 	transfers     openTransfers
-	metMember     atomic.Bool // another member has been present
-	gaveUpJoining atomic.Bool // see Err
+	metMember     atomic.Bool // the agent has seen another member
+	gaveUpJoining atomic.Bool // the idle exit came before any member was found; Err reports this
 
-	opened chan struct{} // closed when Start opens nothing more
+	opened chan struct{} // closed when Start has finished opening parts, even after a failure
 	done   chan struct{} // closed by Leave
 	left   sync.Once     // closes done
 }
 
-// New checks the configuration and returns an Agent that has not opened anything.
+// New returns an agent with the given configuration, or an error if the configuration is invalid.
+// The agent opens no ports or files until Start is called.
 func New(cfg Config) (*Agent, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -149,11 +153,15 @@ func New(cfg Config) (*Agent, error) {
 	return a, nil
 }
 
-// Start opens the agent's port and joins the pool. It returns when others can reach the
-// agent, which may be before it has found others. ctx bounds only the start. If Start fails
-// it closes everything again; otherwise the caller must call Stop. Start fails once with
-// ErrCopied if the state directory is a copy of another live node's. If the agent finds that node
-// later, see Copied.
+// Start opens the agent's port and begins to join the pool. It returns once other hosts can reach
+// the agent, which may be before it has found any of them. ctx limits only the start, not the
+// agent's life.
+//
+// If Start succeeds, the caller must call Stop. If it fails, it has already closed everything.
+// Start may be called only once.
+//
+// The error is ErrCopied if the state directory is a copy of another running node's. Create a new
+// agent then, which gets a new identity. The agent may also detect this later (see Copied).
 func (a *Agent) Start(ctx context.Context) error {
 	if !a.state.CompareAndSwap(fresh, starting) {
 		return errors.New("agent: Start was called twice")
@@ -187,14 +195,17 @@ func (a *Agent) Start(ctx context.Context) error {
 	return nil
 }
 
-// Ready reports whether the agent is up.
+// Ready reports whether the agent has started and has not been closed yet.
 func (a *Agent) Ready() bool { return a.running() == nil }
 
-// Done returns a channel that is closed when a client has asked the agent to leave, see Leave, after Config.IdleExit, or
-// when the agent must be made again, see Copied. The program should stop the agent then.
+// Done returns a channel that is closed when the agent has left the pool, after which the program
+// should call Stop. That happens when the program or a client calls Leave, when Config.IdleExit
+// expires, or when the agent must be created again (see StartsAgain).
 func (a *Agent) Done() <-chan struct{} { return a.done }
 
-// Handle registers functions that this node runs for other nodes. It must be called before Start.
+// Handle registers functions, created with tasks.NewFunc, so that members of the pool can call them
+// on this node. It must be called before Start. It returns an error if a function's name is invalid
+// or already registered, or if the function has no implementation.
 func (a *Agent) Handle(fs ...tasks.Registered) error {
 	if a.state.Load() != fresh {
 		return errors.New("agent: Handle was called after Start")
@@ -208,8 +219,8 @@ func (a *Agent) Handle(fs ...tasks.Registered) error {
 	return nil
 }
 
-// Use adds middleware around the functions that this node has registered, the outermost first. It must be called before
-// Start.
+// Use adds middleware that wraps every call of the functions registered on this node. The first
+// middleware is the outermost. Use returns an error if it is called after Start.
 func (a *Agent) Use(m ...tasks.Middleware) error {
 	if a.state.Load() != fresh {
 		return errors.New("agent: Use was called after Start")
@@ -218,8 +229,9 @@ func (a *Agent) Use(m ...tasks.Middleware) error {
 	return nil
 }
 
-// Drain makes the worker reject new tasks, and waits until the running tasks have ended and their files were fetched. It
-// returns the error of ctx if that ends first. SetAvailable(true) or a restart ends the draining.
+// Drain makes the worker reject new tasks, and waits until the running tasks have ended and their
+// files have been fetched. If ctx ends first, it returns ctx's error. The worker accepts tasks
+// again after SetAvailable(true) or a restart.
 func (a *Agent) Drain(ctx context.Context) error {
 	if err := a.running(); err != nil {
 		return err
@@ -227,8 +239,9 @@ func (a *Agent) Drain(ctx context.Context) error {
 	return a.health.Drain(ctx)
 }
 
-// BeginStop finds the tasks that have caused the stop of this agent, such as reboot, so that they are not run
-// again. Programs that do not use Stop call it before Drain.
+// BeginStop is the first step of Stop. It identifies tasks that caused the agent to stop, such as a
+// reboot command, so that they aren't run again. Only programs that perform the steps of Stop
+// themselves need to call it, before Drain.
 func (a *Agent) BeginStop() {
 	a.markLeaving()
 	if a.running() == nil && a.worker != nil {
@@ -236,9 +249,9 @@ func (a *Agent) BeginStop() {
 	}
 }
 
-// Interrupt stops the tasks that run here, and waits until they have ended or ctx ends. The
-// nodes that submitted them run them elsewhere, or here when this node is back. As after
-// Drain, the worker rejects new tasks.
+// Interrupt stops the tasks that are running on this node, and waits until they have ended or ctx
+// ends. Their submitters run them again elsewhere, or here once this node is back. As after Drain,
+// the worker rejects new tasks.
 func (a *Agent) Interrupt(ctx context.Context) error {
 	if err := a.running(); err != nil || a.worker == nil {
 		return err
@@ -246,8 +259,8 @@ func (a *Agent) Interrupt(ctx context.Context) error {
 	return a.worker.Stop(ctx)
 }
 
-// LongestGrace returns the longest tasks.Options.Grace of the tasks that run here, and so how long Interrupt may take.
-// For a task with a checkpoint it includes the time for the transfer.
+// LongestGrace returns how long Interrupt may take. That is the longest tasks.Options.Grace of the
+// tasks running on this node, plus the time to upload the checkpoint if the task has one.
 func (a *Agent) LongestGrace() time.Duration {
 	if a.running() != nil || a.worker == nil {
 		return 0
@@ -255,8 +268,9 @@ func (a *Agent) LongestGrace() time.Duration {
 	return a.worker.LongestGrace()
 }
 
-// Leave announces to the pool that this node leaves, and closes Done, so that the program
-// closes the agent. ctx bounds the time for the announcement to spread.
+// Leave tells the other members that this node is leaving, and closes the Done channel so that the
+// program closes the agent. ctx limits how long it waits for the announcement to spread. Most
+// programs call Stop instead, which includes this step.
 func (a *Agent) Leave(ctx context.Context) error {
 	if err := a.running(); err != nil {
 		return err
@@ -272,13 +286,17 @@ func (a *Agent) Leave(ctx context.Context) error {
 const (
 	// stopTimeout is how long Stop waits for interrupted programs, for results, and for the announcement that the agent leaves.
 	stopTimeout = time.Second
-	// functionStopTimeout is how long it waits for interrupted functions.
+	// functionStopTimeout is how long Stop waits for interrupted functions.
 	functionStopTimeout = 500 * time.Millisecond
 )
 
-// Stop ends the agent in order. It drains the worker until ctx ends, and interrupts the tasks that are left, which then run
-// elsewhere. It leaves the pool and closes the agent. Functions get half a second to return, and programs a second and their grace.
-// The error is that of Close. It names each function that still runs.
+// Stop shuts the agent down gracefully. It rejects new tasks, and lets running tasks finish until
+// ctx ends. It then interrupts the remaining tasks, which run again elsewhere, leaves the pool and
+// closes the agent. Interrupted functions get half a second to return, and processes get one second
+// plus their grace period.
+//
+// Stop returns the error of Close, which lists any functions that are still running. To perform the
+// steps separately, call BeginStop, Drain, Interrupt, Leave and Close.
 func (a *Agent) Stop(ctx context.Context) error {
 	a.BeginStop()
 
@@ -299,14 +317,16 @@ func (a *Agent) Stop(ctx context.Context) error {
 	return a.Close()
 }
 
-// awaitOwnResults lets the last results of the drained worker reach the callers on this node.
+// awaitOwnResults waits briefly for the drained worker's last results to reach the callers on this
+// node.
 func (a *Agent) awaitOwnResults(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	a.master.AwaitLocalResults(ctx)
 }
 
-// interruptBriefly stops the tasks that run here. Close kills the programs that are left.
+// interruptBriefly stops the tasks that run here, and waits a short time for them. Close kills any
+// processes that remain.
 func (a *Agent) interruptBriefly() {
 	patience := stopTimeout
 	if a.worker.RunsOnlyFunctions() {
@@ -323,15 +343,20 @@ func (a *Agent) interruptBriefly() {
 // closeTimeout bounds how long Close waits for runners that ignore their context.
 const closeTimeout = 10 * time.Second
 
-// Close is the last step of Stop, which programs should call instead. It kills the tasks that run here. Of the tasks that were submitted here, it
-// cancels those that are not in the journal. Those in the journal continue on other nodes, and the next
-// start restores them. Other members see the node fail unless Leave was called. When Close has returned,
-// nothing of the agent runs except what its error names. It may be called twice.
+// Close shuts the agent down at once, and kills the tasks that are running on this node. Most
+// programs should call Stop instead, which ends with Close. Unless Leave was called first, the
+// other members see this node as failed.
+//
+// Tasks that were submitted here and stored on disk continue on other nodes, and the next start
+// restores them. Tasks that exist only in memory, such as calls, are cancelled.
+//
+// After Close returns, nothing of the agent is still running, except what the error lists. Calling
+// it again does nothing.
 func (a *Agent) Close() error {
 	switch a.state.Swap(closed) {
 	case closed:
 		return nil
-	case starting: // parts that Start opens after this would stay open
+	case starting: // wait for Start, or the parts that it opens later would stay open
 		a.cancel()
 		<-a.opened
 	}
@@ -393,7 +418,7 @@ func (a *Agent) Close() error {
 	return errors.Join(errs...)
 }
 
-// closeOpen closes a part, unless Start has not opened it.
+// closeOpen closes p, or does nothing if p is nil because Start never opened it.
 func closeOpen[Part interface {
 	comparable
 	io.Closer

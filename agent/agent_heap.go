@@ -7,9 +7,11 @@ import "sync"
 // would collect garbage some forty times a second, which takes a third of its time.
 const ballastBytes = 12 << 20
 
-// ballast is part of the live heap. It is never touched, so it takes no memory.
+// ballast returns a buffer that counts as live heap, and so delays garbage collection. The buffer
+// is never touched, so it takes no physical memory.
 var ballast = sync.OnceValue(func() []byte { return make([]byte, ballastBytes) })
 
-// TuneHeap allows 12 MiB more garbage between collections than Go does by default, for as long as
-// the program runs. Programs whose main purpose is the agent call it once, at the start.
+// TuneHeap makes the garbage collector run less often, by allowing 12 MiB more garbage between
+// collections for the rest of the program's life. This speeds up an agent that handles many small
+// tasks. Call it once at startup, if running the agent is the program's main purpose.
 func TuneHeap() { ballast() }

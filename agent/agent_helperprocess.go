@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
 
-// helpers are the helper processes of an agent, by name.
+// helpers maps the name of each helper process to its main function.
 var helpers = map[string]func() int{
 	scriptsHelper:       scriptsMain,
 	lazyfs.Name:         lazyfs.Main,
@@ -19,16 +19,17 @@ var helpers = map[string]func() int{
 	supervisor.Name:     supervisor.Main,
 }
 
-// A helper is a second process of this program. It does its work here, before main, because
-// the work of the program itself must not be repeated.
+// A helper is a second process of this program. It does its work in this init function, so that the
+// program's own main doesn't run a second time.
 func init() { helper.Serve(helpers) }
 
-// RunHelper lets the agents of this program start helper processes. Call it once before
-// Start, best first thing in main. A helper is a second process of the same program. Its
-// main never runs, but its packages are initialized.
+// RunHelper allows the agents in this program to start helper processes. Call it once before Start,
+// preferably at the top of main, if the program runs commands or JavaScript as a worker. A helper
+// is a second process of the same binary, in which packages are initialized but main never runs.
 //
-// Without the call an agent works too, with two limits: if the program is killed, more
-// processes of its tasks survive; and JavaScript runs inside the program, where its memory
-// is not limited. With the call, the children of the program do not inherit files that it
-// was started with, except the standard three.
+// An agent also works without helpers, with two limitations: more of its tasks' processes survive
+// if the program is killed, and JavaScript runs inside the program with no memory limit.
+//
+// After the call, child processes no longer inherit the open files that the program was started
+// with, apart from standard input, output and error.
 func RunHelper() { helper.Offer(helpers) }

@@ -22,7 +22,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Info describes this agent.
+// Info returns the agent's identity, addresses, settings and counters, as `scagent info` prints
+// them. Call it only after Start has succeeded.
 func (a *Agent) Info() api.Info {
 	self := a.pool.Self()
 	_, draining := a.health.Wanted()
@@ -65,7 +66,8 @@ func (a *Agent) Info() api.Info {
 		FirstHostname: a.names.Hostname,
 	}
 
-	// The policy names the kinds and the user of the worker, also if they are the defaults.
+	// Report the task kinds and the user that are in effect, even if the policy leaves them at
+	// their defaults.
 	i.Policy.Kinds = []tasks.Kind{}
 	i.Policy.RunAs = ""
 	i.Trust = a.conns.Admitted(a.cfg.PKI != nil)
@@ -115,7 +117,8 @@ func warnTrust(logger *log.Logger, trust string) {
 	warnAloud(logger, "agent: "+trust+" (to allow only registered functions, use agent.EmbeddedConfig)")
 }
 
-// warnOfOpenListener says that a program's own listener accepts more hosts than the default one.
+// warnOfOpenListener warns if a custom Config.Network without a secret lets hosts from outside the
+// LAN join.
 func (a *Agent) warnOfOpenListener() {
 	isOpen := !a.cfg.onRealNetwork() && a.cfg.SecretFile == "" && !a.cfg.Insecure
 	if isOpen && a.host == nil && a.port.IsOfSystem() && !a.port.Addr().Addr().IsLoopback() {
@@ -124,7 +127,8 @@ func (a *Agent) warnOfOpenListener() {
 	}
 }
 
-// warnAloud writes a warning to the default logger of slog if the agent has no log.
+// warnAloud logs a warning. If the agent's log is turned off, it uses slog's default logger, so
+// that the warning is still seen.
 func warnAloud(logger *log.Logger, text string) {
 	if logger.Writer() == io.Discard {
 		slog.Default().Warn(text)
@@ -133,7 +137,7 @@ func warnAloud(logger *log.Logger, text string) {
 	logs.From(logger).Warn(text)
 }
 
-// nameOf returns the name of a user; nil: that of the agent.
+// nameOf returns the name of u, or the name of the agent's own user if u is nil.
 func nameOf(u *process.User) string {
 	if u != nil {
 		return u.Name
@@ -144,10 +148,12 @@ func nameOf(u *process.User) string {
 	return fmt.Sprintf("uid %d", os.Getuid())
 }
 
-// describeUser is nameOf for a sentence: "user alice", or "user 4153" for one without a name.
+// describeUser returns a phrase for messages, such as "user alice", or "user 4153" for a user
+// without a name. A nil u means the agent's own user.
 func describeUser(u *process.User) string { return "user " + strings.TrimPrefix(nameOf(u), "uid ") }
 
-// metricsHandler serves the metrics of an agent while it is ready. It is nil in a small program.
+// metricsHandler returns a handler that serves the agent's metrics while ready reports true. It
+// returns nil in a build with the tag scagent_small.
 func metricsHandler(p *metrics.Parts, ready func() bool) http.Handler {
 	if small {
 		return nil

@@ -14,10 +14,11 @@ import (
 	"github.com/scagent/scagent/agent/api"
 )
 
-// lifetime has the state of an agent between New and Close, and what runs until Close.
+// lifetime tracks an agent's state from New to Close, and the goroutines and servers that Close
+// must end.
 type lifetime struct {
 	logger    *slog.Logger
-	stdLogger *log.Logger // the same log, for configurations and for package http
+	stdLogger *log.Logger // the same log as logger, for APIs that need a *log.Logger
 	state     atomic.Int32
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
@@ -33,10 +34,12 @@ const (
 	closed
 )
 
-// Errors of an agent that is not up. Their codes tell clients of the API to ask again.
+// Errors of an agent that isn't running. Their codes tell clients of the HTTP API to try again.
 var (
+	// ErrNotStarted is returned by methods that need the pool if Start hasn't completed yet.
 	ErrNotStarted error = &api.Error{Code: api.CodeStarting, Message: "the agent hasn't started yet", Status: http.StatusServiceUnavailable}
-	ErrClosed     error = &api.Error{Code: api.CodeClosing, Message: "the agent is closed", Status: http.StatusServiceUnavailable}
+	// ErrClosed is returned by those methods after Stop or Close.
+	ErrClosed error = &api.Error{Code: api.CodeClosing, Message: "the agent is closed", Status: http.StatusServiceUnavailable}
 )
 
 // running returns an error if the agent is not up.
@@ -50,7 +53,7 @@ func (l *lifetime) running() error {
 	return ErrNotStarted
 }
 
-// serve runs an HTTP server on a listener until closeServers.
+// serve runs an HTTP server in the background until closeServers is called.
 func (l *lifetime) serve(at net.Listener, s *http.Server) {
 	s.ErrorLog = l.stdLogger
 	l.servers = append(l.servers, s)
@@ -64,8 +67,8 @@ func (l *lifetime) serve(at net.Listener, s *http.Server) {
 // answerTimeout bounds how long closeServers waits for HTTP requests in progress.
 const answerTimeout = 200 * time.Millisecond
 
-// closeServers ends the servers. The request that made the agent close still gets its answer. Longer
-// requests are cut off.
+// closeServers shuts down the HTTP servers. It waits briefly, so that a request that made the agent
+// close still gets its response. Longer requests are cut off.
 func (l *lifetime) closeServers() {
 	for _, s := range l.servers {
 		ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)

@@ -8,8 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// loggers returns the logger for the configurations of the agent's parts, and the logger for
-// functions. Both write to the logger that the program gave.
+// loggers derives two loggers from Config.Logger (lines) and Config.Slog (records): one for the
+// agent's parts, and one for registered functions. Both write to the logger that the program has
+// set. If it has set neither, functions get slog's default logger.
 func loggers(lines *log.Logger, records *slog.Logger) (parts *log.Logger, functions *slog.Logger) {
 	switch {
 	case records != nil:

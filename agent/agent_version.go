@@ -10,12 +10,13 @@ import (
 
 const modulePath = "github.com/scagent/scagent"
 
-// unstampedVersion is the version of a program that the Go command did not stamp, such as one from
-// a git worktree or from a copy of the source. The linker sets it in a release; see .goreleaser.yaml.
+// unstampedVersion is the version to report if the Go command recorded none, as in a build from a
+// git worktree or a copy of the source. Release builds set it with the linker; see
+// .goreleaser.yaml.
 var unstampedVersion = "devel"
 
-// Version is the version of this module in the running program, as the Go command
-// stamped it. It can be of any length.
+// Version returns the version of the scagent module in the running program, as recorded by the Go
+// command. If none was recorded, the default is "devel". The result can have any length.
 func Version() string {
 	if bi, ok := debug.ReadBuildInfo(); ok {
 		if bi.Main.Path == modulePath && bi.Main.Version != "" && bi.Main.Version != "(devel)" {

@@ -21,17 +21,17 @@ var (
 	_ server.Extensions = backend{}
 )
 
-// Submit is Agent.Submit, but also accepts a job with limits.
+// Submit is like Agent.Submit, but also accepts a job with Options.Limits.
 func (b backend) Submit(ctx context.Context, s tasks.Submission) (*master.Run, error) {
 	return b.submit(ctx, s)
 }
 
-// SubmitFollowed is Agent.SubmitFollowed, but also accepts a job with limits.
+// SubmitFollowed is like Agent.SubmitFollowed, but also accepts a job with Options.Limits.
 func (b backend) SubmitFollowed(ctx context.Context, s tasks.Submission) (*master.Run, *master.Follower, error) {
 	return b.submitFollowed(ctx, s)
 }
 
-// APIBatch is Agent.OpenBatchFollowed, but also accepts a job with limits.
+// APIBatch is like Agent.OpenBatchFollowed, but also accepts a job with Options.Limits.
 func (b backend) APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error) {
 	return b.openBatchFollowed(target, options, limit)
 }
@@ -52,7 +52,7 @@ func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 	return b.invitations.Withdraw(id)
 }
 
-// PackSize returns the size of a blob without reading it, or 0.
+// PackSize returns the size of a blob without reading it, or 0 if the blob isn't available.
 func (b backend) PackSize(hash string) int64 {
 	if store := b.layerCache(); store != nil {
 		return store.SizeOf(hash)
@@ -60,7 +60,7 @@ func (b backend) PackSize(hash string) int64 {
 	return 0
 }
 
-// layerCache returns the store for the layers of images, or nil while the agent does not run.
+// layerCache returns the store for image layers, or nil if the agent isn't running.
 func (a *Agent) layerCache() *blob.Store {
 	if a.running() != nil {
 		return nil
@@ -68,7 +68,7 @@ func (a *Agent) layerCache() *blob.Store {
 	return a.contents.Blobs
 }
 
-// apiOptions returns the options of the API on the socket.
+// apiOptions returns the options for serving the local API on the agent's socket.
 func (a *Agent) apiOptions() server.Options {
 	return server.Options{
 		Ready:     a.Ready,

@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// TasksHere returns the tasks that run on this node's worker, for any node, the oldest first. While
-// programs run, it takes a quarter of a second to measure them.
+// TasksHere returns the tasks on this node's worker, oldest first, no matter which node submitted
+// them. If any of them runs a process, the call takes a quarter of a second to measure CPU and
+// memory use.
 func (a *Agent) TasksHere(ctx context.Context) ([]api.HostTask, error) {
 	if err := a.running(); err != nil || a.worker == nil {
 		return nil, err
@@ -56,7 +57,8 @@ func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
 	return t
 }
 
-// waitHere is jobs.Owners.WaitHere.
+// waitHere returns a note to append to a message if the task or job id is waiting on this node's
+// worker, and "" otherwise. It implements jobs.Owners.WaitHere.
 func (a *Agent) waitHere(id tasks.ID) string {
 	if a.worker == nil {
 		return ""

@@ -19,11 +19,12 @@ import (
 // homeEvery is how often the agent checks its socket and its state directory. Only tests change it.
 var homeEvery = 3 * time.Second
 
-// localAPI has the listeners of the local API. Its fields are constant from Start on.
+// localAPI holds the listeners and options of the local HTTP API. Its fields are constant once
+// Start has returned.
 type localAPI struct {
-	options server.Options // of the API on the socket; constant from New on
+	options server.Options // for the API on the socket; constant after New
 
-	// The API over TCP: nil or empty without Config.HTTP.
+	// These fields describe the API over TCP. They are unset without Config.HTTP.
 	tcp              net.Listener
 	url              string // http://IP:PORT
 	token, tokenFile string
@@ -47,7 +48,7 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 	return nil
 }
 
-// environ returns the variables that make scagent commands use this API.
+// environ returns the environment variables that make scagent commands use this API.
 func (l *localAPI) environ(h *home.Home) []string {
 	switch {
 	case h.Where() != "":
@@ -87,7 +88,7 @@ func (a *Agent) startAPI(context.Context) error {
 	})
 }
 
-// collectParts passes the open parts to Info and the metrics.
+// collectParts records the opened parts in a.parts, where Info and the metrics read them.
 func (a *Agent) collectParts() {
 	p := &a.parts
 	p.Version = a.cfg.Version
@@ -117,7 +118,7 @@ func (a *Agent) serveSocket() (err error) {
 	return nil
 }
 
-// watchHome watches the socket and the state directory.
+// watchHome starts a goroutine that periodically checks the socket and the state directory.
 func (a *Agent) watchHome() {
 	tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
 	a.wg.Go(func() { a.home.Watch(a.ctx, tick, a.parts.Journal, a.health.SetStateError, a.logger) })
@@ -139,17 +140,20 @@ func (a *Agent) serveTCP() error {
 	return nil
 }
 
-// APIHandler returns the local API, for programs that serve it elsewhere than on the
-// agent's socket, or that use it through client.ForHandler of package agent/client.
-// Every client that can reach it can run tasks.
+// APIHandler returns a handler for the agent's local HTTP API. Use it to serve the API somewhere
+// other than the agent's socket, or pass it to client.ForHandler to call the API within this
+// process.
+//
+// The handler has no authentication, so any client that can reach it can run tasks.
 func (a *Agent) APIHandler() http.Handler { return server.NewHandler(backend{a}, a.local.options) }
 
-// Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
-// the requests for all paths below prefix:
+// Page returns a handler for scagent's web page and the API behind it, to be mounted in the
+// program's own HTTP server. Route all paths below prefix to it:
 //
 //	mux.Handle("/admin/jobs/", requireLogin(a.Page("/admin/jobs/")))
 //
-// The handler asks for no token: every client that can reach it can run tasks. It rejects pages of other sites.
+// The handler has no authentication, so put it behind a login: any client that can reach it can run
+// tasks. It rejects requests that come from pages of other sites.
 func (a *Agent) Page(prefix string) http.Handler {
 	o := a.local.options
 	o.Page = ui.Handler()
@@ -157,5 +161,6 @@ func (a *Agent) Page(prefix string) http.Handler {
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), server.NewHandler(backend{a}, o))
 }
 
-// Released programs may pass an Agent to api.NewHandler.
+// Existing programs may pass an Agent to api.NewHandler, so it must keep implementing
+// server.Backend.
 var _ server.Backend = (*Agent)(nil)

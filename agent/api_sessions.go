@@ -21,7 +21,7 @@ func (a *Agent) sessionService() *session.Service {
 	}
 }
 
-// serveClientSession serves exec and forward of the local API.
+// serveClientSession serves an exec or forward request from a client of the local API.
 func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error {
 	if err := a.running(); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id ta
 	return a.sessionService().ServeClient(w, r, id, req)
 }
 
-// serveNodeSession serves exec and forward for the client of another node.
+// serveNodeSession serves an exec or forward request that another node relays for its client.
 func (a *Agent) serveNodeSession(w http.ResponseWriter, r *http.Request) error {
 	if err := a.running(); err != nil {
 		return err

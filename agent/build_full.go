@@ -4,7 +4,7 @@ package agent
 
 import "github.com/scagent/scagent/tasks/runner/js"
 
-// small says that the program was built with the tag scagent_small, and lacks JavaScript and metrics.
+// small is true in a build with the tag scagent_small, which leaves out JavaScript and metrics.
 const small = false
 
 const scriptsHelper = js.Helper

@@ -33,162 +33,207 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// Config configures an Agent. Start from DefaultConfig; New copies it.
+// Config configures an Agent. Start from EmbeddedConfig or DefaultConfig, which set the defaults
+// given below; the zero Config is invalid. New copies the Config, so later changes have no effect.
 type Config struct {
-	// Name is a display name of at most 64 bytes. Default: the host's name, with -2 for
-	// the second agent on a host, and so on.
+	// Name is the node's display name, of at most 64 bytes. Default: the host name, with the suffix
+	// -2 for the second agent on a host, and so on.
 	Name string
-	// Roles are what the node does. Default: worker and master.
+	// Roles say what the node does. A worker runs tasks, a master submits them, and a tracker helps
+	// other hosts to join. Default: worker and master.
 	Roles []membership.Role
-	// Cluster separates pools: nodes join only nodes with the same cluster. Default: "default".
+	// Cluster is the name of the pool. A node joins only nodes with the same name. Default:
+	// "default".
 	Cluster string
-	// Version is shown to other nodes. It may have any length; gossip carries a short
-	// form of a long one. Default: the version of this module.
+	// Version is the version that other nodes display for this one. It may have any length, but a
+	// long one is shortened in gossip. Default: the version of this module.
 	Version string
 
-	// ResolveImage fetches an image that a request of the HTTP API names by a reference in a registry. The program
-	// scagent sets it. Default: such a request is refused, and its client must send the layers.
+	// ResolveImage is set by the scagent command, and other programs can leave it nil. It downloads
+	// a container image when a request to the HTTP API refers to one in a registry. Default: such
+	// requests are refused, so clients must upload the layers.
 	ResolveImage api.ImageResolver
 
-	// Bind is ADDR or ADDR:PORT. Default: [::]:44201, or a free port if that one is taken.
-	// A taken port is an error if Bind names the port or if the agent is a tracker.
+	// Bind is the address to listen on for other nodes, as ADDR or ADDR:PORT. Default: [::]:44201,
+	// or a free port if that one is in use. If Bind includes a port, or if the agent is a tracker,
+	// a port that is in use is an error.
 	Bind string
-	// Advertise is ADDR or ADDR:PORT at which other nodes reach this one. Default:
-	// the address of the default route's interface, and the bound port.
+	// Advertise is the address at which other nodes reach this one, as ADDR or ADDR:PORT. Default:
+	// the address of the default route's interface, and the port that the agent listens on.
 	Advertise string
-	// Iface names the interface to advertise and to multicast on. Default: all.
+	// Iface is the name of the network interface to advertise and to use for multicast. Default:
+	// all interfaces.
 	Iface string
-	// Join are addresses to join at, see membership.Config.Seeds.
+	// Join lists addresses of members through which to join the pool, such as "host" or
+	// "host:port". Each is retried until it answers. See membership.Config.Seeds for all forms.
+	// Default: none, which is enough on a LAN with multicast.
 	Join []string
-	// Multicast finds other agents on the LAN. Default: true.
+	// Multicast makes the agent find other agents on the LAN by itself. Default: true.
 	Multicast bool
-	// SecretFile has the cluster's secret, see package agent/secret. The agent reads it
-	// again when it changes, and updates it when the pool's secret was replaced. Empty:
-	// no secret, and the agent accepts only hosts on its own networks. See DefaultSecretFile.
+	// SecretFile is the path of the file with the pool's secret, such as DefaultSecretFile(). The
+	// agent rereads the file when it changes, and rewrites it when the pool gets a new secret. See
+	// package agent/secret. Default: no secret, in which case the agent accepts any host on its own
+	// networks, and no others.
 	SecretFile string
-	// NewSecretFile is where an agent without a secret stores the one that comes with an invitation. It then
-	// closes Done, and the program creates it again with this file as SecretFile. Empty: the agent rejects
-	// invitations.
+	// NewSecretFile is where an agent without a secret saves the secret that it receives through an
+	// invitation. The agent then closes Done, and the program must create it again with this path
+	// as SecretFile. Default: empty, so the agent rejects invitations.
 	NewSecretFile string
-	// PKI has certificates of your own authority, which replace those made from the secret.
+	// PKI provides certificates from your own certificate authority, and requires SecretFile.
+	// Default: nil, so certificates are derived from the secret.
 	PKI *secret.PKI
-	// Insecure lets an agent without a secret accept hosts beyond its LAN.
+	// Insecure lets an agent without a secret accept hosts from outside its LAN. It can't be
+	// combined with SecretFile. Default: false.
 	Insecure bool
-	// NoRelay keeps this node from relaying traffic between nodes that cannot connect to each
-	// other; see docs/operate/security.md. Nodes without a secret never relay.
+	// NoRelay stops this node from relaying traffic between nodes that cannot connect to each
+	// other; see docs/operate/security.md. Nodes without a secret never relay. Default: false.
 	NoRelay bool
-	// Profile is lan, wan or local, see membership. Default: lan.
+	// Profile adapts failure detection to the network: "lan", "wan" for slow or lossy paths, or
+	// "local" if all nodes are on one host. Default: "lan".
 	Profile string
 
-	// Policy limits what tasks may do here. Default: everything. The default of RunAs is
-	// the agent's own user, or nobody for an agent of root without a secret; only root
-	// can set it. Registered functions run inside the agent, and so as the agent's user.
+	// Policy limits what tasks may do on this host. DefaultConfig allows everything, and
+	// EmbeddedConfig allows only registered functions.
+	//
+	// Policy.RunAs defaults to the agent's own user, or to "nobody" if the agent runs as root
+	// without a secret. Only root can choose another user. Registered functions run inside the
+	// agent, so they always run as the agent's user.
 	Policy policy.Policy
-	// Slots is how many tasks run at once. Default: the number of CPUs that the agent may use.
+	// Slots is how many tasks this node runs at once, and must be at least 1. Default: the number
+	// of CPUs that the agent may use.
 	Slots int
-	// Guest makes tasks yield to the host's own user. Their processes get the lowest priority, and the worker gets no
-	// new tasks while the host is on battery or busy with other programs; see docs/operate/lending.md. Registered
-	// functions run inside the agent, and keep its priority. Default: false.
+	// Guest makes tasks yield to the person who uses this host. Their processes get the lowest
+	// priority, and the worker gets no new tasks while the host is on battery or busy with other
+	// programs; see docs/operate/lending.md. Registered functions run inside the agent, so their
+	// priority doesn't change. Default: false.
 	Guest bool
-	// TaskEnv has variables for all setups and tasks that run as programs on this host. An entry is NAME=VALUE, or NAME for
-	// the agent's own value. Every submitter can read them. Variables of a task or its image replace them, and
-	// a path that the task may not read is left out. Default: none.
+	// TaskEnv lists environment variables for every task process and setup on this host. An entry
+	// is NAME=VALUE, or just NAME to pass on the agent's own value. Anyone who submits tasks can
+	// read them. Variables set by a task or its image take precedence, and a path that the task may
+	// not read is left out. Default: none.
 	TaskEnv []string
-	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
-	// GPUs that are found, which gpu: 0 hides.
+	// Resources lists the amounts that tasks can reserve with tasks.Options.Need. Default: the
+	// host's memory in bytes, and the GPUs that the agent detects. Set "gpu" to 0 to hide the GPUs.
 	Resources tasks.Resources
-	// CacheBytes limits the caches that keep inputs, results, setups, images and repositories for
-	// later tasks. They drop the least recently used entries first. Entries in use do not count.
-	// Setups, images and repositories stay for a minute after their last use, whatever the limit.
-	// 0: no cache. Default: -1, which is a quarter of the disk of StateDir, and at most half
-	// of the space that is free without the unused entries.
+	// CacheBytes limits the disk space for cached inputs, results, setups, images and repositories.
+	// The least recently used entries are removed first, and entries in use don't count. Setups,
+	// images and repositories are kept for a minute after their last use, whatever the limit. 0
+	// turns caching off.
+	//
+	// Default: -1, which means a quarter of the disk that holds StateDir, but at most half of the
+	// space that would be free without the unused entries.
 	CacheBytes int64
-	// Unavailable starts the agent with a worker that gets no tasks, see SetAvailable.
+	// Unavailable starts the worker as unavailable, so that it gets no tasks until
+	// SetAvailable(true) is called. Default: false.
 	Unavailable bool
-	// Data is the user's JSON about the node, at most about 256 KiB.
+	// Data is any JSON that describes this node, of at most about 256 KiB. Queries such as
+	// tasks.Where(`data.rack == 4`) select workers by it. Default: none.
 	Data json.RawMessage
-	// KeepSettings stores the values of SetAvailable and SetData in the state directory,
-	// for later starts. Keys of Data that have changed since the last start take
-	// precedence over stored ones. Default: false.
+	// KeepSettings saves the values passed to SetAvailable and SetData in the state directory, and
+	// restores them at the next start. Keys of Data that have changed since the last start take
+	// precedence over the saved ones. Default: false.
 	KeepSettings bool
-	// StopsWithin is the longest time that the program needs from Leave or BeginStop to the end of Close, not counting
-	// the grace of tasks. "scagent leave" and a restarted agent wait this long for the state directory. Default: unknown.
+	// StopsWithin is the longest time that the program needs from Leave or BeginStop to the end of
+	// Close, not counting the tasks' grace periods. `scagent leave` and a restarted agent wait this
+	// long for the state directory to become free. Default: 0, meaning unknown.
 	StopsWithin time.Duration
-	// Lease is how long a worker may be silent before its tasks also start elsewhere. With the default, a master waits
-	// longer for older attempts, and sessions and detached at-most-once tasks outlast an outage, unless FixedLease is set.
-	// Default: 3s.
-	Lease      time.Duration
+	// Lease is how long a worker may be silent before its tasks are restarted elsewhere. It must be
+	// at least 100ms. Default: 3s.
+	//
+	// The default is only a minimum: the master waits longer for a task that has already run for a
+	// long time, and exec and forward sessions and detached at-most-once tasks survive an outage.
+	// Any other value is applied exactly.
+	Lease time.Duration
+	// FixedLease makes the agent apply Lease exactly, even if it has its default value. Default:
+	// false.
 	FixedLease bool
 	// Grace is how long the agent waits after it has asked a process to end, before it kills the
 	// process. Default: 5s.
 	Grace time.Duration
-	// IdleExit makes the agent leave the pool and close Done when it has had no work for this long, and holds nothing
-	// that is still needed; see docs/operate/borrowed-hosts.md. Default: 0, it stays.
+	// IdleExit makes the agent leave the pool and close Done once it has had no work for this long,
+	// and stores nothing that is still needed; see docs/operate/borrowed-hosts.md. Default: 0,
+	// which keeps it running.
 	IdleExit time.Duration
 
-	// Retain is how long the agent keeps submitted tasks on disk after their run has ended. Only
-	// time in which an agent with this StateDir runs counts. RetainTasks limits their number, and
-	// RetainBytes their size together with their output files. The results of detached jobs wait
-	// longer for their reader, see docs/operate/disk.md.
-	// Default: 24h, 100,000, and 10 GiB or a tenth of the free space on
-	// the disk of StateDir at the start, whichever is less, but at least what is stored then.
-	Retain      time.Duration
+	// Retain is how long the agent keeps a job's tasks on disk after the job has ended. The time
+	// counts only while an agent with this StateDir is running. Unread results of detached jobs are
+	// kept longer; see docs/operate/disk.md. Default: 24h.
+	Retain time.Duration
+	// RetainTasks limits the number of ended tasks that are kept. Default: 100,000.
 	RetainTasks int
+	// RetainBytes limits the size of the ended tasks that are kept, including their output files.
+	// Default: 0, which means 10 GiB or a tenth of the free space on the disk of StateDir at
+	// startup, whichever is less, but at least the size of what is already stored.
 	RetainBytes int64
 
-	// HTTP is 127.0.0.1:PORT, or another loopback address, for the API over TCP. Clients
-	// need the token in the state directory. Port 0 is any free one. Default: the API is
-	// served only on the agent's socket.
+	// HTTP is a loopback address, such as 127.0.0.1:PORT, at which to serve the local API over TCP.
+	// Port 0 picks a free port. Clients need the token from the state directory. Default: the API
+	// is served only on the agent's socket.
 	HTTP string
-	// Metrics is ADDR:PORT, where the agent serves its metrics and nothing else. Every host that
-	// can connect can read them. Default: only the API serves them.
+	// Metrics is an address, as ADDR:PORT, at which the agent serves its metrics and nothing else.
+	// Any host that can connect can read them. Default: only the local API serves them.
 	Metrics string
 	// APIGroup is the name or number of a group whose members may use the API's socket,
 	// and therefore submit tasks. Default: only the agent's user and root may.
 	APIGroup string
 
-	// StateDir keeps the node's key and files. Default: see package home.
+	// StateDir is the directory for the node's key, jobs and files. Default: a directory below
+	// ~/.local/state/scagent, or below /var/lib/scagent for root; see package agent/home.
 	StateDir string
-	// Program names this program, for an agent without StateDir. Its copies on a host keep their state apart from that of other
-	// programs, share keys and schedules, and take over each other's jobs. Agents are not copies if their secrets differ, or if
-	// their names differ and they share no function. Empty: the agent behaves as scagent agent does.
-	// Default: the import path of the main package, or else the name of the executable without a version at its end.
+	// Program identifies this program when StateDir is empty. Copies of the same program on one
+	// host share job keys and schedules, take over each other's jobs, and keep their state apart
+	// from other programs. Two agents don't count as copies if their secrets differ, or if their
+	// names differ and they have no function in common. If Program is empty, the agent behaves like
+	// `scagent agent`.
+	//
+	// Default: the import path of the main package, or else the executable's name without a version
+	// suffix.
 	Program string
-	// Temporary agents have no socket, and do not count in the numbering of the host's agents. Without StateDir they
-	// use a new directory that Close removes, and keep no jobs on disk.
+	// Temporary creates a short-lived agent, as for a test. It has no socket, and isn't counted
+	// when the host's agents are numbered. Unless StateDir is set, it keeps no jobs on disk, and
+	// uses a new directory that Close removes. Default: false.
 	Temporary bool
 
-	// History is a file to which the agent appends each step of its tasks, for tests; see
-	// package history. It grows without limit. Default: none.
+	// History is for scagent's own tests. It is the path of a file to which the agent appends each
+	// step of its tasks; see package history. The file grows without limit. Default: none.
 	History string
 
-	// Network and BeaconNetwork replace the machine's, for tests or for a program's own listener, see port.Network.
-	Network       port.Network
+	// Network replaces the host's network, for tests or to supply the program's own listener; see
+	// port.Network. It must not be nil. Default: port.Machine.
+	Network port.Network
+	// BeaconNetwork replaces the host's network for multicast discovery, as in tests. Default: the
+	// host's network.
 	BeaconNetwork beacon.Network
 
-	// Hooks are commands that run on this host, as the agent's user, when events happen;
-	// see package hook. HookTimeout limits the time of each. Default: none, 30s.
-	Hooks       []hook.Hook
+	// Hooks are commands that run on this host, as the agent's user, when events happen; see
+	// package hook. Default: none.
+	Hooks []hook.Hook
+	// HookTimeout limits each run of a hook, and must be positive. Default: 30s.
 	HookTimeout time.Duration
 
-	// Propagate adds to the metadata of each call, job and submission, see tasks.WithMetadata. A program sets it to pass on
-	// the trace context of ctx. It is called concurrently. Default: nothing is added.
+	// Propagate is called for each call, job and submission, and may add entries to its metadata
+	// (see tasks.WithMetadata). Use it to pass on the trace context of ctx. It must be safe for
+	// concurrent use. Default: nothing is added.
 	Propagate func(ctx context.Context, metadata map[string]string)
 
-	// OnEvent is called when a member joins, leaves or changes, in order, one call at a
-	// time. A panic in it is logged. To follow the present members, use Agent.WatchMembers.
-	// A change of role has a type such as membership.WorkerAvailable, and any other change is a membership.MemberUpdate. Agents
-	// can disagree about the members for a few seconds, or for as long as the network is partitioned.
+	// OnEvent is called when a member joins, leaves or changes. Calls are made in order, one at a
+	// time, and a panic is logged. To keep track of the current members, Agent.WatchMembers is
+	// easier. Default: nil.
+	//
+	// A change of role has a type such as membership.WorkerAvailable, and any other change has the
+	// type membership.MemberUpdate. Agents can disagree about the members for a few seconds, or for
+	// as long as the network is partitioned.
 	OnEvent func(membership.Event)
 
-	// Logger receives the log in lines that begin with a level, such as [INFO], by which a filter
-	// of package logutils can select them. If Slog is set it receives the log instead, with levels
-	// and attributes. Default: no log.
+	// Logger receives the agent's log as lines that begin with a level, such as [INFO], which
+	// package logutils can filter. It must not be nil. Default: a logger that discards everything.
 	Logger *log.Logger
-	Slog   *slog.Logger
-	// TellsTrust turns off the warning at the start that says who may run tasks here. Programs that
-	// show Info.Trust to their user set it. An agent without a log writes the warning to slog's
-	// default logger. An agent that runs only registered functions never logs it.
+	// Slog, if set, receives the log instead of Logger, with levels and attributes. Default: nil.
+	Slog *slog.Logger
+	// TellsTrust turns off the startup warning about who may run tasks on this host. Set it if the
+	// program shows Info.Trust to its user. An agent without a log sends that warning to slog's
+	// default logger, and an agent that runs only registered functions never logs it. Default:
+	// false.
 	TellsTrust bool
 }
 
@@ -199,7 +244,8 @@ const (
 	defaultRetainTasks = 100_000
 )
 
-// DefaultConfig returns the configuration of `scagent agent` without flags.
+// DefaultConfig returns the configuration that `scagent agent` has without flags. It lets members
+// run any command on this host, so most programs should use EmbeddedConfig instead.
 func DefaultConfig() Config {
 	return Config{
 		Roles:       []membership.Role{membership.RoleWorker, membership.RoleMaster},
@@ -297,7 +343,8 @@ func (c *Config) check() error {
 	return nil
 }
 
-// poolConfig returns the configuration of the pool. openPool adds what is known only at the start.
+// poolConfig returns the membership configuration that follows from c. openPool adds the values
+// that are known only at the start.
 func (c *Config) poolConfig() membership.Config {
 	m := membership.DefaultConfig()
 	m.Name = c.Name
@@ -317,13 +364,13 @@ func (c *Config) poolConfig() membership.Config {
 
 func (c *Config) has(r membership.Role) bool { return slices.Contains(c.Roles, r) }
 
-// hostName returns the name of the n-th agent of this host.
+// hostName returns the default name of the n-th agent on this host.
 func hostName(n int) string {
 	h, _ := ownership.Hostname()
 	return nodeName(h, n)
 }
 
-// nodeName returns the name of the n-th agent of the host h.
+// nodeName returns the default name of the n-th agent on the host named h.
 func nodeName(h string, n int) string {
 	if h == "" {
 		h = "node"
@@ -336,7 +383,7 @@ func nodeName(h string, n int) string {
 	return h
 }
 
-// advertise returns the address of Advertise, with the port of the bound one if it names none.
+// advertise parses c.Advertise. If that has no port, the port of bound is used.
 func (c *Config) advertise(bound netip.AddrPort) (netip.AddrPort, error) {
 	at, hasPort, err := port.ParseBind(c.Advertise)
 	isIncomplete := strings.HasPrefix(c.Advertise, ":") || hasPort && at.Port() == 0
@@ -350,8 +397,9 @@ func (c *Config) advertise(bound netip.AddrPort) (netip.AddrPort, error) {
 	return at, nil
 }
 
-// CheckHost returns an error if an agent with this configuration could not start on this host.
-// It starts nothing, so it does not find every reason.
+// CheckHost returns an error if an agent with this configuration could not start on this host, for
+// example because the secret file is unreadable. It starts nothing, so Start can still fail for
+// other reasons.
 func (c *Config) CheckHost() error {
 	if err := c.check(); err != nil {
 		return err
@@ -382,9 +430,10 @@ func (c *Config) CheckHost() error {
 	return err
 }
 
-// These methods change the Config of a running agent, and so does SetGivenData.
+// The methods below, like SetGivenData, change the Config of a running agent.
 
-// SetJoin replaces Config.Join. Addresses that have not answered yet are tried at once.
+// SetJoin replaces Config.Join in a running agent. Addresses that have not answered yet are tried
+// at once. It returns an error if an address is invalid.
 func (a *Agent) SetJoin(addrs []string) error {
 	if err := a.running(); err != nil {
 		return err
@@ -396,8 +445,8 @@ func (a *Agent) SetJoin(addrs []string) error {
 	return a.pool.SetSeeds(invite.Seeds(addrs, a.cfg.SecretFile))
 }
 
-// SetSlots changes Config.Slots. Running tasks continue, even if there are more of them
-// than slots now.
+// SetSlots changes Config.Slots in a running agent. Running tasks continue, even if they exceed the
+// new number. It does nothing if the agent has no worker role.
 func (a *Agent) SetSlots(n int) error {
 	if err := a.running(); err != nil {
 		return err
@@ -413,7 +462,8 @@ func (a *Agent) SetSlots(n int) error {
 	return a.pool.SetSlots(n)
 }
 
-// SetRetain changes Config.Retain, RetainTasks and RetainBytes.
+// SetRetain changes Config.Retain, RetainTasks and RetainBytes in a running agent. It returns an
+// error unless age and tasks are positive and bytes is at least 0, which selects the default.
 func (a *Agent) SetRetain(age time.Duration, tasks int, bytes int64) error {
 	if err := a.running(); err != nil {
 		return err
@@ -429,8 +479,8 @@ func (a *Agent) SetRetain(age time.Duration, tasks int, bytes int64) error {
 	return nil
 }
 
-// retainBytes returns bytes, or the default for 0. The default removes nothing that is stored already, or a
-// disk that fills up would cost results.
+// retainBytes returns bytes, or the default limit if bytes is 0. The default is never less than
+// what is already stored, so that a disk that fills up doesn't cause results to be removed.
 func retainBytes(bytes int64, m *master.Master, h *home.Home) int64 {
 	if bytes == 0 {
 		return max(blob.DefaultCacheBytes(h.StateDir), m.Stats().RetainedBytes)
@@ -438,8 +488,8 @@ func retainBytes(bytes int64, m *master.Master, h *home.Home) int64 {
 	return bytes
 }
 
-// SetHooks replaces Config.Hooks and HookTimeout. It stops running commands of the old
-// hooks. It must not be called concurrently with Close.
+// SetHooks replaces Config.Hooks and HookTimeout in a running agent, and stops any of the old
+// hooks' commands that are still running. It must not be called concurrently with Close.
 func (a *Agent) SetHooks(hooks []hook.Hook, timeout time.Duration) error {
 	if err := a.running(); err != nil {
 		return err
@@ -447,5 +497,5 @@ func (a *Agent) SetHooks(hooks []hook.Hook, timeout time.Duration) error {
 	return a.setHooks(hooks, timeout, a.feed.Last())
 }
 
-// hasFixedLease reports whether the user has chosen the lease.
+// hasFixedLease reports whether the user has chosen the lease, in which case it is never extended.
 func (c *Config) hasFixedLease() bool { return c.FixedLease || c.Lease != defaultLease }

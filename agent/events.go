@@ -24,19 +24,21 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Event is an event of the pool, as On and Events deliver it: a change of a member, a
-// change of a task of this agent, or an event from the bus. Event.Event is the name,
-// Event.From the name of the sender, and Event.Member the member that changed.
-// Event.Data.Decode(&v) decodes the data, and returns an error if the event has none. See package
-// agent/api for the other fields.
+// Event is what On and Events deliver: a change of a member, a change of one of this agent's tasks,
+// or a message that a member has sent with Send or Request.
+//
+// Event.Event is the event's name, Event.From is the sender's name, and Event.Member is the member
+// that changed. Event.Data.Decode(&v) decodes the data, or returns an error if there is none. See
+// package agent/api for the other fields.
 type Event = api.Event
 
-// Reply is the reply of one node to a request, or the reason why there is none.
+// Reply is one node's reply to Agent.Request, or the reason why it didn't reply.
 type Reply struct {
+	// ID and Name identify the node.
 	ID, Name string
-	// Err says why there is no reply: among others bus.ErrNoAnswer, bus.ErrBusy,
-	// bus.ErrGone, a *bus.AnswerError with the error of the answering function, or one
-	// that wraps context.DeadlineExceeded.
+	// Err is nil if the node replied. Otherwise it says why not. Common errors are bus.ErrNoAnswer
+	// (no handler), bus.ErrBusy, bus.ErrGone, a *bus.AnswerError with the handler's own error, and
+	// an error that wraps context.DeadlineExceeded.
 	Err error
 
 	data bus.Data
@@ -46,7 +48,8 @@ func replyOf(r bus.Result) Reply {
 	return Reply{ID: r.Peer.ID, Name: r.Peer.Name, Err: r.Err, data: r.Data}
 }
 
-// Decode decodes a reply into v, a pointer. Its error is Err if there is no reply.
+// Decode decodes the reply's data into v, which must be a pointer. If the node didn't reply, it
+// returns r.Err.
 func (r *Reply) Decode(v any) error {
 	if r.Err != nil {
 		return r.Err
@@ -54,7 +57,7 @@ func (r *Reply) Decode(v any) error {
 	return r.data.Decode(v)
 }
 
-// forAPI returns a reply as the API shows it.
+// forAPI converts r to the type that the HTTP API returns.
 func (r *Reply) forAPI() api.Reply {
 	out := api.Reply{ID: r.ID, Name: r.Name, Data: r.data}
 	if r.Err != nil {
@@ -63,9 +66,11 @@ func (r *Reply) forAPI() api.Reply {
 	return out
 }
 
-// SendError lists the nodes that may not have received an event, each with its Err.
+// SendError is the error that Agent.Send wraps if some nodes may not have received the event.
+// Failed lists those nodes, each with its Err.
 type SendError struct{ Failed []Reply }
 
+// Error describes the first failure, and counts the others.
 func (e *SendError) Error() string {
 	f := e.Failed[0]
 	text := fmt.Sprintf("%s: %v", f.Name, f.Err)
@@ -84,22 +89,22 @@ func (e *SendError) Unwrap() []error {
 	return errs
 }
 
-// events has the events of an agent: of its pool, of its tasks, and of the bus. Its exported methods are
-// methods of Agent.
+// events delivers an agent's events: changes of members, changes of its tasks, and messages between
+// nodes (package bus). Agent embeds it, so its exported methods are part of Agent's API.
 type events struct {
 	*lifetime
 	feed    *api.Feed
 	figures *figures
 	hooks   hook.Group
 
-	// Constant from the start of the pool on.
+	// These fields are set by open, and constant afterwards.
 	self bus.Peer
 	pool *membership.Pool
 	bus  *bus.Bus
 
 	// Constant from Start on.
-	hookEnv        func() []string // see hook.Config.EnvNow
-	hookPositions  string          // see hook.Config.PositionsFile
+	hookEnv        func() []string // returns the hooks' extra environment variables (hook.Config.EnvNow)
+	hookPositions  string          // passed on as hook.Config.PositionsFile
 	hookSupervisor supervisor.Config
 
 	mu        sync.Mutex  // guards the field below
@@ -138,14 +143,18 @@ func (s *events) open(self bus.Peer, c *reach.Connector) {
 	})
 }
 
-// Send sends an event to members: tasks.All addresses every member, this node included,
-// tasks.On the members with these names or ids, and tasks.Where those that match; Except
-// excludes some. Roles count only if the expression uses them, as in `"master" in role`.
-// data is any value that go-msgpack can encode, in at most bus.MaxDataBytes, or nil.
+// Send sends an event to members of the pool, which receive it with On or Events. data is nil, or
+// any value that go-msgpack can encode in at most 1 MiB (bus.MaxDataBytes).
 //
-// Send returns when an event to all members is on its way. For other targets it waits until
-// every node has the event, and returns a *SendError if some do not. It waits at most
-// bus.DefaultPatience if ctx has no deadline. docs/reference/events.md describes the guarantees.
+// The target tasks.All addresses every member, including this node. tasks.On addresses members by
+// name or ID, tasks.Where those that match an expression, and Target.Except leaves some out.
+// Members of all roles are addressed, unless the expression tests the role, as in `"master" in
+// role`.
+//
+// For an event to all members, Send returns as soon as the event is on its way. For other targets,
+// it waits until every node has received the event, and returns an error that wraps a *SendError if
+// some have not. If ctx has no deadline, it waits at most 10 seconds (bus.DefaultPatience). See
+// docs/reference/events.md for the guarantees.
 func (s *events) Send(ctx context.Context, to tasks.Target, event string, data any) error {
 	var failed []Reply
 	d, err := bus.Pack(data)
@@ -162,9 +171,13 @@ func (s *events) Send(ctx context.Context, to tasks.Target, event string, data a
 	return nil
 }
 
+// Feed is for scagent's HTTP API. It returns the agent's feed of events.
+//
 // Deprecated: use Events or On.
 func (s *events) Feed() *api.Feed { return s.feed }
 
+// SendEvent is for scagent's HTTP API. It sends an event as Send does.
+//
 // Deprecated: use Send.
 func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
 	nodes, failed, err := s.send(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
@@ -176,7 +189,8 @@ func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, er
 	return out, err
 }
 
-// send returns the number of addressed nodes, and those that may not have received the event.
+// send sends an event. It returns the number of nodes addressed, and a Reply for each node that may
+// not have received the event.
 func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.Data) (nodes int, failed []Reply, err error) {
 	hosts, err := s.hosts(ctx, to, event)
 	if err != nil {
@@ -216,9 +230,13 @@ func (s *events) hosts(ctx context.Context, to tasks.Target, event string) ([]*m
 	return slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) }), nil
 }
 
-// Request sends an event to members, as Send does, and yields the reply of each, or the reason why
-// there is none, as they arrive. It ends with the last one, or with ctx, which gets the deadline
-// bus.DefaultPatience if it has none. Breaking out of the loop ends the request. See Answer.
+// Request sends an event as Send does, and yields one Reply for each addressed member as the
+// replies come in. Members reply with a handler registered by Answer. If a member doesn't reply,
+// Reply.Err says why.
+//
+// The sequence ends after the last reply, or when ctx ends. If ctx has no deadline, the limit is 10
+// seconds (bus.DefaultPatience). Breaking out of the loop cancels the request. Request returns an
+// error if the name, the target or the data is invalid.
 func (s *events) Request(ctx context.Context, to tasks.Target, event string, data any) (iter.Seq[Reply], error) {
 	replies, err := s.request(ctx, to, event, data)
 	if err != nil {
@@ -227,6 +245,9 @@ func (s *events) Request(ctx context.Context, to tasks.Target, event string, dat
 	return replies, nil
 }
 
+// RequestEvent is for scagent's HTTP API. It sends a request as Request does, and calls reply for
+// each reply.
+//
 // Deprecated: use Request.
 func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error {
 	patience := bus.DefaultPatience
@@ -282,10 +303,16 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 	}, nil
 }
 
-// Events yields the events whose names match one of the patterns, see bus.Pattern, from now
-// on until ctx ends or the agent is closed. Without patterns it yields all events. A slow
-// reader loses the oldest events, and gets an event with their number in Missed.
-// In a pool of more than eight members, only the pattern "update" makes the agent ask for busy slots and load.
+// Events yields the events whose names match one of the patterns, or all events if there are no
+// patterns. It starts with the next event, and ends when ctx ends or the agent is closed. A pattern
+// is a name that may have wildcards, as in "build.*" (see bus.Pattern). An invalid pattern is an
+// error.
+//
+// A slow reader loses the oldest events, and instead gets one event whose Missed field says how
+// many.
+//
+// In a pool of more than eight members, the agent polls the workers' busy slots and load only if
+// one of the patterns is "update".
 func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event], error) {
 	ps := make([]bus.Pattern, len(patterns))
 	for i, p := range patterns {
@@ -304,7 +331,7 @@ func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event
 		sub.Close()
 		unfollow()
 	})
-	stop := context.AfterFunc(ctx, end) // also if the caller never ranges over the events
+	stop := context.AfterFunc(ctx, end) // clean up even if the caller never ranges over the events
 
 	return func(yield func(Event) bool) {
 		defer stop()
@@ -324,10 +351,13 @@ func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event
 	}, nil
 }
 
-// On calls f with each event whose name matches the pattern, one at a time, until stop is
-// called or the agent is closed. f may call stop and Close, because neither waits for f to return.
-// A slow f loses events as a slow reader of Events does. A panic in f is logged, and the next
-// event follows. On may be called before Start.
+// On calls f for each event whose name matches the pattern (see Events), until stop is called or
+// the agent is closed. It may be called before Start, and returns an error if the pattern is
+// invalid.
+//
+// The calls of f are made one at a time, and if f is too slow, the oldest events are lost. A panic
+// in f is logged, and delivery continues. f may call stop and Close, because neither waits for f to
+// return.
 func (s *events) On(pattern string, f func(Event)) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	list, err := s.Events(ctx, pattern)
@@ -347,8 +377,9 @@ func (s *events) On(pattern string, f func(Event)) (stop func(), err error) {
 	return cancel, nil
 }
 
-// guard calls a function of the program that embeds this agent. A panic in it would end the
-// program, so guard logs it and returns it as an error.
+// guard calls f, a callback from the program that embeds this agent. It logs a panic and returns it
+// as an error, so that the program doesn't crash. given names the method or field to which the
+// callback was passed.
 func (s *events) guard(given, event string, f func()) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -367,12 +398,15 @@ type answerer struct {
 	answer  func(context.Context, Event) (any, error)
 }
 
-// Answer registers f for the requests whose names match the pattern, until stop is called.
-// The value that f returns is the reply, encoded as by Send. Its error or panic goes to the
-// requesting node instead. ctx ends when the requesting node no longer waits. Calls can be
-// concurrent. If several registered functions match a request, the first one answers.
-// On and Events also receive the request, as an ordinary event.
-// Answer may be called before Start.
+// Answer registers f to reply to the requests (see Request) whose names match the pattern, until
+// stop is called. It may be called before Start, and returns an error if the pattern is invalid.
+//
+// The value that f returns is the reply, and is encoded like the data of Send. If f returns an
+// error or panics, the requester gets that error instead. f's context ends when the requester stops
+// waiting. f may be called concurrently.
+//
+// If several handlers match a request, the one registered first replies. On and Events also deliver
+// the request, as an ordinary event.
 func (s *events) Answer(pattern string, f func(context.Context, Event) (any, error)) (stop func(), err error) {
 	p, err := bus.ParsePattern(pattern)
 	if err != nil {
@@ -426,7 +460,7 @@ func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error
 	return bus.Data{}, bus.ErrNoAnswer
 }
 
-// event returns an event of the bus as the feed has it.
+// event converts an event from the bus to the type that the feed stores.
 func (s *events) event(e bus.Event) api.Event {
 	out := api.Event{
 		Event:   e.Name,
@@ -448,7 +482,7 @@ func (s *events) event(e bus.Event) api.Event {
 	return out
 }
 
-// originOf returns what identifies an event of the bus after a restart of this agent.
+// originOf returns an identifier for a bus event that stays valid across restarts of this agent.
 func originOf(e bus.Event) feed.Origin {
 	if e.Number == 0 {
 		return feed.Origin{}
@@ -456,8 +490,8 @@ func originOf(e bus.Event) feed.Origin {
 	return feed.Origin{Node: e.From, Boot: e.Boot, Direct: e.Direct, Number: e.Number}
 }
 
-// received appends an event for an attempt that starts here, if the event has a
-// subscriber. It does not block.
+// received publishes api.EventReceived for an attempt that starts on this worker, if anyone
+// subscribes to that event. It does not block.
 func (s *events) received(master string, l *wire.Link, k wire.Key, run tasks.ID, kind tasks.Kind) {
 	if !s.feed.Wants(api.EventReceived) {
 		return
@@ -479,7 +513,8 @@ func (s *events) received(master string, l *wire.Link, k wire.Key, run tasks.ID,
 	s.feed.Append(api.Event{Event: api.EventReceived, Task: &st, From: m.Name, FromID: master})
 }
 
-// setHooks replaces the hooks by some that run for the events after the given number.
+// setHooks replaces the hooks. The new ones run for the events whose number in the feed is greater
+// than after.
 func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64) error {
 	hc := hook.DefaultConfig()
 	hc.Hooks = hooks

@@ -37,7 +37,8 @@ func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, er
 	return f.named(), err
 }
 
-// jobFiles copies the files of a job to this node, and holds them.
+// jobFiles copies an earlier job's output files to this node, as inputs for a later job. It holds
+// their blobs so that they aren't removed.
 type jobFiles struct {
 	contents *content.Store
 	service  *jobs.Service
@@ -45,19 +46,20 @@ type jobFiles struct {
 	tasks    []*taskFiles // only tasks with outputs
 }
 
-// taskFiles has the files of one task.
+// taskFiles lists the output files of one task.
 type taskFiles struct {
 	index   int
 	worker  string
 	version *master.JobFileVersion
 	basis   string
 	doubt   string
-	byPath  map[string]tasks.Input // by the path that the task gave; Name is that of tree.ArrivalName
+	byPath  map[string]tasks.Input // keyed by the task's output path; each Name comes from tree.ArrivalName
 }
 
-// named returns all files. A file is in the directory of its task if another task has made the same path.
+// named returns all files with their final names. If several tasks produced the same path, each
+// file is put in a directory for its task.
 func (f *jobFiles) named() []master.JobFile {
-	makers := map[string]int{} // by path
+	makers := map[string]int{} // how many tasks produced each path
 	onWorker := map[string]int{}
 	for _, t := range f.tasks {
 		onWorker[t.worker]++
@@ -89,8 +91,9 @@ func (f *jobFiles) named() []master.JobFile {
 
 func isDirectory(in tasks.Input) bool { return fs.FileMode(in.Mode).IsDir() }
 
-// collisions returns the paths that need the directory of the task. makers counts the tasks that have made each file.
-// Tasks share an empty directory, unless it belongs to a tree with such paths.
+// collisions returns the paths of t that must go into the task's own directory. makers counts the
+// tasks that produced each file. An empty directory is shared between tasks, unless another path
+// below the same top-level directory collides.
 func (t *taskFiles) collisions(makers map[string]int) map[string]bool {
 	topOf := func(path string) string {
 		top, _, _ := strings.Cut(path, "/")
@@ -114,7 +117,8 @@ func (t *taskFiles) collisions(makers map[string]int) map[string]bool {
 	return collides
 }
 
-// dropParents removes the directories that are not empty. A worker makes them for their contents.
+// dropParents removes the entries for directories that aren't empty, because a worker creates those
+// along with their contents.
 func (t *taskFiles) dropParents() {
 	for _, name := range slices.Collect(maps.Keys(t.byPath)) {
 		for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
@@ -125,7 +129,8 @@ func (t *taskFiles) dropParents() {
 	}
 }
 
-// directory returns the name of the directory of a task. sharesWorker says that another task has the same name of a worker.
+// directory returns the name of the directory for a task's colliding files. sharesWorker says that
+// another task ran on a worker with the same name.
 func (f *jobFiles) directory(t *taskFiles, sharesWorker bool) string {
 	number := strconv.Itoa(t.index + 1)
 	switch {
@@ -137,10 +142,11 @@ func (f *jobFiles) directory(t *taskFiles, sharesWorker bool) string {
 	return t.worker
 }
 
-// errRetriedMeanwhile makes the master wait for a job once more, and then take its files again.
+// errRetriedMeanwhile makes the master wait for the job again, and then copy its files again.
 var errRetriedMeanwhile = errors.New("it was retried while its files were being copied")
 
-// addAllOfEnded is addAll for a job that must not get another round meanwhile, because files would then be missing.
+// addAllOfEnded adds the files of all tasks of an ended job. It returns errRetriedMeanwhile if the
+// job is retried during the copy, because files would then be missing.
 func (f *jobFiles) addAllOfEnded(ctx context.Context, id tasks.ID) error {
 	before, err := f.service.Get(ctx, jobs.Job(id))
 	if err != nil {
@@ -214,13 +220,14 @@ func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) er
 	return nil
 }
 
-// taskCopier copies the files of one task to this node, and holds them.
+// taskCopier copies the output files of one task to this node, and holds their blobs so that they
+// aren't removed.
 type taskCopier struct {
 	blobs   *blob.Store
 	service *jobs.Service
 	task    *api.TaskStatus
-	origin  tasks.Origin           // of task
-	byPath  map[string]tasks.Input // see taskFiles
+	origin  tasks.Origin           // the task's origin, unescaped
+	byPath  map[string]tasks.Input // the same map as taskFiles.byPath
 }
 
 func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error {
@@ -237,7 +244,7 @@ func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error
 	return nil
 }
 
-// addFile adds a regular file that is an output of its own.
+// addFile adds a regular file that was returned by itself rather than inside a tree.
 func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	in := tasks.Input{Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}}
 	if out.Blob != "" {
@@ -248,7 +255,7 @@ func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	}
 
 	content, err := c.open(ctx, out)
-	if errors.Is(err, blob.ErrNotFound) && schema.HasReuse(c.task) { // the later job may not take it, or may be reused too
+	if errors.Is(err, blob.ErrNotFound) && schema.HasReuse(c.task) { // the later job may not need the file, or may reuse a result too
 		c.add(out.FullName(), reuse.Absent(in))
 		return nil
 	}
@@ -259,7 +266,8 @@ func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	return c.copy(ctx, out.FullName(), in, content)
 }
 
-// holdIntact holds a blob if this node has it, and if it matches its hash.
+// holdIntact protects a blob from removal. It returns an error if this node lacks the blob, or if
+// the blob doesn't match its hash.
 func (c *taskCopier) holdIntact(hash string) error {
 	f, _, err := c.blobs.Get(hash)
 	if err != nil {
@@ -312,7 +320,7 @@ func (c *taskCopier) addEntry(ctx context.Context, r *tree.Reader, e *tree.Entry
 	if !ok {
 		return fmt.Errorf("%w: %.200q is a hard link to %.200q, which is not among the task's outputs", tasks.ErrBadTask, e.Name, e.Same)
 	}
-	c.blobs.Hold(same.Blob) // it is held already, so it is there
+	c.blobs.Hold(same.Blob) // can't fail, because the blob is already held
 	c.add(e.Name, same)
 	return nil
 }
@@ -335,9 +343,9 @@ func (c *taskCopier) copy(ctx context.Context, path string, in tasks.Input, cont
 	return nil
 }
 
-// add adds a file whose content is held.
+// add records a file. The caller must already hold its blob.
 func (c *taskCopier) add(path string, in tasks.Input) {
-	if earlier := c.byPath[path]; earlier.Blob != "" { // the result names the path twice
+	if earlier := c.byPath[path]; earlier.Blob != "" { // the result lists the path twice
 		c.blobs.Release(earlier.Blob)
 	}
 	in.Name = tree.ArrivalName(path, c.task.State, &c.origin)

@@ -13,10 +13,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// masterContents is the master.Contents of an agent. Hold, Release, Discard and Progress are those of the Store.
+// masterContents implements master.Contents. The methods Hold, Release, Discard and Progress come
+// from the embedded Store.
 type masterContents struct {
 	*content.Store
-	term *keeper.Term // nil unless the agent is the member pool
+	term *keeper.Term // set only in the keepers' pool member
 }
 
 func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
@@ -37,10 +38,11 @@ func (m masterContents) Promise(ctx context.Context, files []*tasks.Content, pro
 	return m.Blobs.Promise(ctx, files, probe)
 }
 
-// Sync has the keepers store a content of the member pool, and the local disk any other.
+// Sync makes c durable: on the keepers if this agent is their pool member, and otherwise on the
+// local disk.
 func (m masterContents) Sync(c *tasks.Content) error {
 	if c.Holder != "" {
-		return nil // its task can make it again
+		return nil // a temporary file, which its task can recreate
 	}
 	if m.term != nil {
 		return m.term.Sync(c.Blob)

@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// otherJobs implements master.Jobs. It asks the job service, which finds the owner of each job.
+// otherJobs implements master.Jobs, through which the master learns about jobs that it waits for.
+// It asks the job service, which finds the agent that stores each job.
 type otherJobs struct{ a *Agent }
 
 func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, error) {
@@ -38,8 +39,9 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 	}, keepAwaiting(err)
 }
 
-// keepAwaiting turns the error about an owner that is away into one after which the master asks again. That includes an
-// owner that is no longer a known member, because it may have been away for long.
+// keepAwaiting strips the code from a CodeOwnerAway error, so that the master asks about the job
+// again later instead of giving up. This applies even if the agent that stores the job is no longer
+// a known member, because it may just have been down for a long time.
 func keepAwaiting(err error) error {
 	var rejected *api.Error
 	if errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway {
@@ -48,7 +50,8 @@ func keepAwaiting(err error) error {
 	return err
 }
 
-// travelTime returns what the distance of the owner of a job adds to time limits.
+// travelTime returns the extra time to allow in timeouts for the network delay to the agent that
+// stores job id.
 func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
 	owners, _ := jobs.OwnersOf(j.a.KnownMembers(), id)
 	for _, node := range owners {
@@ -57,7 +60,8 @@ func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
 	return longest
 }
 
-// ownerRelease returns the release of the present member that owns a job, or release.Any.
+// ownerRelease returns the release of the member that stores job id, or release.Any if that member
+// isn't present.
 func (j otherJobs) ownerRelease(id tasks.ID) release.Number {
 	for m := range j.a.pool.Present() {
 		if strings.HasPrefix(m.ID, id.Owner()) {

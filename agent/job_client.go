@@ -16,17 +16,21 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// Jobs does in a Go program what the commands for jobs do. The keepers store its jobs if the pool has any, and otherwise
-// this agent does. It is safe for concurrent use.
+// Jobs offers scagent's job commands, such as submit, retry and fetch, as methods. Get one from
+// Agent.Jobs. It is safe for concurrent use. New jobs are stored by the keepers if the pool has
+// any, and otherwise by this agent.
 //
-// An id may be that of any job in the pool, or of one task. It stands for the job with all its retries, so each task has
-// its newest result. Errors for an unknown id wrap tasks.ErrUnknown. Warnings about files go to the log of the agent.
+// The methods accept the ID of any job in the pool, or of a single task. An ID covers the job
+// together with its retries, so each task has its newest result. Errors for an unknown ID wrap
+// tasks.ErrUnknown. Warnings about files go to the agent's log.
 type Jobs struct{ a *Agent }
 
-// Jobs returns the operations on jobs. They fail unless the agent runs.
+// Jobs returns the agent's job operations. They return ErrNotStarted before Start, and ErrClosed
+// after Stop.
 func (a *Agent) Jobs() Jobs { return Jobs{a} }
 
-// do is withJobs for an operation that also uses files or writers of the program. Their errors keep their types.
+// do runs an operation through withJobs, but returns errors that have no API code unchanged. Errors
+// from the program's own files or writers thus keep their types.
 func (j Jobs) do(ctx context.Context, operation func(context.Context) error) error {
 	var own error
 	_, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (struct{}, error) {
@@ -43,23 +47,28 @@ func (j Jobs) do(ctx context.Context, operation func(context.Context) error) err
 
 func (j Jobs) warn(text string) { j.a.logger.Warn("agent: files of a job: " + printable.Text(text)) }
 
-// Get returns the state of a job.
+// Get returns the current state of a job, without waiting for it to end.
 func (j Jobs) Get(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
 	job, err := j.a.overviewOf(ctx, id)
 	return job, unknownIfNoOwner(err)
 }
 
-// JobFilter selects the jobs of Jobs.List.
+// JobFilter selects the jobs that Jobs.List returns. The zero value uses the defaults.
 type JobFilter struct {
-	Limit int    // at most 10,000; unfinished and newer jobs are preferred. Default: 1000.
-	Owner string // USER@HOST. Default: all owners.
+	// Limit is the maximum number of jobs, up to 10,000. If there are more, unfinished and newer
+	// jobs are preferred. Default: 1000.
+	Limit int
+	// Owner selects the jobs of one user, written as USER@HOST. Default: all users.
+	Owner string
 }
 
-// ErrIncompleteList is the error of Jobs.List if the keepers do not answer. The list then has the other jobs.
+// ErrIncompleteList is returned by Jobs.List if the keepers don't answer. List still returns the
+// jobs that are stored elsewhere.
 var ErrIncompleteList = errors.New("the list is incomplete, because the keepers aren't responding; hint: check them with: scagent keep")
 
-// List returns the jobs of this agent and of the keepers, the oldest first.
-// It includes the jobs of the program's other copies.
+// List returns the jobs stored by this agent, by other copies of the program and by the keepers,
+// oldest first. If the keepers don't answer, it returns the other jobs together with
+// ErrIncompleteList. The error wraps tasks.ErrBadOptions if f.Limit is out of range.
 func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	if f.Limit < 0 || f.Limit > jobs.MaxListed {
 		return nil, fmt.Errorf("%w: Limit is %d, expected 0 to %d", tasks.ErrBadOptions, f.Limit, jobs.MaxListed)
@@ -74,12 +83,14 @@ func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	return list.Items, err
 }
 
-// Cancel stops the unfinished tasks of a job, and returns their number. It does not wait for their end.
+// Cancel stops the unfinished tasks of a job, and returns how many there were. It does not wait for
+// them to end.
 func (j Jobs) Cancel(ctx context.Context, id tasks.ID) (int, error) {
 	return j.a.cancelWith(ctx, id, tasks.StopCancel)
 }
 
-// Change is Agent.Change.
+// Change pauses or resumes a job or a schedule, or changes its priority or a limit, exactly as
+// Agent.Change does. The error wraps tasks.ErrEnded if the job has ended.
 func (j Jobs) Change(ctx context.Context, id tasks.ID, c tasks.Change) error {
 	return j.a.Change(ctx, id, c)
 }
@@ -87,8 +98,9 @@ func (j Jobs) Change(ctx context.Context, id tasks.ID, c tasks.Change) error {
 // ErrJobFailed is wrapped by the error of Jobs.Wait for a job that has ended without success.
 var ErrJobFailed = errors.New("the job did not succeed")
 
-// Wait returns the state of a job at its end, even if the error wraps ErrJobFailed. It keeps waiting while the agent that
-// stores the job is away. If ctx ends first, the job continues.
+// Wait waits for a job to end, and returns its final state. If the job didn't succeed, it returns
+// the state together with an error that wraps ErrJobFailed. It keeps waiting while the agent that
+// stores the job is down. If ctx ends first, the job continues.
 func (j Jobs) Wait(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
 	for {
 		for _, err := range j.Results(ctx, id) {
@@ -105,7 +117,7 @@ func (j Jobs) Wait(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
 			return job, failureOf(&job)
 		}
 
-		// The job was retried meanwhile, or its agent is away.
+		// The job was retried meanwhile, or the agent that stores it is down.
 		if !wake.Wait(ctx, time.After(awaitRetry)) {
 			return job, context.Cause(ctx)
 		}

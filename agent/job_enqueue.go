@@ -22,11 +22,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// Jobs of Go programs go through the job service, as those of the command line do. So they reach the keepers, if there are any.
+// Like jobs from the command line, enqueued jobs go through the job service, so that they reach the
+// keepers if there are any.
 
 var _ tasks.Queue = (*Agent)(nil)
 
-// Enqueue implements tasks.Queue. Programs use tasks.Func.Enqueue.
+// Enqueue is for scagent's own use; programs call tasks.Func.Enqueue instead. It implements
+// tasks.Queue by storing t as a job.
 func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (id tasks.ID, duplicate bool, err error) {
 	req, done, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
@@ -44,7 +46,8 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	return s.Run, s.Duplicate, nil
 }
 
-// submitDetached submits a job to the keepers if there are any, or else to this agent or the copy of its program that has the keys.
+// submitDetached submits a background job. The job goes to the keepers if there are any, and
+// otherwise to this agent, or to the copy of this program that stores the job keys.
 func (a *Agent) submitDetached(ctx context.Context, req api.SubmitRequest) (api.Submitted, error) {
 	const maxTries = 5
 
@@ -59,7 +62,8 @@ func (a *Agent) submitDetached(ctx context.Context, req api.SubmitRequest) (api.
 	return s, a.cfg.withFields(err)
 }
 
-// explainOldKeepers adds the remedy if the leader of the keepers has rejected a field that it does not know.
+// explainOldKeepers rewrites err to advise an upgrade if the keepers' leader has rejected a field
+// that it doesn't know.
 func explainOldKeepers(err error) error {
 	var rejected *api.Error
 	if !errors.As(err, &rejected) {
@@ -76,7 +80,8 @@ func explainOldKeepers(err error) error {
 	return &explained
 }
 
-// jobRequest returns the request for a job. The caller calls done after the submission.
+// jobRequest builds the request that submits t as a job. The caller must call done after the
+// submission.
 func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOptions) (r api.SubmitRequest, done func(), err error) {
 	for _, limit := range o.Limits {
 		if err := limit.Validate(); err != nil {
@@ -109,10 +114,12 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 	}, done, err
 }
 
-// awaitRetry is the time after which Await asks again for a job whose keeper is away.
+// awaitRetry is how long to wait before asking again about a job when the agent that stores it is
+// down.
 const awaitRetry = time.Second
 
-// Await implements tasks.Queue. Programs use tasks.Job.Wait.
+// Await is for scagent's own use; programs call tasks.Job.Wait instead. It implements tasks.Queue
+// by waiting for the job's result.
 func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	for {
 		if err := a.running(); err != nil {
@@ -139,13 +146,13 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	}
 }
 
-// resultOf returns the result of a job that has ended.
+// resultOf converts the final status of a job's task to a tasks.Result.
 func resultOf(s *api.TaskStatus) (tasks.Result, error) {
-	if s.State == tasks.StateDone && s.Error != "" { // its value is lost
+	if s.State == tasks.StateDone && s.Error != "" { // the task succeeded, but its return value was lost
 		return tasks.Result{}, errors.New(s.Error)
 	}
 
-	value := slices.Clone(s.Result) // the master may still have it
+	value := slices.Clone(s.Result) // the master may still use this slice
 	if value == nil {
 		value = json.RawMessage("null")
 	}
@@ -169,7 +176,8 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 	}, nil
 }
 
-// Peek implements tasks.Queue. Programs use tasks.Job.Status.
+// Peek is for scagent's own use; programs call tasks.Job.Status instead. It implements tasks.Queue
+// by returning the job's result, or only its state if it hasn't ended.
 func (a *Agent) Peek(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	run, err := a.overviewOf(ctx, id)
 	switch {
@@ -204,17 +212,24 @@ func (q *queue) firstResult(ctx context.Context, id tasks.ID) (*api.TaskStatus, 
 	})
 }
 
-// scheduleKeyPrefix precedes the name of a schedule in its key.
+// scheduleKeyPrefix is put before a schedule's name to form its job key.
 const scheduleKeyPrefix = "every/"
 
-// Every has the pool call a function at the times of a schedule: a duration such as 15m, or the five fields of cron, in
-// the zone of this host. The first time is o.At if that is to come. A time is left out while the last call has not ended.
+// Every makes the pool call f with the argument in on a schedule, and returns the schedule's ID.
+// The schedule is a duration such as "15m", or a five-field cron expression in this host's time
+// zone. The first call is made at o.At if that is in the future. A call is skipped if the previous
+// one is still running.
 //
-// The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
-// Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
-// keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each host has its own, see Config.Program.
-// If the keepers have the schedule, Every ends an equal one that an earlier call has left on this host.
-// If the name belongs to another function of another Config.Program, Every changes nothing and returns an error. o.Key must be empty.
+// The schedule is stored like a job of tasks.Func.Enqueue, and continues until it is cancelled, for
+// example with `scagent cancel`. Call Every each time the program starts. An existing schedule with
+// the same name is kept if its definition is unchanged, and is replaced otherwise.
+//
+// With keepers, the whole pool has one schedule for each name, no matter which programs call Every.
+// If an earlier call has left an identical schedule on this host, Every ends it. Without keepers,
+// each host has its own schedules (see Config.Program).
+//
+// The error wraps tasks.ErrBadOptions if name or schedule is empty, if o.Key is set, or if the name
+// is in use for a different function of a different Config.Program. Nothing is changed then.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
 	if name == "" || schedule == "" || o.Key != "" {
 		return tasks.ID{}, fmt.Errorf("%w: Every needs a name and a schedule such as 15m, and takes no Key; note: the name already identifies the schedule", tasks.ErrBadOptions)
@@ -233,15 +248,17 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	defer done()
 
 	req.Options.Every = schedule
-	req.Task.Task.Metadata = o.Metadata // the trace of ctx is not that of the later calls
+	req.Task.Task.Metadata = o.Metadata // leave out the trace of ctx, which doesn't apply to later calls
 
-	// The name ends with a digest of the request, so that a later call detects any change.
+	// The job's name ends with a digest of the request, so that a later call of Every detects any
+	// change.
 	same := req
 	same.Options.At = o.At.Format(time.RFC3339Nano) // the delay differs at each start
 	what, _ := json.Marshal(same)                   // cannot fail for these fields
 	req.Options.Name = fmt.Sprintf("%s@%.3x", name, sha256.Sum256(what))
 
-	// The zone is no part of the name, or programs in two zones would replace each other's schedule.
+	// The zone is left out of the digest. Otherwise, programs in two zones would keep replacing
+	// each other's schedule.
 	zone, warning := calendar.FindLocalZone()
 	req.Options.Zone = zone
 	if warning != nil && calendar.DependsOnZone("", schedule) {
@@ -256,12 +273,13 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	return id, err
 }
 
-// ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.
+// ensureSchedule submits a schedule. If one with the same key exists, it is kept if its job name,
+// which includes the digest, is the same. Otherwise it is replaced.
 func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitRequest) (tasks.ID, error) {
 	for {
 		s, err := a.submitDetached(ctx, req)
 
-		// An older release stores the schedule without its program.
+		// Older releases reject the Program field, so try again without it.
 		var rejected *api.Error
 		if errors.As(err, &rejected) && release.InRequest(rejected.UnknownField) == release.SchedulePrograms && req.Options.Program != "" {
 			req.Options.Program = ""
@@ -282,7 +300,7 @@ func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitR
 		if _, err := a.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {
 			return tasks.ID{}, err
 		}
-		if _, err := a.firstResult(ctx, s.Run); err != nil { // its key is free when it has ended
+		if _, err := a.firstResult(ctx, s.Run); err != nil { // wait for it to end, which frees its key
 			return tasks.ID{}, err
 		}
 	}

@@ -12,17 +12,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Keys and the names of schedules have one namespace for all functions. The submitter compares the job that has a key with its own,
-// so the check also works with the keepers and copies of older releases.
+// All functions share one namespace for job keys and schedule names. The submitter itself checks
+// that an existing job with the same key calls the same function, so the check also works if
+// keepers or copies of the program run an older release.
 
-// checkDuplicate returns an error if the job that has the key of a task runs something else.
+// checkDuplicate returns an error if job id, which already has the key, runs something other than
+// the function of t.
 func (a *Agent) checkDuplicate(ctx context.Context, id tasks.ID, key string, t *tasks.Task) error {
 	holder, err := a.describeHolder(ctx, id)
 
 	var rejected *api.Error
 	switch {
 	case errors.As(err, &rejected) && rejected.Code == api.CodeUnknownTask:
-		return nil // a forgotten job keeps its key, and has no result
+		return nil // the job was removed, and only its key remains
 	case err != nil:
 		return err
 	case t.Kind != tasks.Function || callsFunction(&holder, t):
@@ -32,7 +34,9 @@ func (a *Agent) checkDuplicate(ctx context.Context, id tasks.ID, key string, t *
 		tasks.ErrBadOptions, key, id, holder.Command, t.Name, t.Name+"/"+key)
 }
 
-// describeHolder returns the job that has a key. Its owner has just answered, but may be a copy that stops.
+// describeHolder returns the overview of job id, which has the key in question. The agent that
+// stores the job has just answered, but may be a copy of the program that is shutting down, so
+// describeHolder retries for up to siblingPatience.
 func (a *Agent) describeHolder(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
 	deadline := time.Now().Add(siblingPatience)
 	for {
@@ -50,7 +54,7 @@ func (a *Agent) describeHolder(ctx context.Context, id tasks.ID) (api.RunOvervie
 	}
 }
 
-// callsFunction reports whether a job calls the function of a task.
+// callsFunction reports whether job calls the same function as t.
 func callsFunction(job *api.RunOverview, t *tasks.Task) bool {
 	isOfOtherKind := job.Task != nil && job.Task.Kind != "" && job.Task.Kind != t.Kind
 	return job.Command == t.Line() && !isOfOtherKind

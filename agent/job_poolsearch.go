@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// An agent that has just started doesn't know yet whether its pool has keepers. If it stored a job with a key, a limit
-// or a schedule itself, each new replica of a service would have its own. So these jobs wait for the first search.
+// An agent that has just started doesn't know yet whether its pool has keepers. If it stored a job
+// with a key, a limit or a schedule locally, each new replica of a service would have its own.
+// These jobs therefore wait until the agent has first searched for its pool.
 
 const (
 	// quickSearch is how long after its start an agent waits for an answer by multicast, from peers that it
@@ -35,7 +36,8 @@ type poolSearch struct {
 	warned sync.Once
 }
 
-// await is jobs.Owners.AwaitSearch.
+// await waits until the agent knows whether its pool has keepers. It gives up with a warning after
+// seedPatience, or shortly before a non-zero deadline. It implements jobs.Owners.AwaitSearch.
 func (s *poolSearch) await(ctx context.Context, deadline time.Time) {
 	if s.ended.Load() {
 		return

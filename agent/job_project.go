@@ -16,7 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// addProject adds the Project of a job to its shared part. It precedes inputsOf.
+// addProject adds the project p, which may be nil, to the part that all tasks of the job share. It
+// must be called before s.inputsOf.
 func (s *jobSender) addProject(p *Project, shared *taskbuild.Shared) (err error) {
 	if p == nil {
 		return nil
@@ -30,19 +31,20 @@ func (s *jobSender) addProject(p *Project, shared *taskbuild.Shared) (err error)
 	return nil
 }
 
-// inputsOf is the function of that name. In a project, a file without a name keeps its path.
+// inputsOf converts files to inputs with default names. In a job with a project, a file without a
+// Name keeps its path instead of getting its base name.
 func (s *jobSender) inputsOf(files []File) []transfer.InputFile {
 	inputs := inputsOf(files)
 	for i, f := range files {
 		if s.project != nil && f.Name == "" {
-			dir, _ := tree.RealPath(filepath.Dir(f.Path)) // packing reports an error
+			dir, _ := tree.RealPath(filepath.Dir(f.Path)) // an error is reported later, when the file is packed
 			inputs[i].Name = filepath.Join(dir, filepath.Base(f.Path))
 		}
 	}
 	return inputs
 }
 
-// sharedOfRetry returns the shared part for the files of a retry.
+// sharedOfRetry returns the settings for packing the files of a retry, including the job's project.
 func (s *jobSender) sharedOfRetry(ctx context.Context, id tasks.ID, spec *RetrySpec, preview *api.RetryPreview) (taskbuild.Shared, error) {
 	s.project = preview.Project
 	shared := taskbuild.Shared{Task: tasks.Task{Project: s.project}}
@@ -50,7 +52,8 @@ func (s *jobSender) sharedOfRetry(ctx context.Context, id tasks.ID, spec *RetryS
 		return shared, nil
 	}
 
-	// The path comes from the job, so another user could have named any directory.
+	// The project's path comes from the stored job. Check the job's owner, because another user
+	// could have put any directory there.
 	job, err := s.jobs.Get(ctx, id)
 	if err != nil {
 		return shared, err

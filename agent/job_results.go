@@ -25,7 +25,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// Results yields the result of each task once, as the tasks end. An error ends the sequence. It waits as Wait does.
+// Results yields the result of each of the job's tasks once, as the tasks end. Like Wait, it keeps
+// waiting while the agent that stores the job is down. An error ends the sequence.
 func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus, error] {
 	return func(yield func(api.TaskStatus, error) bool) {
 		err := j.do(ctx, func(ctx context.Context) error {
@@ -39,7 +40,7 @@ func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus
 					return unlessEOF(err)
 				}
 
-				e.Result.Result = slices.Clone(e.Result.Result) // the master may still have it
+				e.Result.Result = slices.Clone(e.Result.Result) // the master may still use this slice
 				if more := yield(*e.Result, nil); !more {
 					return nil
 				}
@@ -51,8 +52,10 @@ func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus
 	}
 }
 
-// Output copies the output of a job's tasks until they have ended: first the stored part, then all that they write. Tasks
-// wait for a slow writer. A nil writer discards its stream. Output fails if the agent that stores the job goes away.
+// Output copies the standard output and standard error of a job's tasks to the writers, until the
+// tasks have ended. It starts with the output stored so far. A slow writer slows the tasks down,
+// and a nil writer discards its stream. Output returns an error if the agent that stores the job
+// goes down.
 func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer) error {
 	writers := map[string]io.Writer{"stdout": stdout, "stderr": stderr}
 
@@ -78,21 +81,28 @@ func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer)
 	})
 }
 
-// Fetch writes the output files of the tasks that have ended below dir, and returns their sorted paths. The files get the
-// same names as with scagent fetch: those of a job for several workers are in a directory for each worker, and those of
-// a failed task have the suffix .failed. A task that runs or has not succeeded also gives its last checkpoint. An error for
-// one task does not stop the others. A symbolic link leads a file out of dir only if a pattern of the job spells out its name.
+// Fetch downloads the output files of the job's ended tasks into dir, and returns their paths in
+// sorted order. It also downloads the last checkpoint of each task that is still running or didn't
+// succeed. If the files of one task can't be fetched, it continues with the others and returns the
+// first error.
 //
-// For a job with a Project, dir is the project: the changes are then applied once, and a conflict is an error. Another dir gets
-// the new and changed files.
+// The files get the same names as with `scagent fetch`: a job on several workers has a directory
+// for each worker, and the files of a failed task get the suffix .failed. A file is written through
+// a symbolic link that leads out of dir only if one of the job's output patterns spells out the
+// link's name.
 //
-// The pool keeps the files as long as the job, or until DropFiles.
+// For a job with a Project, pass the project's directory to apply the tasks' changes to it. They
+// are applied only once, and a conflict is an error. Any other dir receives the new and changed
+// files.
+//
+// The pool keeps the files as long as it keeps the job, or until DropFiles is called.
 func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
 	return j.FetchMatching(ctx, id, dir)
 }
 
-// FetchMatching is Fetch for the files whose name or path matches one of the patterns, as in path.Match. Only a pattern
-// brings the files of tasks.Task.OutputsTemp.
+// FetchMatching is like Fetch, but downloads only the files whose name or path matches one of the
+// patterns, as in path.Match. The files of tasks.Task.OutputsTemp are downloaded only if a pattern
+// matches them. An invalid pattern is an error.
 func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil {
@@ -149,7 +159,7 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Ev
 		j.warnAbout(c.Task.ID, c.Notes)
 		first = cmp.Or(first, c.Err)
 	})
-	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an owner without this route has no checkpoints
+	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an older agent lacks this route, and has no checkpoints
 		return cmp.Or(first, err)
 	}
 	return first
@@ -161,7 +171,8 @@ func (j Jobs) warnAbout(task tasks.ID, notes []note.Note) {
 	}
 }
 
-// explainDropped replaces the error for a content of a task that the pool no longer has.
+// explainDropped rewrites an "unknown blob" error to say that the task's files are no longer
+// stored. It returns other errors unchanged.
 func explainDropped(task tasks.ID, err error) error {
 	if err == nil || api.ErrorOf(err).Code != api.CodeUnknownBlob {
 		return err
@@ -172,8 +183,8 @@ func explainDropped(task tasks.ID, err error) error {
 	return &gone
 }
 
-// DropFiles frees the space that the output files of an ended job take in the pool.
-// That includes files that a retry would need.
+// DropFiles deletes the output files of an ended job from the pool, to free their disk space. This
+// includes files that a retry would need.
 func (j Jobs) DropFiles(ctx context.Context, id tasks.ID) error {
 	return j.do(ctx, func(ctx context.Context) error { return j.a.service.DropFiles(ctx, jobs.Job(id)) })
 }
@@ -185,7 +196,8 @@ func unlessEOF(err error) error {
 	return err
 }
 
-// resumedResults returns the results of a job. They continue after a restart of the agent that stores it.
+// resumedResults returns a stream of the job's results that resumes if the agent that stores the
+// job restarts.
 func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *jobstream.Events {
 	waiting := func(err error) {
 		j.a.logger.Warn("agent: can't reach the master of a job", "job", id, logs.Quoted("err", err))
@@ -201,7 +213,8 @@ func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *jobstream.Event
 	return &jobstream.Events{Resumer: &jobstream.Resumer{Waiting: waiting}, Open: open, Past: o.Past}
 }
 
-// codedError gives an error of the job service the code by which jobstream.Restarting judges it.
+// codedError converts an error of the job service to an *api.Error, whose code tells
+// jobstream.Restarting whether to try again.
 func codedError(err error) error {
 	if err == nil || err == io.EOF {
 		return err
@@ -262,7 +275,7 @@ func (c jobContents) GetFileFrom(ctx context.Context, task tasks.ID, hash string
 	return f, nil
 }
 
-// GetProjectFile serves the results of a project.
+// GetProjectFile opens a file that a task has changed in its project.
 func (c jobContents) GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error) {
 	if f := c.a.service.OpenKeptResult(ctx, task, hash, name); f != nil {
 		return f, nil
@@ -270,7 +283,7 @@ func (c jobContents) GetProjectFile(ctx context.Context, task tasks.ID, hash, na
 	return c.GetFileFrom(ctx, task, hash, 0)
 }
 
-// GetSelection serves a fetch with patterns.
+// GetSelection opens only the selected files of a task's output, for FetchMatching.
 func (c jobContents) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
 	return c.a.service.OpenSelection(ctx, task, r)
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// endLocalTwins ends the schedules on this host that duplicate kept, if the keepers have that one. An earlier call of
-// Every made them when it couldn't reach the keepers, or before the pool had any. req is the request of this call.
+// endLocalTwins cancels the schedules on this host that duplicate the schedule kept, provided that
+// the keepers store kept. Such duplicates come from an earlier call of Every, made when the keepers
+// were unreachable or didn't exist yet. req is the request of the current call.
 func (a *Agent) endLocalTwins(ctx context.Context, kept tasks.ID, req *api.SubmitRequest) {
 	pool, _ := jobs.PoolOf(a.pool.Members())
 	if isWithKeepers := pool.ID != "" && strings.HasPrefix(pool.ID, kept.Owner()); !isWithKeepers {
@@ -24,7 +25,8 @@ func (a *Agent) endLocalTwins(ctx context.Context, kept tasks.ID, req *api.Submi
 			continue
 		}
 
-		// The job's name ends with a digest of its contents, and only Every sets a program.
+		// Equal names mean equal definitions, because the name ends with a digest. Only schedules
+		// made by Every have a program.
 		old, err := a.overviewOf(ctx, local)
 		if err != nil || old.FinishedAt != nil || old.Name != req.Options.Name || !a.hasMade(old.Schedule) {
 			continue

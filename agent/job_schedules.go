@@ -7,22 +7,30 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// EventScheduleFailed is the event for a run of a schedule that has ended without success. Its data is a ScheduleFailure.
-// The agent of the schedule gets it; with keepers, every member with the role master does.
+// EventScheduleFailed is the name of the event that is sent when a run of a schedule ends without
+// success. Its data is a ScheduleFailure. The event goes to the agent that stores the schedule or,
+// with keepers, to every member with the master role.
 const EventScheduleFailed = "schedule.failed"
 
-// ScheduleFailure is the data of EventScheduleFailed. Its ids are short, because whole ids are keys.
+// ScheduleFailure is the data of an EventScheduleFailed event. Its IDs are in the short form of
+// tasks.ID.Short, because a full ID gives access to the job.
 type ScheduleFailure struct {
+	// Schedule is the ID of the schedule.
 	Schedule string `json:"schedule"`
-	Run      string `json:"run"`
-	Name     string `json:"name"` // of the schedule, or its command
-	Failed   int    `json:"failed"`
-	Tasks    int    `json:"tasks"`
+	// Run is the ID of the failed run, or empty if the run never started.
+	Run string `json:"run"`
+	// Name is the schedule's name, or its command if it has no name.
+	Name string `json:"name"`
+	// Failed is how many of the run's tasks didn't succeed.
+	Failed int `json:"failed"`
+	// Tasks is the total number of tasks in the run.
+	Tasks int `json:"tasks"`
 
-	// Reason says why the first of the failed tasks has failed, and Host is the name of its worker. If the task had no
-	// worker, Host has the names that the schedule asks for, separated by commas, or is empty.
+	// Reason says why the first of the failed tasks failed.
 	Reason string `json:"reason"`
-	Host   string `json:"host"`
+	// Host is the name of that task's worker. If the task never got a worker, Host lists the
+	// workers that the schedule asks for, separated by commas, or is empty.
+	Host string `json:"host"`
 
 	// Job is the ID that was printed when the schedule was submitted. It differs from Schedule if each run has a single task.
 	Job string `json:"job"`
@@ -55,7 +63,8 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 	}
 }
 
-// shownID returns the ID that submit printed for a run: its only task's, or else its own.
+// shownID returns the ID that `scagent submit` printed for a job. That is the task's ID for a
+// single-task job, and otherwise the job's own ID.
 func (j otherJobs) shownID(run tasks.ID) tasks.ID {
 	if s, only, err := j.a.master.Overview(run); err == nil && !s.Several && len(only) == 1 {
 		return only[0].ID

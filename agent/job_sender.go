@@ -19,16 +19,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// jobSender gives the agent the files and the image of one submission or retry.
+// jobSender uploads the files and the image of one submission or retry to the agent's store.
 type jobSender struct {
 	jobs     Jobs
 	filter   *omit.Filter
 	shared   []transfer.InputFile // the files of all tasks
 	project  *tasks.Project       // may be nil
 	builder  *taskbuild.Builder
-	uploaded []string // hashes
+	uploaded []string // hashes of the uploaded blobs
 
-	options api.OptionsSpec // of a new job
+	options api.OptionsSpec // set only for a new job, not for a retry
 }
 
 // open reads and stores the files that all tasks share. The caller has set s.filter.
@@ -50,14 +50,14 @@ func (s *jobSender) open(ctx context.Context, shared taskbuild.Shared) error {
 	return err
 }
 
-// build returns the complete task of an item.
+// build uploads the files of a batch item, and returns its complete task.
 func (s *jobSender) build(ctx context.Context, item taskbuild.Item) (*tasks.Task, error) {
 	err := s.builder.Build(ctx, &item)
 	s.uploaded = append(s.uploaded, item.Uploaded...)
 	return item.Task, err
 }
 
-// close releases the uploads. Accepted tasks hold them.
+// close releases the uploaded blobs. Those that accepted tasks use stay in the store.
 func (s *jobSender) close() { transfer.DropBlobs(jobContents(s.jobs), s.uploaded) }
 
 func (s *jobSender) provenance() jobs.Provenance {
@@ -67,7 +67,8 @@ func (s *jobSender) provenance() jobs.Provenance {
 	}
 }
 
-// prepare makes the shared part and the options of a new job. It changes no memory of the caller.
+// prepare builds the options of a new job and the part that all its tasks share. It doesn't modify
+// spec or items.
 func (s *jobSender) prepare(ctx context.Context, spec *JobSpec, items []BatchItem) (err error) {
 	if s.options, err = spec.options(); err != nil {
 		return err
@@ -132,19 +133,21 @@ func (s *jobSender) writeItems(ctx context.Context, w io.Writer, items []BatchIt
 	return nil
 }
 
-// itemOf returns the item at a position of a batch.
+// itemOf combines a batch item with the shared task. seq is the item's position, counted from 1.
 func (s *jobSender) itemOf(item *BatchItem, seq int) taskbuild.Item {
 	t := s.builder.Task
 	t.Argv = slices.Concat(t.Argv, item.Argv)
 	t.Args = slices.Concat(t.Args, item.Args)
 	t.InputText = tasks.Line(strings.Join(item.Argv, " "))
 
-	// A retry with a new command takes the arguments of the item from the origin.
+	// Origin records the item's arguments, so that a retry with a new command can append them
+	// again.
 	t.Origin = &tasks.Origin{Values: item.Argv, Separate: len(item.Argv) == 0}
 	return taskbuild.Item{Task: &t, Env: item.Env, Files: s.inputsOf(item.Files), Seq: seq}
 }
 
-// resend adds the files of a retry to its request. They are packed as those of the job were.
+// resend uploads the files of a retry and adds them to req. It packs them with the same settings as
+// the job's original files.
 func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, req *jobs.Retry) error {
 	if len(s.shared) == 0 && !spec.Project {
 		return nil
@@ -167,7 +170,7 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 	}
 
 	req.Provenance = s.provenance()
-	if len(spec.Exclude) == 0 { // the job keeps its record
+	if len(spec.Exclude) == 0 { // keep the packing settings that the job has recorded
 		req.Packing = ""
 	}
 
@@ -184,7 +187,8 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 	return err
 }
 
-// replacement packs files for a retry, and returns nil for none. sent has the files of the job.
+// replacement packs the files that replace a job's files in a retry, or returns nil if there are
+// none. sent lists the job's original files.
 func (s *jobSender) replacement(ctx context.Context, files []transfer.InputFile, sent []api.SentFile) (*api.RetryFiles, error) {
 	if len(files) == 0 {
 		return nil, nil

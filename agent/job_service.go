@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// newJobService returns the service behind the methods of Agent for jobs.
+// newJobService returns the job service, which implements Agent's job methods wherever a job is
+// stored.
 func (a *Agent) newJobService() *jobs.Service {
 	return jobs.New(backend{a}, jobs.Config{
 		Locate:       a.locate,
@@ -23,9 +24,11 @@ func (a *Agent) newJobService() *jobs.Service {
 	})
 }
 
-// withJobs runs operations of the job service in the name of this process. Their context ends with ctx, with the agent, and
-// when do returns. It lacks the values of ctx, because these would not reach another owner either. The error is the cause
-// of ctx or an *api.Error, wherever the job is kept.
+// withJobs calls do with a context for the job service, which identifies this process as the
+// caller. That context ends when ctx ends, when the agent closes, or when do returns. It doesn't
+// carry the values of ctx, because they wouldn't reach a job on another agent either.
+//
+// The error is the cause of ctx or an *api.Error, no matter where the job is stored.
 func withJobs[T any](ctx context.Context, q *queue, do func(context.Context) (T, error)) (none T, _ error) {
 	if err := cmp.Or(q.running(), context.Cause(ctx)); err != nil {
 		return none, err
@@ -49,7 +52,8 @@ func withJobs[T any](ctx context.Context, q *queue, do func(context.Context) (T,
 	return result, api.ErrorOf(err)
 }
 
-// explainTimeout tells a caller whose deadline has passed if the search for a copy of the state directory is the likely reason.
+// explainTimeout adds an explanation to a deadline error if the agent is still checking whether its
+// state directory is a copy, which is the likely cause of the delay.
 func (q *queue) explainTimeout(err error) error {
 	if !errors.Is(err, context.DeadlineExceeded) || q.running() != nil {
 		return err
@@ -62,7 +66,8 @@ func (q *queue) overviewOf(ctx context.Context, id tasks.ID) (api.RunOverview, e
 	return withJobs(ctx, q, func(ctx context.Context) (api.RunOverview, error) { return q.service.Get(ctx, jobs.Job(id)) })
 }
 
-// checkReachable returns an error if the agent is not up, or if a task is in a queue that no agent runs.
+// checkReachable returns an error if the agent isn't running, or if id belongs to a queue in the
+// state directory that no agent runs.
 func (q *queue) checkReachable(id tasks.ID) error {
 	if err := q.running(); err != nil {
 		return err
@@ -73,7 +78,7 @@ func (q *queue) checkReachable(id tasks.ID) error {
 	return nil
 }
 
-// locate returns the owner of a task or run of another node, see jobs.Config.
+// locate finds the other node that stores the task or job id. It implements jobs.Config.Locate.
 func (q *queue) locate(ctx context.Context, id tasks.ID) (*jobs.Remote, error) {
 	if err := q.checkReachable(id); err != nil {
 		return nil, err
@@ -81,7 +86,8 @@ func (q *queue) locate(ctx context.Context, id tasks.ID) (*jobs.Remote, error) {
 	return (*jobs.Owners)(q.owners).Locate(ctx, id)
 }
 
-// elsewhere relays a request about a task or run of another node to its owner, see server.Options.
+// elsewhere relays a request about a task or job to the other node that stores it. It implements
+// server.Options.Elsewhere.
 func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
 	if err := q.checkReachable(id); err != nil {
 		return true, err
@@ -89,7 +95,8 @@ func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (
 	return q.owners.Elsewhere(w, r, id)
 }
 
-// runningOwners returns the owners of other tasks, or nil unless the agent is up.
+// runningOwners returns q.owners, which reaches the jobs of other nodes, or nil if the agent isn't
+// running.
 func (q *queue) runningOwners() *server.Owners {
 	if q.running() != nil {
 		return nil

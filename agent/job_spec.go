@@ -19,91 +19,117 @@ import (
 
 // JobSpec describes a job for Jobs.Submit and Jobs.SubmitBatch.
 type JobSpec struct {
-	// Task is the work, with its Setup and its Outputs. The default of its Kind is tasks.Command.
+	// Task is what to run, including its Setup and Outputs. Its Kind defaults to tasks.Command.
 	Task tasks.Task
-	// Target selects the workers. Default: any one.
+	// Target selects the workers. Default: any one worker.
 	Target tasks.Target
-	// Options have their defaults in zero fields. The default of WaitWorkers is tasks.DetachedWait.
+	// Options control timeouts, retries and the like. Unlike in a tasks.Submission, zero fields
+	// select their defaults. WaitWorkers defaults to tasks.DetachedWait (7 days).
 	Options tasks.Options
-	// KeepHere stores the job at this agent even if the pool has keepers.
+	// KeepHere stores the job on this agent even if the pool has keepers. Default: false.
 	KeepHere bool
 
-	// Project runs each task in a copy of a directory, as with -project. Jobs.Fetch into that directory applies the changes.
-	// The default name of a File is then its path in the project.
+	// Project runs each task in a copy of a local directory, like the flag -project. To apply the
+	// tasks' changes, call Jobs.Fetch with that directory. With a Project, File.Name defaults to
+	// the file's path in the project. Default: none.
 	Project *Project
 
-	// Files are put into the work directory, as with -in.
+	// Files are uploaded into each task's work directory, like the flag -in.
 	Files []File
-	// SetupFiles are what Task.Setup sees in place of Files, as with -setup-in. Tasks get them too. The setup of a
-	// repository also sees the commit, unless it has WithoutCommit.
+	// SetupFiles, if set, are the only files that Task.Setup sees, like the flag -setup-in. The
+	// tasks get them too, in addition to Files. For a git task, the setup also sees the commit,
+	// unless Setup.WithoutCommit is set. SetupFiles requires Task.Setup.
 	SetupFiles []File
-	// Exclude has patterns of files in directories that stay here, as with -exclude.
+	// Exclude lists patterns of files to leave out when a directory is uploaded, like the flag
+	// -exclude.
 	Exclude []string
 	// Gitignore leaves out .git and the files that git ignores.
 	Gitignore bool
-	// CopyLinks sends the target of a symbolic link that leads out of its directory, in place of the link.
+	// CopyLinks uploads the target of a symbolic link instead of the link itself, if the link
+	// points outside the uploaded directory.
 	CopyLinks bool
 
-	// Image is the container image of the task and its setup. Default: Task.Image.
+	// Image is the container image for the task and its setup, such as images.Named("node:22").
+	// Default: Task.Image.
 	Image ImageSource
 }
 
-// Project is a directory of this host that travels with a job.
+// Project is a local directory that is uploaded with a job, so that each task runs in a copy of it.
+// See JobSpec.Project.
 type Project struct {
-	Dir      string // in which the tasks start; default: the current directory
-	Root     string // a directory above Dir that travels in its place, as with -project-root
-	MaxBytes int64  // of the project, and if it is set also of the changes of a task; default: 2 GiB
+	// Dir is the directory to upload, and the one in which the tasks start. Default: the current
+	// directory.
+	Dir string
+	// Root, if set, is a parent of Dir to upload instead, like the flag -project-root. The tasks
+	// still start in Dir.
+	Root string
+	// MaxBytes limits the size of the project. If it is set, it also limits the size of each task's
+	// changes. Default: 2 GiB.
+	MaxBytes int64
 }
 
-// File is a file or directory of this host for the work directory of a task.
+// File is a local file or directory to upload into a task's work directory.
 type File struct {
-	// Path is taken literally, not as a glob pattern.
+	// Path is the local path. It is taken literally, not as a glob pattern.
 	Path string
-	// Name is its slash-separated path in the work directory; "." is that directory itself. Default: the last element of Path.
+	// Name is the slash-separated path that the file gets in the work directory, where "." is the
+	// work directory itself. Default: the last element of Path.
 	Name string
 }
 
-// ImageSource is a container image that has not been fetched yet, such as a Named of package agent/images.
+// ImageSource is a container image that has not been fetched yet. Package agent/images provides
+// implementations, such as images.Named.
 type ImageSource interface {
-	// Fetch gives a store the layers for those of the platforms that the image has.
+	// Fetch is called by the agent. It stores the image's layers in the LayerStore, for each of the
+	// given platforms that the image supports, and returns the image's description.
 	Fetch(ctx context.Context, platforms []string, to api.LayerStore) (*tasks.Image, error)
 }
 
-// BatchItem has what one task of a batch adds to the JobSpec.
+// BatchItem describes one task of Jobs.SubmitBatch, by what it adds to the JobSpec.
 type BatchItem struct {
-	Argv  []string          // follow Task.Argv
-	Args  []json.RawMessage // follow Task.Args
-	Env   map[string]string // the setup does not get these variables
-	Files []File            // the setup does not see these files
+	Argv  []string          // appended to Task.Argv
+	Args  []json.RawMessage // appended to Task.Args
+	Env   map[string]string // extra environment variables, which the setup doesn't get
+	Files []File            // extra files, which the setup doesn't see
 }
 
-// RetrySpec has the changes for Jobs.Retry. Zero fields change nothing.
+// RetrySpec lists what Jobs.Retry changes in a job before it runs the tasks again. Zero fields
+// change nothing.
 type RetrySpec struct {
-	Argv    []string // a new command; in a batch, the Argv of each item follows
-	Setup   string   // a new line for the setup
-	Image   ImageSource
-	Options tasks.Options // without Start, Pace and Key
+	Argv  []string // a new command; in a batch, each item's Argv is appended
+	Setup string   // a new shell command for the setup
+	// Image is a new container image.
+	Image ImageSource
+	// Options replace the job's options where they are not zero. Start, Pace and Key can't be
+	// changed.
+	Options tasks.Options
 
-	// Project sends the directory of a job with JobSpec.Project as it is now. Only the owner of the job can.
+	// Project uploads the job's project (see JobSpec.Project) again, in its current state. Only the
+	// job's owner may set it.
 	Project bool
 
 	// SetupTimeout is a new time limit for the setup.
 	SetupTimeout time.Duration
 
-	// Env and SecretEnv replace the variables with the same names, or are added. A secret variable stays secret.
+	// Env and SecretEnv add environment variables, or replace those with the same names. A variable
+	// that was secret stays secret.
 	Env, SecretEnv map[string]string
 
-	On, Except []string // as in tasks.Target
+	// On, Except and Where select new workers, like the same fields of tasks.Target.
+	On, Except []string
 	Where      string
 
-	// Files and SetupFiles replace those of the job with the same names. The job's Exclude, Gitignore and CopyLinks apply.
+	// Files and SetupFiles replace the job's files that have the same names. The job's Exclude,
+	// Gitignore and CopyLinks settings apply to them.
 	Files, SetupFiles []File
-	// Exclude adds patterns to those of the job. A job may have no record of what it left out, as with keepers of release 4.
-	// Directories are then rejected if Exclude is nil; an empty list sends all their files.
+	// Exclude adds to the job's patterns of files to leave out. If older agents store the job, its
+	// own patterns may be unknown. A retry that uploads a directory then fails if Exclude is nil;
+	// use an empty, non-nil list to upload everything.
 	Exclude []string
 }
 
-// filter returns the filter for the directories of a retry. job says how those of the job were packed.
+// filter returns the filter for the directories that a retry uploads. job records how the job's own
+// directories were packed. That record can be incomplete, for example with keepers of release 4.
 func (s *RetrySpec) filter(job omit.Record, dirs []omit.Dir) (*omit.Filter, error) {
 	if err := omit.CheckPatterns(s.Exclude); err != nil {
 		return nil, fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
@@ -116,7 +142,8 @@ func (s *RetrySpec) filter(job omit.Record, dirs []omit.Dir) (*omit.Filter, erro
 	return omit.New(s.Exclude, job), nil
 }
 
-// sparseOptions returns the options of a request in which the zero fields of o are absent.
+// sparseOptions converts o to the options of a request. It omits the zero fields, so that they get
+// their defaults.
 func sparseOptions(o tasks.Options) (api.OptionsSpec, error) {
 	// The conversion would hide invalid values of these fields.
 	check := tasks.DefaultOptions()
@@ -155,7 +182,7 @@ func (s *JobSpec) options() (api.OptionsSpec, error) {
 	return options, err
 }
 
-// check rejects what the job service would not see.
+// check validates the fields of s that never reach the job service, which checks the rest.
 func (s *JobSpec) check() error {
 	if len(s.SetupFiles) > 0 && s.Task.Setup == nil {
 		return fmt.Errorf("%w: SetupFiles requires Task.Setup; hint: to upload files for the task itself, use Files", tasks.ErrBadTask)
@@ -181,7 +208,7 @@ func (s *JobSpec) filter() *omit.Filter {
 	return omit.New(s.Exclude, record)
 }
 
-// inputsOf returns files with their default names.
+// inputsOf converts lists of files to one list of inputs, and fills in the default names.
 func inputsOf(files ...[]File) (inputs []transfer.InputFile) {
 	for _, f := range slices.Concat(files...) {
 		name := cmp.Or(f.Name, filepath.Base(f.Path))

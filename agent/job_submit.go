@@ -15,20 +15,28 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Submit submits a job, as scagent submit -detach does. When it returns, the job and its files are on disk, and Run of the
-// result is its id. A job for any one worker is accepted even if none matches yet.
+// Submit submits a background job, as `scagent submit -detach` does. When it returns, the job and
+// its files are on disk. The Run field of the result is the job's ID, for use with Wait, Fetch and
+// the other methods.
+//
+// A job that can run on any one worker is accepted even if no worker matches yet. An invalid spec
+// gives an error that wraps tasks.ErrBadTask, tasks.ErrBadTarget or tasks.ErrBadOptions.
 func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
 	return j.submit(ctx, spec, nil, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
 		req := api.SubmitRequest{Task: api.TaskSpec{Task: s.builder.Task}, Target: spec.Target, Options: s.options, Unmatched: true}
-		if spec.Options.WaitWorkers == 0 { // workers that the job names or expects must be there now
+		if spec.Options.WaitWorkers == 0 { // don't wait 7 days for workers that the job names or expects
 			req.Wait = tasks.DefaultOptions().WaitWorkers
 		}
 		return j.a.service.Submit(ctx, jobs.Submission{SubmitRequest: req, Provenance: s.provenance()})
 	})
 }
 
-// SubmitBatch submits one job with a task for each item, as scagent map -detach does. Each task runs on one worker of the
-// target. After an error no task runs. Fetch writes the files of each task into a directory with its number, from 1.
+// SubmitBatch submits one background job with a task for each item, as `scagent map -detach` does.
+// Each task runs on one of the workers that spec.Target allows. Fetch writes each task's files to a
+// directory named after the task's number, counted from 1.
+//
+// If SubmitBatch returns an error, none of the tasks runs. The error wraps tasks.ErrBadTask if
+// items is empty.
 func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) (api.Submitted, error) {
 	if len(items) == 0 {
 		return api.Submitted{}, fmt.Errorf("%w: the batch has no items", tasks.ErrBadTask)
@@ -55,7 +63,7 @@ func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) 
 	})
 }
 
-// submit gives the agent the files and the image of a new job, and then calls send.
+// submit uploads the files and the image of a new job, and then calls send to submit it.
 func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send func(context.Context, *jobSender) (jobs.Answer[api.Submitted], error)) (job api.Submitted, err error) {
 	if err := cmp.Or(j.a.maySubmit(), spec.check()); err != nil {
 		return job, err
@@ -77,8 +85,9 @@ func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send 
 	return job, err
 }
 
-// Retry runs those tasks of a job again that did not succeed, or a schedule now. The job keeps its id. It must belong to
-// this agent or to the keepers. A job in which no task needs a retry is an error.
+// Retry reruns the tasks of a job that didn't succeed, with the changes in spec. For a schedule, it
+// starts a run now. The job keeps its ID, and must be stored by this agent or by the keepers. Retry
+// returns an error if no task needs a retry.
 func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 	options, err := sparseOptions(spec.Options)
 	if err != nil {

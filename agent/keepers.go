@@ -26,10 +26,12 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// endPatience is how long Keep waits until this agent has learnt of the end of the keepers.
+// endPatience is how long Keep waits, after ending the keepers, for this agent to learn that they
+// are gone.
 const endPatience = 10 * time.Second
 
-// newKeeper returns the part of the agent that can be a keeper, and asks the keepers.
+// newKeeper returns the part of the agent that sends requests to the keepers, and that can become a
+// keeper itself.
 func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
 		Dir:           a.home.Path(backup.ReplicaDir),
@@ -56,7 +58,8 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 	})
 }
 
-// retention returns the limits of the configuration, or of the last SetRetain.
+// retention returns the limits for keeping ended jobs, from the last SetRetain or else from the
+// configuration.
 func (a *Agent) retention() keeper.Retention {
 	if r := a.changedRetention.Load(); r != nil {
 		return *r
@@ -64,7 +67,8 @@ func (a *Agent) retention() keeper.Retention {
 	return keeper.Retention{Age: a.cfg.Retain, Tasks: a.cfg.RetainTasks, Bytes: a.cfg.RetainBytes}
 }
 
-// chosenRetention is retention with 0 for each default.
+// chosenRetention returns the retention limits that the user has chosen. A limit that has its
+// default value is returned as 0.
 func (a *Agent) chosenRetention() keeper.Retention {
 	r := a.retention()
 	if r.Age == defaultRetain {
@@ -82,7 +86,7 @@ func (a *Agent) isAlive(node string) bool {
 	return ok && m.Status == membership.Alive
 }
 
-// releaseOf returns the release of a member, or release.Any for another node.
+// releaseOf returns the release that a member runs, or release.Any if node isn't a member.
 func (a *Agent) releaseOf(node string) release.Number {
 	m, ok := a.pool.Member(node)
 	if !ok {
@@ -105,7 +109,8 @@ func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 	return withHosts(hosts, a.keeperMemory.hosts())
 }
 
-// keeperCandidates returns the other members that are alive, and may have been keepers.
+// keeperCandidates returns the other live members whose release supports keepers, and which may
+// therefore have been keepers.
 func (a *Agent) keeperCandidates() (hosts []keeper.Host) {
 	for _, m := range a.pool.Others() {
 		mayKeep := jobs.ReleaseOf(m).Has(release.Keepers) && !m.Traits.Has(membership.Replicated)
@@ -116,22 +121,24 @@ func (a *Agent) keeperCandidates() (hosts []keeper.Host) {
 	return hosts
 }
 
-// forgetKeepers drops keepers that have ended, by the id and the last boot of their member pool.
+// forgetKeepers forgets a set of keepers that has ended. pool and boot are the node ID and the last
+// boot ID of their pool member.
 func (a *Agent) forgetKeepers(pool, boot string) {
 	m, listed := a.pool.Member(pool)
-	if listed && membership.OlderBoot(boot, m.Boot) { // they were restored from a backup since
+	if listed && membership.OlderBoot(boot, m.Boot) { // the keepers have since been restored from a backup
 		return
 	}
 
-	// A host that was cut off has not seen that member leave.
+	// If this host was cut off, it missed the pool member's leave, and still lists it as failed.
 	if listed && m.Status == membership.Failed {
 		_, _ = a.pool.ForceLeave(pool) // an error means that it has returned or gone meanwhile
 	}
 	a.keeperMemory.forget(pool)
 }
 
-// Keepers describes the hosts that keep the detached jobs of the pool. It asks them, which takes some seconds if one
-// does not answer.
+// Keepers reports the state of the pool's keepers, the always-on hosts that store its detached
+// jobs. It contacts them, which takes a few seconds if one doesn't answer. The list is empty if the
+// agent isn't running.
 func (a *Agent) Keepers(ctx context.Context) api.Keepers {
 	if a.running() != nil || a.keeper == nil {
 		return api.Keepers{Keepers: []api.Keeper{}}
@@ -139,8 +146,12 @@ func (a *Agent) Keepers(ctx context.Context) api.Keepers {
 	return a.keeper.Report(ctx)
 }
 
-// Keep names the keepers, ends them, or lets this host go on alone. It returns when the keepers have the request on
-// disk. New keepers then get their copies, see Keepers.
+// Keep changes the pool's keepers, as `scagent keep` does. Depending on r, it appoints hosts as
+// keepers, ends the use of keepers, or lets this host continue alone after the majority was lost.
+//
+// It returns when the keepers have stored the request. New keepers copy the jobs afterwards, and
+// Keepers shows their progress. Keep returns an error if the pool has no secret, or uses
+// Config.PKI.
 func (a *Agent) Keep(ctx context.Context, r api.KeepRequest) error {
 	if err := a.running(); err != nil {
 		return err
@@ -180,8 +191,8 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 	return nil
 }
 
-// keepersHaveEnded reports whether this agent has learnt that one of some sets of keepers has ended. The next job then
-// stays here, or goes to another set.
+// keepersHaveEnded reports whether this agent has learnt that one set of keepers has ended, given
+// that it knew of setsBefore sets. From then on, new jobs are stored locally or go to another set.
 func (a *Agent) keepersHaveEnded(setsBefore int) bool {
 	members := a.pool.Members()
 	if sets := len(server.PoolsOf(members)); sets > 0 {
@@ -194,7 +205,8 @@ func (a *Agent) keepersHaveEnded(setsBefore int) bool {
 	return !kept && !a.keeperMemory.hasKeepers()
 }
 
-// keeperHosts returns the members with some names or ids, if the pool may have them as keepers.
+// keeperHosts resolves names or IDs to the hosts that are to become keepers. It returns an error if
+// a name is unknown, ambiguous or repeated, or if the pool can't have keepers.
 func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Host, err error) {
 	if err := keeper.CheckCount(len(names)); err != nil {
 		return nil, err
@@ -221,7 +233,7 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 			return !named || !canKeep || m.Traits.Has(membership.Replicated)
 		})
 
-		if len(found) > 1 { // a host that was installed again, or two with one name
+		if len(found) > 1 { // a reinstalled host, or two hosts with the same name
 			found = slices.DeleteFunc(found, func(m membership.Member) bool { return m.Status != membership.Alive })
 		}
 		switch {
@@ -237,7 +249,8 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 	return hosts, nil
 }
 
-// runPool runs the member pool while this host leads the keepers.
+// runPool runs the keepers' pool member, the extra agent that acts as master for their jobs, for as
+// long as this host is their leader.
 func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	p, err := New(a.poolAgentConfig(t.Settings()))
 	if err != nil {
@@ -268,7 +281,8 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	return p.Close()
 }
 
-// yieldToNewerKeeper ends the start of the member pool if another keeper can read more of its records.
+// yieldToNewerKeeper aborts the start of the keepers' pool member if another keeper runs a release
+// that can read more of the stored records.
 func (a *Agent) yieldToNewerKeeper(ctx context.Context) error {
 	if a.term == nil {
 		return nil
@@ -276,7 +290,7 @@ func (a *Agent) yieldToNewerKeeper(ctx context.Context) error {
 	return a.term.YieldUnlessReadable(ctx, a.master)
 }
 
-// poolAgentConfig returns the configuration of the member pool. It has the port after that of this agent.
+// poolAgentConfig returns the configuration of the keepers' pool member.
 func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 	c := a.guestConfig()
 	c.Name = keeper.Name
@@ -284,12 +298,12 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 	c.RetainTasks = s.RetainTasks
 	c.RetainBytes = s.RetainBytes
 
-	// It listens on the port after that of its host.
+	// The pool member listens on this agent's port plus one.
 	own := a.port.Addr()
 	c.Bind = netip.AddrPortFrom(own.Addr(), own.Port()+1).String()
 	if at, _ := a.cfg.advertise(own); a.cfg.Advertise != "" { // New has checked it
 		c.Advertise = at.Addr().String()
-		if at.Port() != own.Port() { // a router forwards other numbers
+		if at.Port() != own.Port() { // a router maps different port numbers to this host
 			c.Advertise = netip.AddrPortFrom(at.Addr(), at.Port()+1).String()
 		}
 	}
@@ -297,19 +311,20 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 	return c
 }
 
-// poolIdentity returns the identity of the member pool.
+// poolIdentity returns the identity of the keepers' pool member.
 func poolIdentity(t *keeper.Term) state.Identity {
 	return state.Identity{Key: ed25519.NewKeyFromSeed(t.Key()), ID: t.Node(), Boot: t.Boot()}
 }
 
-// fence rejects links of a member pool that a later one has replaced. A leader that was paused could otherwise still
-// cancel and recall attempts.
+// fence rejects connections from an outdated instance of the keepers' pool member. Otherwise, a
+// leader that was paused and has since been replaced could still cancel and recall attempts.
 type fence struct {
 	mu    sync.Mutex
-	boots map[string]string // the newest, by node
+	boots map[string]string // the newest boot ID seen, by node ID
 }
 
-// check returns an error if a newer boot of the peer is known. m is the peer as a member, if it is one.
+// check returns an error if peer is a pool member that has since been started again. m is the
+// peer's entry in the member list, or the zero Member if it has none.
 func (f *fence) check(peer wire.Hello, m *membership.Member) error {
 	isOrdinaryMember := m.ID != "" && !m.Traits.Has(membership.Replicated)
 	if peer.Name != keeper.Name || isOrdinaryMember {

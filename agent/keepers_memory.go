@@ -18,49 +18,53 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// A host remembers the keepers of its pool, because the member list lacks them after a restart until they are up. The
-// host would otherwise keep jobs itself, and run a used key again. It forgets them when
+// A host remembers the keepers of its pool on disk, because after a restart, the member list lacks
+// them until they are up. The host would otherwise store jobs itself, and could run a job whose key
+// was already used. It forgets the keepers when
 //
-//   - the member pool leaves, or is forced to leave,
-//   - it was one of them, and learns that it has missed their end,
-//   - all of them answer that they are no keepers any more, or
-//   - it has another cluster name, or the secret of another pool.
+//   - their pool member leaves, or is forced to leave,
+//   - it was one of them, and learns that they ended while it was away,
+//   - all of them answer that they are no longer keepers, or
+//   - it gets another cluster name, or the secret of another pool.
 
 const (
 	// keeperMemoryFile is the file with the knownKeepers in the state directory.
 	keeperMemoryFile    = "keepers.json"
 	keeperMemoryVersion = 1
 
-	// keeperMemoryInterval is the time between two updates without an event, which record a new secret.
+	// keeperMemoryInterval is the time between periodic updates, which make sure that a new secret
+	// is recorded.
 	keeperMemoryInterval = time.Minute
-	// keeperMemoryRetry is the time between two updates while a remembered host is alive and announces no replica.
+	// keeperMemoryRetry is the time between updates while a remembered keeper is alive but doesn't
+	// announce itself as a keeper.
 	keeperMemoryRetry = time.Second
 )
 
-// knownKeepers is what a host remembers. The zero value means that the pool has no keepers.
+// knownKeepers is what a host remembers about its pool's keepers. The zero value means that the
+// pool has none.
 type knownKeepers struct {
 	Version int           `json:"version"`
 	Cluster string        `json:"cluster"`
 	Secrets []string      `json:"secrets"` // public ids of the secrets of the pool, see secret.Secret.Cluster
-	Pool    string        `json:"pool"`    // the node id of the member pool
+	Pool    string        `json:"pool"`    // the node ID of the keepers' pool member
 	Hosts   []keeper.Host `json:"hosts"`
 }
 
-// keeperMemory holds the knownKeepers of an agent.
+// keeperMemory keeps an agent's knownKeepers up to date, in memory and on disk.
 type keeperMemory struct {
 	a       *Agent
-	path    string // empty: nothing is stored
+	path    string // empty if nothing is saved to disk
 	changed wake.Signal
 
 	updating sync.Mutex   // is held during an update, and guards stored
-	stored   knownKeepers // in the file
+	stored   knownKeepers // what the file contains
 
 	mu    sync.Mutex // guards the fields below
 	known knownKeepers
-	ended string // the id of the last member pool that has left since the last update
+	ended string // the ID of the keepers' pool member, if it has left since the last update
 }
 
-// openKeeperMemory restores the keepers of the last start.
+// openKeeperMemory loads the keepers that an earlier start of the agent has saved.
 func (a *Agent) openKeeperMemory() *keeperMemory {
 	m := &keeperMemory{a: a, changed: wake.New()}
 	if a.cfg.Temporary {
@@ -100,7 +104,8 @@ func (m *keeperMemory) hosts() []keeper.Host { return m.current().Hosts }
 // hasKeepers reports whether keepers are remembered.
 func (m *keeperMemory) hasKeepers() bool { return len(m.hosts()) > 0 }
 
-// notice asks for an update if a member that has changed concerns the keepers. It does not block.
+// notice schedules an update if the changed member is a keeper or their pool member. It does not
+// block.
 func (m *keeperMemory) notice(member *membership.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -151,12 +156,13 @@ func (m *keeperMemory) update(ctx context.Context) (unsettled bool) {
 	return unsettled
 }
 
-// isPresentForKeepers reports whether a member shows that the pool has keepers now.
+// isPresentForKeepers reports whether m is a present keeper or the keepers' pool member, which
+// proves that the pool has keepers.
 func isPresentForKeepers(m membership.Member) bool {
 	return m.Status.Present() && (m.Traits.Has(membership.Replicated) || m.Traits.Has(membership.Keeper))
 }
 
-// learn applies the member list to k.
+// learn updates k from the current member list.
 func (m *keeperMemory) learn(k *knownKeepers) {
 	m.mu.Lock()
 	ended := m.ended
@@ -183,7 +189,8 @@ func (m *keeperMemory) learn(k *knownKeepers) {
 	k.Secrets = m.secretIDs()
 }
 
-// forget removes the keepers from the memory if a name or id means their member pool, and returns that member.
+// forget clears the remembered keepers if node is the name or ID of their pool member. It then
+// returns that member and true.
 func (m *keeperMemory) forget(node string) (pool api.Member, ok bool) {
 	m.change(func(k *knownKeepers) {
 		ok = len(k.Hosts) > 0 && (node == keeper.Name || node == k.Pool)
@@ -232,7 +239,8 @@ func (m *keeperMemory) store(k knownKeepers) (err error) {
 	return fsutil.SyncDir(filepath.Dir(m.path))
 }
 
-// announcedKeepers returns the members that say that they are keepers, also absent ones.
+// announcedKeepers returns the members that announce themselves as keepers, including members that
+// have failed or left.
 func announcedKeepers(members []membership.Member) (hosts []keeper.Host) {
 	for _, m := range members {
 		if m.Traits.Has(membership.Keeper) {
@@ -246,7 +254,7 @@ func hasHost(hosts []keeper.Host, node string) bool {
 	return slices.ContainsFunc(hosts, func(h keeper.Host) bool { return h.Node == node })
 }
 
-// withHosts returns a copy of hosts, followed by those of more that it lacks.
+// withHosts returns a copy of hosts, extended by the elements of more that aren't in it yet.
 func withHosts(hosts, more []keeper.Host) []keeper.Host {
 	hosts = slices.Clone(hosts)
 	for _, h := range more {

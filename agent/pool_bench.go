@@ -8,12 +8,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ErrBenching is returned by a bench while another one runs.
+// ErrBenching is returned by Agent.Bench if another benchmark is already running.
 var ErrBenching error = bench.ErrRunning
 
-// Bench measures the pool through this agent, as a Go program that submits to it would, and
-// reports each figure as soon as it is measured. It ends early with the cause of ctx, the
-// error of report, or the error of a failed task. Its tasks are not kept.
+// Bench benchmarks the pool by submitting tasks through this agent, and calls report with each
+// figure as soon as it is measured. It stops early, with the corresponding error, if ctx ends,
+// report returns an error, or a task fails. Its tasks are not stored.
 //
 // Deprecated: use client.Client.Bench, see APIHandler.
 func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.Figure) error) error {

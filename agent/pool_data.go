@@ -11,8 +11,9 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// SetData replaces the user's data about this node, which is any JSON. Other members see it within
-// seconds. Data that is too large fails with membership.ErrDocumentTooLarge and changes nothing.
+// SetData replaces this node's data (see Config.Data), which can be any JSON. Other members see the
+// change within seconds. If the data is too large, SetData returns membership.ErrDocumentTooLarge
+// and changes nothing.
 func (a *Agent) SetData(data json.RawMessage) error {
 	if err := a.running(); err != nil {
 		return err
@@ -24,7 +25,8 @@ func (a *Agent) SetData(data json.RawMessage) error {
 	return a.settings.Change(func(s *state.Values) error { return a.setData(s, data, s.Given) })
 }
 
-// ChangeData sets and removes keys in the user's data about this node. Concurrent changes of different keys all take effect.
+// ChangeData sets and removes individual keys in this node's data (see Config.Data). Concurrent
+// changes of different keys all take effect. Like SetData, it fails if the result is too large.
 func (a *Agent) ChangeData(change api.DataChange) error {
 	if err := a.running(); err != nil {
 		return err
@@ -42,8 +44,9 @@ func (a *Agent) ChangeData(change api.DataChange) error {
 	})
 }
 
-// SetGivenData applies the data of a configuration that was read again. Keys that have
-// changed in the configuration replace those set with SetData.
+// SetGivenData applies a new value of Config.Data to a running agent, for a program that has
+// reloaded its configuration. Keys whose configured value has changed replace the values set with
+// SetData. Other keys keep their current values.
 func (a *Agent) SetGivenData(given json.RawMessage) error {
 	return a.settings.Change(func(s *state.Values) error {
 		data := state.MergeData(a.Data(), s.Given, given)
@@ -54,7 +57,8 @@ func (a *Agent) SetGivenData(given json.RawMessage) error {
 	})
 }
 
-// setData announces new data, and keeps it together with the data of the configuration.
+// setData announces data to the pool, and records it in s. given is the configured data, which is
+// recorded too.
 func (a *Agent) setData(s *state.Values, data, given json.RawMessage) error {
 	data = slices.Clone(data)
 	if err := a.document.change(func(d *membership.Document) { d.Data = data }); err != nil {
@@ -66,5 +70,5 @@ func (a *Agent) setData(s *state.Values, data, given json.RawMessage) error {
 	return nil
 }
 
-// Data returns the data that SetData or the configuration has set.
+// Data returns this node's current data, as set by Config.Data, SetData or ChangeData.
 func (a *Agent) Data() json.RawMessage { return a.Self().Document.Data }

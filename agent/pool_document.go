@@ -9,14 +9,16 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// ownDocument is the document of this node.
+// ownDocument manages the document that describes this node to the other members: its data,
+// functions, resources and so on.
 type ownDocument struct {
-	membership.Document                  // of the start
-	pool                *membership.Pool // has the current one
+	membership.Document                  // the document as it was at the start
+	pool                *membership.Pool // holds the current document
 	mu                  sync.Mutex       // serializes change
 }
 
-// change announces a changed document. It does not wait for the network.
+// change applies edit to the current document, and announces the result if it differs. It does not
+// wait for the network.
 func (d *ownDocument) change(edit func(*membership.Document)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -34,7 +36,7 @@ func (d *ownDocument) change(edit func(*membership.Document)) error {
 // resourcesInterval is how often a worker checks its GPUs and the free space on its disk.
 const resourcesInterval = 15 * time.Second
 
-// watchResources announces changes of the host until the agent ends.
+// watchResources periodically announces changes in the host's resources, until the agent closes.
 func (a *Agent) watchResources() {
 	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
 		if err := a.document.change(a.resources.Describe); err != nil {

@@ -16,41 +16,50 @@ import (
 )
 
 const (
-	// followEvery is how often the figures are updated for a reader of events, and for tasks whose query uses them.
+	// followEvery is how often the workers' load figures are refreshed while an event subscriber or
+	// a task's query depends on them.
 	followEvery = time.Second
-	// placementAge is the age at which the figures are updated for other tasks. These depend less on them: workers
-	// report on their links, and a task that waits at a full worker is recalled.
+	// placementAge is the age at which the load figures are refreshed for placing other tasks.
+	// Those tasks depend less on them, because workers also report their load on open connections,
+	// and a task that waits at a full worker is recalled.
 	placementAge = 3 * time.Second
-	// placementWait is how long such a task waits for figures that are much older.
+	// placementWait is how long a submission waits for new figures if the current ones are at least
+	// twice as old as placementAge.
 	placementWait = 20 * time.Millisecond
-	// eventsWait bounds the wait until the master has the answers. The caller may be the handler of events itself.
+	// eventsWait limits the wait for the workers' answers to reach the master. The limit is needed
+	// because the caller may itself be the event handler that delivers them.
 	eventsWait = 100 * time.Millisecond
 )
 
-// eventUpdate is the name of the event that a change of the figures causes.
+// eventUpdate is the name of the event for a changed member, which includes a change of its load
+// figures.
 const eventUpdate = string(membership.MemberUpdate)
 
-// figures decides when this node asks the workers for their busy slots and load, see membership.Pool.AskFigures.
+// figures decides when this node polls the workers for their load figures, meaning their busy slots
+// and load. See membership.Pool.AskFigures.
 type figures struct {
-	pool *membership.Pool // constant from the start of the pool on
+	pool *membership.Pool // set by openPool, and constant afterwards
 
 	followers atomic.Int32 // calls of follow that have not ended
-	hooked    atomic.Bool  // a hook names eventUpdate
+	hooked    atomic.Bool  // a hook subscribes to eventUpdate by name
 }
 
-// follow keeps the figures current until the caller calls stop, once.
+// follow keeps the load figures up to date until stop is called. The caller must call stop exactly
+// once.
 func (f *figures) follow() (stop func()) {
 	f.followers.Add(1)
 	return func() { f.followers.Add(-1) }
 }
 
-// followForHooks keeps the figures current while a hook names the event update. Hooks for all events do not count:
-// they usually run on each host, and each would then ask all others every second.
+// followForHooks keeps the load figures up to date while a hook subscribes to the event "update" by
+// name. Hooks for all events don't count: they usually run on every host, and each host would then
+// poll all others every second.
 func (f *figures) followForHooks(hooks []hook.Hook) {
 	f.hooked.Store(slices.ContainsFunc(hooks, func(h hook.Hook) bool { return h.Pattern == bus.Pattern(eventUpdate) }))
 }
 
-// keepCurrent asks for the figures while a follower or the master needs them.
+// keepCurrent polls the workers' load figures whenever a subscriber or the master needs them, until
+// ctx ends.
 func (f *figures) keepCurrent(ctx context.Context, beat doctor.Beat, masterNeed func() schedule.Need) {
 	for wake.Wait(ctx, beat(followEvery)) {
 		age := f.pool.FiguresAge()
@@ -66,8 +75,8 @@ func (f *figures) keepCurrent(ctx context.Context, beat doctor.Beat, masterNeed 
 	}
 }
 
-// prepare gives the master the figures that it needs to choose workers for a target. The caller calls done after the
-// submission, which may wait until a worker matches.
+// prepare refreshes the load figures if the master needs them to choose workers for t. The caller
+// must call done after the submission, which may have to wait until a worker matches.
 func (f *figures) prepare(ctx context.Context, t *tasks.Target) (done func()) {
 	need := schedule.NeedOf(t)
 	if need == schedule.NeedsNoFigures {
@@ -87,13 +96,13 @@ func (f *figures) prepare(ctx context.Context, t *tasks.Target) (done func()) {
 		ctx, cancel := context.WithTimeout(ctx, placementWait)
 		defer cancel()
 		f.awaitAtMaster(ctx)
-	case age >= placementAge: // a steady stream of tasks never waits
+	case age >= placementAge: // refresh early, so that a steady stream of tasks never waits
 		f.pool.AskFigures()
 	}
 	return noDone
 }
 
-// awaitAtMaster asks for the figures, and waits until the master has them.
+// awaitAtMaster polls the workers' load figures, and waits until the master has received them.
 func (f *figures) awaitAtMaster(ctx context.Context) {
 	f.pool.AwaitFigures(ctx)
 
@@ -102,7 +111,8 @@ func (f *figures) awaitAtMaster(ctx context.Context) {
 	f.pool.AwaitEvents(ctx)
 }
 
-// awaitFigures updates the figures of the members, if the agent runs.
+// awaitFigures refreshes the members' busy slots and load. It does nothing unless the agent is
+// running.
 func (a *Agent) awaitFigures(ctx context.Context) {
 	if a.running() == nil {
 		a.pool.AwaitFigures(ctx)

@@ -20,18 +20,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Members returns a copy of the member list, sorted by name; nil before Start. In a pool of more than eight members
-// it first asks the workers for Busy and Load, at most once a second, and waits a round trip for the answers.
+// Members returns a copy of the member list, sorted by name, or nil if the agent isn't running. The
+// list includes members that have recently left or failed, so check Member.Status. To keep track of
+// the current members, use WatchMembers.
 //
-// The list includes members that have recently left or failed, see Member.Status. To follow the present members, use
-// WatchMembers.
+// In a pool of more than eight members, Members first asks the workers for their Busy and Load
+// values, which takes a network round trip. It does so at most once a second.
 func (a *Agent) Members() []membership.Member {
 	a.awaitFigures(a.ctx)
 	return a.KnownMembers()
 }
 
-// KnownMembers is like Members, but sends nothing and does not wait. In a pool of more than eight members, Busy and Load
-// may therefore be about as many seconds old as the pool has members.
+// KnownMembers is like Members, but sends nothing and does not wait. In a pool of more than eight
+// members, Busy and Load may therefore be out of date, by about one second for each member of the
+// pool.
 func (a *Agent) KnownMembers() []membership.Member {
 	if a.running() != nil {
 		return nil
@@ -39,11 +41,12 @@ func (a *Agent) KnownMembers() []membership.Member {
 	return a.pool.Members()
 }
 
-// membersInterval is how often AwaitMembers counts.
+// membersInterval is how often AwaitMembers checks the member list.
 const membersInterval = 50 * time.Millisecond
 
-// AwaitMembers waits until the pool has at least n members with known documents, this node
-// included. It returns the error of ctx if that ends first.
+// AwaitMembers waits until the pool has at least n members, including this node. A member counts
+// once its data and functions are known (see membership.Member.DocumentKnown). If ctx ends first,
+// the error wraps its cause.
 func (a *Agent) AwaitMembers(ctx context.Context, n int) error {
 	for {
 		if err := a.running(); err != nil {
@@ -66,7 +69,7 @@ func (a *Agent) AwaitMembers(ctx context.Context, n int) error {
 	}
 }
 
-// Self returns this node as other members see it, or the zero Member before Start.
+// Self returns this node as other members see it, or the zero Member if the agent isn't running.
 func (a *Agent) Self() membership.Member {
 	if a.running() != nil {
 		return membership.Member{}
@@ -81,7 +84,7 @@ func (a *Agent) onEvent(e membership.Event) {
 	}
 
 	m := &e.Member
-	_, listed := a.pool.Member(m.ID) // not after ForceLeave
+	_, listed := a.pool.Member(m.ID) // false after ForceLeave
 	switch {
 	case m.Status.Present() && m.Has(membership.RoleWorker):
 		a.master.Update(workerOf(m))
@@ -96,7 +99,7 @@ func (a *Agent) onEvent(e membership.Event) {
 	if !m.Status.Present() {
 		a.conns.Forget(m.ID)
 	}
-	if m.Traits.Has(membership.Replicated) { // it may have moved to another host
+	if m.Traits.Has(membership.Replicated) { // the keepers' pool member may have moved to another host
 		a.conns.Forget(m.ID)
 		a.conns.CloseIdle()
 	}
@@ -118,7 +121,8 @@ func (a *Agent) onEvent(e membership.Event) {
 	}
 }
 
-// changeOf returns the new state of a member for the history. ok is false for changes that it does not have.
+// changeOf returns the history event for the new state of m. ok is false for changes that the
+// history doesn't record.
 func changeOf(m *membership.Member) (e history.Event, ok bool) {
 	e = history.Event{Name: history.MemberUp, Peer: m.ID}
 	if !m.Status.Present() {
@@ -131,7 +135,8 @@ func changeOf(m *membership.Member) (e history.Event, ok bool) {
 	return e, !m.Self && m.Status != membership.Suspect && m.Status != membership.External
 }
 
-// workerOf returns what the master needs to know of a member.
+// workerOf converts a member to the master's view of a worker. Release is 0 for members that run a
+// release before 6.
 func workerOf(m *membership.Member) tasks.Worker {
 	return tasks.Worker{
 		ID:           m.ID,
@@ -170,12 +175,16 @@ func words[To, From ~string](list []From) []To {
 	return out
 }
 
-// APIMembers returns the member list as the API shows it. After the members come nodes with a copied
-// identity, and hosts that speak only sc-discovery. The busy slots and the load are those of KnownMembers.
+// APIMembers is for scagent's HTTP API; programs use Members. It returns the members in the API's
+// format, followed by nodes with a copied identity, and hosts that speak only the sc-discovery
+// protocol. Like KnownMembers, it doesn't refresh the busy slots and the load.
 func (a *Agent) APIMembers() []api.Member {
 	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.invitations.Uninvited(), a.directory.Externals())
 }
 
+// ForceLeave is for scagent's HTTP API. It removes a failed member from the member lists of all
+// nodes, and returns its last state.
+//
 // Deprecated: use client.Client.ForceLeave, see APIHandler.
 func (a *Agent) ForceLeave(node string) (api.Member, error) {
 	if err := a.running(); err != nil {
@@ -183,7 +192,7 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 	}
 
 	m, err := a.pool.ForceLeave(node)
-	if a.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // this host may only remember the member pool
+	if a.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // the keepers' pool member may be remembered but not listed
 		if pool, ok := a.keeperMemory.forget(node); ok {
 			return pool, nil
 		}
@@ -198,10 +207,11 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 	return a.directory.Member(&m), nil
 }
 
-// Diagnose finds out why nodes do not see each other or get no work. It connects to the
-// nodes at the addresses, which have the forms of Config.Join, to some members, and to
-// nodes that announce themselves. Without other members it also connects to the addresses
-// of Config.Join. An invalid address is an error.
+// Diagnose looks for reasons why nodes don't see each other or get no work, as `scagent doctor`
+// does. It tests connections to addrs, to some members, and to nodes that announce themselves. If
+// the agent has no other members, it also tests the addresses in Config.Join.
+//
+// addrs have the same forms as Config.Join, and an invalid one is an error.
 func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, error) {
 	if err := a.running(); err != nil {
 		return api.Diagnosis{Findings: []api.Finding{}, Checked: []string{}}, err
@@ -255,8 +265,8 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	return out, err
 }
 
-// Join joins the pool through some addresses of its members, and returns how many of them answered.
-// It tries each address once; see Config.Join for addresses that are retried until they answer.
+// Join joins the pool through the members at addrs, and returns how many of them answered. It tries
+// each address only once. To keep trying until an address answers, use Config.Join or SetJoin.
 func (a *Agent) Join(ctx context.Context, addrs ...string) (int, error) {
 	if err := a.running(); err != nil {
 		return 0, err
@@ -269,8 +279,9 @@ func (a *Agent) Join(ctx context.Context, addrs ...string) (int, error) {
 	return answered, err
 }
 
-// JoinError says why no address of Config.Join has answered, and what to do. The agent keeps trying, and works
-// meanwhile with the members that it has. Start does not wait for the first try, so ask again after a few seconds.
+// JoinError returns an error if no address in Config.Join has answered, which says why and what to
+// do. It returns nil otherwise. The agent keeps trying, and meanwhile works with the members that
+// it has. Start doesn't wait for the first try, so call JoinError a few seconds after it.
 func (a *Agent) JoinError() error {
 	if a.running() != nil {
 		return nil

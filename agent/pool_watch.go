@@ -10,18 +10,21 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// WatchMembers yields membership.MemberJoined for each present member, this node included. It then yields each join,
-// change, leave and failure, in the order in which this node learns of them. A member that restarts leaves or fails,
-// and joins again.
+// WatchMembers yields the current members of the pool, and then every change. It starts with a
+// membership.MemberJoined for each present member, including this node. Joins, updates, leaves and
+// failures follow in the order in which this node learns of them. A member that restarts first
+// leaves or fails, and then joins again.
 //
-// The agent never waits for the loop. While the loop is busy, the changes of each member merge, and keep the place of
-// the first. A slow loop therefore skips states, but always arrives at the current members.
+// The agent never waits for the caller's loop. While the loop is busy, several changes of one
+// member are merged into one, which keeps the position of the first. A slow loop therefore skips
+// intermediate states, but always ends up with the current members.
 //
-// Members include nodes that run no tasks: trackers, masters, and the member pool of the keepers. See
-// membership.Member.Has. A member with large data may appear before its data does, see Member.DocumentKnown.
+// Some members run no tasks, such as trackers, masters, and the keepers' member named "pool". Check
+// the role with membership.Member.Has. A member with large data may appear before its data does
+// (see Member.DocumentKnown).
 //
-// The loop waits for Start, and ends when ctx ends or the agent closes. Any number of loops may run at once, and they
-// may call the agent.
+// The sequence waits for Start, and ends when ctx ends or the agent closes. Any number of loops may
+// run at once, and they may call the agent's methods.
 func (a *Agent) WatchMembers(ctx context.Context) iter.Seq[membership.Change] {
 	return func(yield func(membership.Change) bool) {
 		ctx, cancel := context.WithCancel(ctx)

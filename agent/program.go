@@ -15,7 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
-// This file has what an agent inside a user's program says differently from the command scagent.
+// This file contains the defaults and messages that differ between an agent embedded in a user's
+// program and the scagent command.
 
 // programName returns the default of Config.Program.
 func programName() string {
@@ -24,11 +25,12 @@ func programName() string {
 		path = info.Path
 	}
 
-	file, _ := os.Executable() // after an error all such programs are one
+	file, _ := os.Executable() // on an error, all affected programs get the same name
 	return programNameOf(path, file)
 }
 
-// programNameOf returns the import path of a main package. One that was built from single files has only its own file name.
+// programNameOf returns the import path of the main package. A program built from a list of files
+// has no import path, so it gets the name of its executable, without a version suffix.
 func programNameOf(importPath, file string) string {
 	if importPath != "" && importPath != "command-line-arguments" {
 		return importPath
@@ -38,7 +40,9 @@ func programNameOf(importPath, file string) string {
 	return versionEnding.ReplaceAllString(filepath.Base(file), "")
 }
 
-// owner returns the owner of the state directory. Copies of an agent with certificates would have one identity.
+// owner returns the description by which this agent finds its state directory. Config.Program is
+// ignored with StateDir, and also with PKI, because copies that use the same certificate would have
+// the same identity.
 func (c *Config) owner() *home.Owner {
 	o := &home.Owner{Cluster: c.Cluster, Name: c.Name, Program: home.Command}
 	if c.StateDir == "" && c.PKI == nil {
@@ -47,12 +51,14 @@ func (c *Config) owner() *home.Owner {
 	return o
 }
 
-// ownFunctions returns the functions that the program has registered, without those of every agent.
+// ownFunctions returns the names of the functions that the program has registered, leaving out the
+// agent's built-in ones.
 func (a *Agent) ownFunctions() []string {
 	return slices.DeleteFunc(a.functions.Names(), func(name string) bool { return !function.IsUsers(name) })
 }
 
-// fieldsForFlags rewrites the remedies of errors for a program, which has no such flags.
+// fieldsForFlags lists pairs of a command-line flag and the Go field to mention instead in error
+// messages.
 var fieldsForFlags = []string{
 	"-state-dir", "Config.StateDir",
 	"-cluster", "Config.Cluster",
@@ -65,7 +71,7 @@ var fieldsForFlags = []string{
 	"-key", "Key",
 }
 
-// reworded is an error with another text.
+// reworded wraps an error, and replaces its message.
 type reworded struct {
 	text string
 	err  error
@@ -74,7 +80,8 @@ type reworded struct {
 func (e *reworded) Error() string { return e.text }
 func (e *reworded) Unwrap() error { return e.err }
 
-// withFields returns an error that names the fields of Config in place of flags.
+// withFields rewrites the message of err to mention Config fields instead of command-line flags,
+// which an embedding program doesn't have. It changes nothing if c.Program is empty.
 func (c *Config) withFields(err error) error {
 	if err == nil || c.Program == "" {
 		return err
@@ -82,7 +89,7 @@ func (c *Config) withFields(err error) error {
 
 	words := strings.SplitAfter(err.Error(), " ")
 	for i, word := range words {
-		if strings.HasPrefix(word, "-") { // a path may have such a text inside
+		if strings.HasPrefix(word, "-") { // only whole words, because a path may contain a flag's name
 			words[i] = strings.NewReplacer(fieldsForFlags...).Replace(word)
 		}
 	}
@@ -96,8 +103,8 @@ func (c *Config) withFields(err error) error {
 	switch {
 	case text == err.Error():
 		return err
-	case errors.Is(err, ErrNotMaster), errors.Is(err, ErrWorkerToken): // a copy would no longer match
-	case errors.As(err, &coded) && coded == err: // programs assert that type
+	case errors.Is(err, ErrNotMaster), errors.Is(err, ErrWorkerToken): // a copy would no longer match these with errors.Is
+	case errors.As(err, &coded) && coded == err: // keep the type, because programs use a type assertion on it
 		changed := *coded
 		changed.Message = text
 		return &changed
@@ -105,5 +112,6 @@ func (c *Config) withFields(err error) error {
 	return &reworded{text, err}
 }
 
-// keepHereAdvice ends an error about the keepers. A job of Enqueue has no such option.
+// keepHereAdvice is a hint at the end of errors about the keepers. withFields removes it, because
+// Enqueue has no such option.
 const keepHereAdvice = "; hint: to store the job on this host instead, add -keep here"

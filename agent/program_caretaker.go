@@ -14,9 +14,10 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// caretaker is a second agent in this process, which runs the master of a stopped copy of the program. It has the identity of that
-// copy, so the ids of the jobs stay valid, and their attempts on other workers go on. It ends when a new copy wants the directory,
-// so a program has only as many directories as it had copies at once.
+// caretaker is a second agent in this process, which takes over the jobs of a stopped copy of the
+// program. It uses that copy's state directory and identity, so the jobs' IDs stay valid and their
+// attempts on other workers continue. It ends when a new copy wants the directory, so a program
+// never has more directories than it had copies running at once.
 type caretaker struct {
 	dir     home.ProgramDir
 	agent   *Agent
@@ -36,13 +37,16 @@ func (c *caretaker) isDone() bool {
 	return c.dir.IsWanted() || !isNeeded
 }
 
-// needsCare reports whether a directory without an agent has jobs of this program. It reads the journal once after each use.
+// needsCare reports whether d, a state directory without a running agent, contains jobs of this
+// program and so needs a caretaker. A negative answer is cached until the directory is used again,
+// to avoid rereading its journal.
 func (s *siblings) needsCare(d home.ProgramDir) bool {
 	if last, isPassed := s.passed[d.Path]; isPassed && last == d.LastStart() {
 		return false
 	}
 
-	// The directory with the keys gets its caretaker when a key is looked up. Older keys in other directories need one before.
+	// The directory that stores the program's job keys gets a caretaker only when a key is looked
+	// up. Older keys in other directories can be found only if those have a caretaker already.
 	isNeeded := state.HasJobs(d.Path) || !d.HasKeys && state.HasForgottenKeys(d.Path)
 	if isNeeded && d.IsLegacy {
 		isNeeded = s.a.fitOf(d.Path) == home.HasItsJobs
@@ -54,7 +58,8 @@ func (s *siblings) needsCare(d home.ProgramDir) bool {
 	return isNeeded
 }
 
-// fitOf judges a directory that names no program. That of a keeper is this program's only if it has its configured name.
+// fitOf decides whether a state directory that records no program belongs to this one. A keeper's
+// directory qualifies only if it has this agent's Config.Name.
 func (a *Agent) fitOf(stateDir string) home.Fit {
 	was, _ := home.ReadOwner(stateDir)
 	hasItsName := was.Name != "" && was.Name == a.cfg.Name
@@ -106,11 +111,12 @@ func (s *siblings) start(c *caretaker) (err error) {
 		return err
 	}
 
-	s.a.home.Adopt(c.dir) // after an error, the same facts identify it again
+	s.a.home.Adopt(c.dir) // if this fails, the directory is recognized again the same way
 	return nil
 }
 
-// noteFailure warns unless the directory has an agent now. Only a job with a key makes this copy try again.
+// noteFailure records that a caretaker for d failed to start, and warns once. It does nothing if
+// another agent uses d by now. Only a job with a key makes this copy try again.
 func (s *siblings) noteFailure(d home.ProgramDir, err error) {
 	if d.InUse() || s.ctx.Err() != nil {
 		return
@@ -122,7 +128,7 @@ func (s *siblings) noteFailure(d home.ProgramDir, err error) {
 	s.passed[d.Path] = d.LastStart()
 }
 
-// endCaretakers ends those that a function selects.
+// endCaretakers stops the caretakers for which ends returns true.
 func (s *siblings) endCaretakers(ends func(*caretaker) bool) {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.caretakers))
@@ -140,7 +146,8 @@ func (s *siblings) endCaretakers(ends func(*caretaker) bool) {
 	}
 }
 
-// caretakerLeaveTimeout is short, because a copy may be waiting. The id returns with that copy.
+// caretakerLeaveTimeout limits a caretaker's leave announcement. It is short because a new copy may
+// be waiting for the directory, and will rejoin with the same ID anyway.
 const caretakerLeaveTimeout = 200 * time.Millisecond
 
 func (c *caretaker) end(ctx context.Context) {
@@ -154,7 +161,8 @@ func (c *caretaker) end(ctx context.Context) {
 	c.release()
 }
 
-// caretakerConfig returns the configuration of a master that joins the pool through this agent.
+// caretakerConfig returns the configuration of a caretaker for d: a master that joins the pool
+// through this agent.
 func (a *Agent) caretakerConfig(d home.ProgramDir) Config {
 	c := a.guestConfig()
 	c.Name = fmt.Sprintf("%.50s-jobs-%d", a.name, d.N)
@@ -174,7 +182,8 @@ func (a *Agent) caretakerConfig(d home.ProgramDir) Config {
 	return c
 }
 
-// guestConfig returns the configuration of a further master in this process, without its name and address.
+// guestConfig returns the base configuration for an extra master in this process, such as a
+// caretaker or the keepers' pool member. The caller sets its name and address.
 func (a *Agent) guestConfig() Config {
 	c := DefaultConfig()
 	c.Program = ""

@@ -9,17 +9,22 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// portHeir lets hosts join a service at the default port after a deployment. A copy that starts beside its predecessor gets another
-// port. It also accepts connections at the default one once that is free, and yields it to the next copy that starts.
-// It never takes the port of another agent, which may only be restarting. After the start, siblings.looking guards it.
+// portHeir keeps a program reachable at the default port across a deployment. A new copy that
+// starts while the old one is still running must listen on another port. It becomes the heir: once
+// the default port is free, it accepts connections there too, and gives the port up when the next
+// copy starts.
+//
+// It never takes the port from an unrelated agent, which may only be restarting. After the start,
+// siblings.looking guards its fields.
 type portHeir struct {
-	wants  bool   // Config.Bind leaves the port to the agent
-	isHeir bool   // a running copy had the default port, or was its heir
+	wants  bool   // Config.Bind doesn't fix the port, so this agent may inherit it
+	isHeir bool   // a running copy had the default port, or was an heir itself
 	stop   func() // closes the inherited port; nil while it is not open
 }
 
-// askForDefaultPort has its heirs close the port until done is called. They yield to their copies, to `scagent agent`, and to
-// an agent that cannot use another port.
+// askForDefaultPort asks agents that have inherited the default port (see portHeir) to close it,
+// until done is called. They give it up for a copy of their program, for `scagent agent`, and for
+// an agent that can't use another port (isStrict).
 func (a *Agent) askForDefaultPort(isStrict bool) (done func()) {
 	a.heir.wants = !isStrict
 
@@ -50,18 +55,20 @@ func (a *Agent) askForDefaultPort(isStrict bool) (done func()) {
 	}
 }
 
-// noteCopy learns whether a running copy has a right to the default port.
+// noteCopy makes this agent an heir if the running copy in d has the default port, or is an heir
+// itself.
 func (h *portHeir) noteCopy(d home.ProgramDir) {
 	if !h.wants || h.isHeir {
 		return
 	}
 
 	contact, _ := d.Contact()
-	at, _ := netip.ParseAddrPort(contact.Addr) // an error: it has not started yet
+	at, _ := netip.ParseAddrPort(contact.Addr) // fails if the copy hasn't started yet
 	h.isHeir = contact.IsHeir || at.Port() == port.DefaultNumber
 }
 
-// tendInheritedPort opens or yields the default port, and tells the other copies.
+// tendInheritedPort opens the default port if this agent is an heir and the port is free, or closes
+// it if another agent asks for it. It publishes the result for the other copies.
 func (a *Agent) tendInheritedPort() {
 	h := &a.heir
 	if !h.isHeir || a.port.Addr().Port() == port.DefaultNumber {
@@ -79,16 +86,17 @@ func (a *Agent) tendInheritedPort() {
 		}
 	}
 
-	a.writeContact() // after an error, the next look tries again
+	a.writeContact() // if this fails, the next call tries again
 }
 
-// inheritPortWithoutJobs serves a copy without the role master, which has no siblings that look for it.
+// inheritPortWithoutJobs runs tendInheritedPort periodically for a copy without the master role. In
+// other copies, siblings.look does that.
 func (a *Agent) inheritPortWithoutJobs() {
 	if !a.home.BelongsToProgram() {
 		return
 	}
 
-	a.writeContact() // after an error, the next copy does not inherit the port
+	a.writeContact() // if this fails, the next copy doesn't inherit the port
 	a.wg.Go(func() {
 		for a.heir.isHeir && wake.Wait(a.ctx, time.After(siblingInterval)) {
 			a.tendInheritedPort()
@@ -96,7 +104,8 @@ func (a *Agent) inheritPortWithoutJobs() {
 	})
 }
 
-// writeContact says how the other copies reach this agent.
+// writeContact records in the state directory how the other copies of the program can reach this
+// agent.
 func (a *Agent) writeContact() error {
 	return a.home.WriteContact(home.Contact{Node: a.id.ID, Addr: a.ownSeed(), IsHeir: a.heir.isHeir, HasInherited: a.heir.stop != nil})
 }

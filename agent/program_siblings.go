@@ -18,20 +18,22 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// The copies of a program on one host find each other through their state directories, see home.ProgramDirs. They join one
-// pool. All jobs with a key go to the agent of one directory, as they would to the keepers, so that master alone decides about
-// duplicates. A directory whose copy has stopped gets a caretaker (program_caretaker.go).
+// The copies of a program on one host find each other through their state directories (see
+// home.ProgramDirs), and join the same pool. All jobs with a key go to the agent of one of these
+// directories, the keys directory, so that a single master decides about duplicates, as the keepers
+// would. A directory whose copy has stopped gets a caretaker (program_caretaker.go).
 
 const (
-	// siblingInterval is the time between two looks at the other directories.
+	// siblingInterval is the time between two scans of the other copies' state directories.
 	siblingInterval = 500 * time.Millisecond
-	// siblingPatience is how long a job with a key waits for the agent that has the keys.
+	// siblingPatience is how long a job with a key waits for the copy that stores the job keys.
 	siblingPatience = 20 * time.Second
 	// joinTimeout bounds one try to join another copy.
 	joinTimeout = 2 * time.Second
 )
 
-// siblings connects an agent to the other copies of its program. The methods of a nil *siblings describe an agent without any.
+// siblings connects an agent to the other copies of its program on this host. A nil *siblings
+// stands for an agent without copies.
 type siblings struct {
 	a *Agent
 
@@ -39,19 +41,20 @@ type siblings struct {
 	cancel   context.CancelFunc
 	watching sync.WaitGroup
 
-	looking chan struct{}     // a lock that is held during look; a synctest bubble cannot wait for a mutex
-	passed  map[string]string // directories that need no caretaker, with their home.ProgramDir.LastStart; looking guards it
+	looking chan struct{}     // a lock held during look; a channel, because synctest can't wait for a mutex
+	passed  map[string]string // directories that need no caretaker, with their LastStart; guarded by looking
 
-	joins map[string]*joinTries // by directory; looking guards it
+	joins map[string]*joinTries // by directory; guarded by looking
 
-	known sync.Map // the ids of nodes that are siblings
+	known sync.Map // the node IDs of known copies
 
 	mu         sync.Mutex
-	keysDir    home.ProgramDir       // zero until it is known
+	keysDir    home.ProgramDir       // the directory that stores the job keys; zero until it is known
 	caretakers map[string]*caretaker // by directory
 }
 
-// openSiblings prepares the agent of a program for its copies.
+// openSiblings sets up a.siblings if this agent is a master that is embedded in a program, and so
+// may have copies.
 func (a *Agent) openSiblings(context.Context) error {
 	if a.isCaretaker() {
 		a.siblingsOfHost = a.host.siblings
@@ -69,7 +72,8 @@ func (a *Agent) openSiblings(context.Context) error {
 	return nil
 }
 
-// startSiblings lets the other copies find this agent. The first look is over when Start returns, so Job.Wait finds their jobs.
+// startSiblings lets the other copies of the program find this agent, and starts watching them. The
+// first scan is done before Start returns, so that Job.Wait can find their jobs.
 func (a *Agent) startSiblings(context.Context) error {
 	if a.siblingsOfHost == nil {
 		a.inheritPortWithoutJobs()
@@ -96,7 +100,9 @@ func (s *siblings) watch() {
 	}
 }
 
-// look joins the running copies, and starts and ends caretakers. needsKeys starts one for the keys even if there are no jobs.
+// look scans the program's state directories, joins the copies that are running, and starts and
+// ends caretakers. If needsKeys is true, it starts a caretaker for the keys directory even if that
+// has no jobs.
 func (s *siblings) look(needsKeys bool) {
 	s.looking <- struct{}{}
 	defer func() { <-s.looking }()
@@ -123,14 +129,15 @@ func (s *siblings) look(needsKeys bool) {
 	s.a.tendInheritedPort()
 }
 
-// joinTries spaces the tries to join one start of a copy, which may have another secret.
+// joinTries is the backoff state for joining one start of another copy. Joining may keep failing,
+// because the copy may have a different secret.
 type joinTries struct {
 	start string
 	wait  time.Duration
 	next  time.Time
 }
 
-// join makes the agent of a directory a member, unless it is one.
+// join tries to join the agent that uses the directory d, unless it is already a live member.
 func (s *siblings) join(d home.ProgramDir) {
 	contact, isKnown := d.Contact()
 	if m, _ := s.a.pool.Member(contact.Node); !isKnown || d.IsLegacy || m.Status == membership.Alive {
@@ -149,13 +156,14 @@ func (s *siblings) join(d home.ProgramDir) {
 
 	ctx, cancel := context.WithTimeout(s.ctx, joinTimeout)
 	defer cancel()
-	s.a.pool.Join(ctx, contact.Addr) // an error: it is starting or stopping
+	s.a.pool.Join(ctx, contact.Addr) // fails if that agent is starting or stopping
 
 	tries.next = time.Now().Add(tries.wait)
 	tries.wait = min(2*tries.wait, siblingPatience/2)
 }
 
-// presentNodes returns the other agents of the program that are members.
+// presentNodes returns the node IDs of the program's other copies that are present in the pool as
+// masters.
 func (s *siblings) presentNodes() (nodes []string) {
 	for _, d := range s.a.home.ProgramDirs() {
 		if d.IsLegacy || !d.InUse() {
@@ -189,7 +197,8 @@ func (s *siblings) findKeys() (home.ProgramDir, error) {
 	return d, err
 }
 
-// forgetLostKeys lets another directory have the keys after a user has removed theirs.
+// forgetLostKeys clears s.keysDir if a user has removed that directory or its keys, so that another
+// directory can store the keys.
 func (s *siblings) forgetLostKeys(dirs []home.ProgramDir) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,7 +208,9 @@ func (s *siblings) forgetLostKeys(dirs []home.ProgramDir) {
 	}
 }
 
-// keyOwner is jobs.Owners.KeyOwner.
+// keyOwner returns the node ID of the copy that must store a job with this key, or "" for this
+// agent. It waits up to siblingPatience for that copy to be ready. It implements
+// jobs.Owners.KeyOwner.
 func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err error) {
 	keys, err := s.findKeys()
 	if err != nil {
@@ -230,7 +241,8 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 	return node, nil
 }
 
-// earlierHolder returns the agent in this process that has a key from the time when each directory had its own, or nil.
+// earlierHolder returns the agent in this process that stores key outside the keys directory, or
+// nil. Such keys come from older releases, in which each directory stored its own.
 func (s *siblings) earlierHolder(key string, keys home.ProgramDir) (holder *Agent) {
 	agents := s.agentsOr(s.a)
 	if len(agents) == 1 && s.a.home.StateDir == keys.Path { // the usual case
@@ -249,7 +261,9 @@ func (s *siblings) earlierHolder(key string, keys home.ProgramDir) (holder *Agen
 	return holder
 }
 
-// cancelDoubledSchedules ends the schedules from that time that the directory with the keys has too.
+// cancelDoubledSchedules cancels schedules in other directories if the keys directory has a
+// schedule with the same key. Such duplicates come from older releases, in which each directory
+// stored its own keys.
 func (s *siblings) cancelDoubledSchedules() {
 	keys, _ := s.findKeys()
 	agents := s.agentsOr(s.a)
@@ -262,13 +276,13 @@ func (s *siblings) cancelDoubledSchedules() {
 
 		for key, run := range a.master.KeysWithPrefix(scheduleKeyPrefix) {
 			if agents[at].master.HoldsKey(key) && a.master.HoldsKey(key) {
-				a.master.Cancel(run, tasks.StopCancel) // after an error the next look tries again
+				a.master.Cancel(run, tasks.StopCancel) // if this fails, the next scan tries again
 			}
 		}
 	}
 }
 
-// agentsOr returns an agent and its caretakers.
+// agentsOr returns a, followed by the agents of the running caretakers. s may be nil.
 func (s *siblings) agentsOr(a *Agent) []*Agent {
 	agents := []*Agent{a}
 	if s == nil {
@@ -298,7 +312,8 @@ func (s *siblings) isSibling(node string) bool {
 	return false
 }
 
-// route returns a handler that gives the requests of copies to one handler, and all others to another.
+// route returns a handler that passes requests from copies of this program to ofCopy, and all other
+// requests to ofOther.
 func (s *siblings) route(sender func(*http.Request) (membership.Member, bool), ofCopy, ofOther http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if m, isMember := sender(r); isMember && m.Has(membership.RoleMaster) && s.isSibling(m.ID) {
@@ -323,7 +338,8 @@ func (s *siblings) close() {
 	s.endCaretakers(func(*caretaker) bool { return true })
 }
 
-// mayRepeat reports whether a job with a key has met a copy that was stopping. The key makes a repetition harmless.
+// mayRepeat reports whether err means that a job with a key reached a copy of the program that was
+// starting or stopping. Submitting it again is then safe, because of the key.
 func (s *siblings) mayRepeat(err error) bool {
 	var e *api.Error
 	if s == nil || !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {

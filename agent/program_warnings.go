@@ -14,9 +14,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A program has no log by default, so these warnings go to the default logger of slog then.
+// An embedded agent has no log by default. The warnings in this file then go to slog's default
+// logger.
 
-// warnOfUnusedSecret says that a program forms an open pool, although the commands of its user have a secret.
+// warnOfUnusedSecret warns if the program forms an open pool although the user's scagent commands
+// have a secret.
 func (a *Agent) warnOfUnusedSecret() {
 	isOpen := a.cfg.SecretFile == "" && !a.cfg.Insecure
 	if a.cfg.Program == "" || !isOpen || !a.port.IsOfSystem() {
@@ -30,7 +32,8 @@ func (a *Agent) warnOfUnusedSecret() {
 	}
 }
 
-// warnOfTakeover says that this agent continues the work of one with another name.
+// warnOfTakeover warns if this agent takes over the jobs in dir from an agent with a different
+// name.
 func (a *Agent) warnOfTakeover(dir string, was home.Owner) {
 	if was.Cluster != a.cfg.Cluster || was.Name == a.cfg.Name {
 		return
@@ -44,7 +47,8 @@ func (a *Agent) warnOfTakeover(dir string, was home.Owner) {
 		"(if they are different services, give each its own Config.Program)", a.name, before, dir, a.cfg.Program))
 }
 
-// warnOfStrandedJobs names the stopped directories that this program does not use, and that may have been its own.
+// warnOfStrandedJobs warns about jobs in unused state directories that this program doesn't take
+// over, but that may have been its own.
 func (a *Agent) warnOfStrandedJobs() {
 	if a.services == nil || a.checkMaster() != nil {
 		return
@@ -65,7 +69,8 @@ func (a *Agent) warnOfStrandedJobs() {
 	}
 }
 
-// strandedIn returns the warning about a stopped directory, or "". isEmpty says that this agent has no jobs.
+// strandedIn returns a warning about the jobs in the unused state directory dir, or "" if none is
+// needed. isEmpty says that this agent has no jobs of its own.
 func (a *Agent) strandedIn(dir string, isEmpty bool) string {
 	was, _ := home.ReadOwner(dir)
 	useDir := fmt.Sprintf("set Config.StateDir to %s", dir)
@@ -109,8 +114,9 @@ func (a *Agent) strandedIn(dir string, isEmpty bool) string {
 	return fmt.Sprintf("jobs of %s are waiting in %s, which %s (if they are for this program, %s)", strings.Join(functions, ", "), dir, reason, remedy)
 }
 
-// strandedByRename returns the warning about a directory that an older release has left under another name, or "".
-// Ended jobs count too, because their keys are what keeps the program from repeating their work.
+// strandedByRename returns a warning about a directory that an older release has left under another
+// agent name, or "" if none is needed. Ended jobs count too, because their keys keep the program
+// from repeating their work.
 func (a *Agent) strandedByRename(dir string, was home.Owner) string {
 	stored := state.StoredFunctions(dir)
 
@@ -137,11 +143,13 @@ func (a *Agent) strandedByRename(dir string, was home.Owner) string {
 		return ""
 	}
 
-	// One start under the old name records the secret in the directory, which then follows any later name. Config.StateDir
-	// would abandon the jobs and keys that the program has stored since the upgrade.
+	// Advise one start under the old name. That records the secret in the directory, which is then
+	// found under any later name. Setting Config.StateDir instead would abandon the jobs and keys
+	// that the program has stored since the upgrade.
 	remedy := fmt.Sprintf("start it once with Config.Name = %q", was.Name)
 
-	// Only the keys of the marked directory apply to all copies, and the newest mark wins.
+	// Only the keys in the directory with the keys marker apply to all copies, and the newest
+	// marker wins.
 	for _, d := range a.home.ProgramDirs() {
 		if d.HasKeys {
 			remedy += fmt.Sprintf(" (if this host runs several copies, first stop them and remove %s)", d.KeysMarker())
@@ -160,7 +168,8 @@ var reasonsToStayApart = [...]string{
 	service.Unknown:        "was left by an older release under another name, with no record of its secret",
 }
 
-// warnOfWaitingJobs says that Stop leaves jobs which only the next start runs. Of several copies, the last one says that for all.
+// warnOfWaitingJobs warns at Stop if stored jobs will have to wait until the program starts again.
+// With several copies, the last one to stop warns for all.
 func (a *Agent) warnOfWaitingJobs() {
 	if a.cfg.Program == "" || a.running() != nil || a.journal == nil {
 		return

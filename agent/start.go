@@ -61,7 +61,8 @@ func (a *Agent) buildSteps() []step {
 	}
 }
 
-// startSteps let the parts work. Each part may use all others.
+// startSteps returns the steps that start the parts. They run after buildSteps, so each part may
+// use all others.
 func (a *Agent) startSteps() []step {
 	return []step{
 		a.yieldToNewerKeeper,

@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// onRealNetwork reports whether the agent uses the network of its host, and not one of a test.
+// onRealNetwork reports whether the agent uses the host's network, rather than a test network or
+// another custom one.
 func (c *Config) onRealNetwork() bool { return c.Network == port.Machine }
 
 // listenHTTP opens the port of Config.HTTP. startAPI starts its server.
@@ -143,7 +144,8 @@ func (a *Agent) watchNetwork(context.Context) error {
 	return nil
 }
 
-// hasFixedAddress reports whether the configuration names the address at which other nodes connect.
+// hasFixedAddress reports whether Config.Advertise or Config.Bind fixes the address at which other
+// nodes connect.
 func (a *Agent) hasFixedAddress() bool {
 	return a.cfg.Advertise != "" || !a.port.Addr().Addr().IsUnspecified()
 }

@@ -66,7 +66,8 @@ func (a *Agent) startPool(ctx context.Context) error {
 	return nil
 }
 
-// completeDocument adds the user's data and the abilities of the worker to the first document of this node.
+// completeDocument adds the user's data and the worker's capabilities to the first document that
+// this node announces to the pool.
 func (a *Agent) completeDocument() {
 	a.document.Release = uint8(release.Current)
 	a.document.Data = a.cfg.Data
@@ -150,7 +151,8 @@ func (a *Agent) traits() membership.Traits {
 	return traits
 }
 
-// dialGossip connects to an address. If node is empty, a secured pool learns from the handshake which node has answered.
+// dialGossip opens a gossip connection to addr. If node is empty and the pool has a secret, it
+// tells the membership layer which node answered the handshake.
 func (a *Agent) dialGossip(ctx context.Context, node, addr string) (net.Conn, error) {
 	c, err := a.conns.DialAt(ctx, port.SortGossip, node, addr)
 	if err != nil || node != "" || !a.access.Secured() {
@@ -189,7 +191,8 @@ func (a *Agent) watchWorker() {
 	}
 }
 
-// watchSecret follows removals and changes of the secret. In an open pool it waits until the pool gets a secret.
+// watchSecret starts watching for removed hosts and changes of the secret. In an open pool, it
+// instead waits for the pool to get a secret.
 func (a *Agent) watchSecret() {
 	if a.rotation.Removals != nil {
 		a.wg.Go(a.removals.Watch)
@@ -202,7 +205,7 @@ func (a *Agent) watchSecret() {
 	}
 }
 
-// openBeacon creates the beacon, if the agent uses multicast.
+// openBeacon creates the beacon, which finds other agents by multicast, if Config.Multicast is set.
 func (a *Agent) openBeacon(context.Context) (err error) {
 	if !a.cfg.Multicast {
 		return nil
@@ -262,7 +265,7 @@ func (a *Agent) beaconConfig() beacon.Config {
 
 // loopbacks returns the names of the loopback interfaces.
 func loopbacks() (names []string) {
-	all, _ := net.Interfaces() // after an error all interfaces are used
+	all, _ := net.Interfaces() // on an error the result is empty, which selects all interfaces
 	for _, i := range all {
 		if i.Flags&net.FlagLoopback != 0 {
 			names = append(names, i.Name)

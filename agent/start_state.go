@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
-// homeEnv returns the home.Env of an agent, or nil for that of the process. Only tests change it.
+// homeEnv returns the environment in which an agent looks for its directories, or nil for the
+// process's own. Only tests change it.
 var homeEnv = func(*Config) *home.Env { return nil }
 
 // openHome claims the state directory.
@@ -31,7 +32,7 @@ func (a *Agent) openHome(context.Context) (err error) {
 
 func (c *Config) homeEnv() *home.Env { return cmp.Or(homeEnv(c), home.OSEnv()) }
 
-// claimHome reserves a number, and a state directory that stays.
+// claimHome reserves this agent's number on the host, and a persistent state directory.
 func (a *Agent) claimHome() (err error) {
 	o := home.Options{
 		Env:      a.cfg.homeEnv(),
@@ -55,7 +56,8 @@ func (a *Agent) claimHome() (err error) {
 	return err
 }
 
-// markLeaving tells other processes that the state directory is about to be free. An agent that starts again keeps it.
+// markLeaving tells other processes that the state directory is about to be free. It does nothing
+// if the agent is going to restart with the same directory.
 func (a *Agent) markLeaving() {
 	if a.running() == nil && a.cfg.StopsWithin > 0 && !a.StartsAgain() {
 		a.home.MarkLeaving(a.cfg.StopsWithin + a.LongestGrace())

@@ -35,7 +35,7 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// openContents opens the store of the files of tasks.
+// openContents opens the store for the tasks' files.
 func (a *Agent) openContents(context.Context) (err error) {
 	a.contents = &content.Store{
 		Node:    a.id.ID,
@@ -52,7 +52,7 @@ func (a *Agent) openContents(context.Context) (err error) {
 		HasWorkerWithout: a.hasWorkerWithout,
 	}
 
-	// The member pool has its files and its clock with the keepers.
+	// The pool member stores its files and its clock on the keepers.
 	if a.term != nil {
 		a.contents.Blobs = a.term.Blobs()
 		if a.clock, err = uptime.Open(a.term); err != nil {
@@ -198,7 +198,8 @@ func (a *Agent) workerConfig() worker.Config {
 	return cfg
 }
 
-// reconnect opens a link to a master whose attempts are on this worker, if that master is in the pool.
+// reconnect opens a connection to a master that has attempts on this worker, if that master is in
+// the pool.
 func (a *Agent) reconnect(ctx context.Context, node string) {
 	if a.running() != nil {
 		return
@@ -208,12 +209,13 @@ func (a *Agent) reconnect(ctx context.Context, node string) {
 	switch {
 	case listed && member.Status.Present():
 		_, _ = a.hub.Connect(ctx, node) // the worker tries again
-	case a.hostRemovals().WasRemoved(node): // an offer has crossed the removal, or this agent was killed during it
+	case a.hostRemovals().WasRemoved(node): // a task was offered during the removal, or this agent was killed during it
 		a.worker.Expel(node)
 	}
 }
 
-// openMaster creates the master. An agent without the role has one too, which gets no tasks.
+// openMaster creates the master. An agent without the master role gets one too, but submits no
+// tasks to it.
 func (a *Agent) openMaster(context.Context) (err error) {
 	a.queue.health = a.health
 	a.copies.wasMoved = !a.cfg.Temporary && a.copies.moved()
@@ -290,7 +292,8 @@ func (a *Agent) masterConfig() master.Config {
 	return mc
 }
 
-// links is the hub as the master uses it. It is needed because the hub is created after the master.
+// links lets the master open connections through the hub. The indirection is needed because the hub
+// is created after the master.
 type links func(ctx context.Context, node string) (*wire.Link, error)
 
 func (l links) Connect(ctx context.Context, node string) (*wire.Link, error) { return l(ctx, node) }
@@ -305,7 +308,8 @@ func (a *Agent) publishTask(r tasks.Result) {
 	}
 }
 
-// openOwners prepares the requests for the tasks of other nodes. It also creates the keeper, if this node can be one.
+// openOwners creates a.owners, which handles requests about jobs that other nodes store. It also
+// creates the keeper, if this node can be one.
 func (a *Agent) openOwners(context.Context) error {
 	a.owners = &server.Owners{
 		ResolveImage: a.cfg.ResolveImage,
@@ -360,7 +364,7 @@ func (a *Agent) findIdleQueues(context.Context) error {
 	return nil
 }
 
-// openHub creates the hub, which has the links to other nodes.
+// openHub creates the hub, which manages the links, the connections between masters and workers.
 func (a *Agent) openHub(context.Context) (err error) {
 	cfg := wire.Config{
 		Self:     wire.Hello{Node: a.id.ID, Boot: a.id.Boot, Cluster: a.cfg.Cluster, Name: a.name},
@@ -377,7 +381,8 @@ func (a *Agent) openHub(context.Context) (err error) {
 		UntilBeat: func(d time.Duration) time.Duration { return a.pool.UntilBeat(d) }, // the pool opens later
 	}
 
-	// Without a master there is nothing to submit, and a worker token does not allow a master's frames.
+	// Attach the master only with the master role. Without it there is nothing to submit, and a
+	// node with a worker token may not send a master's frames.
 	if a.cfg.has(membership.RoleMaster) {
 		cfg.Master = a.master
 		cfg.Events = a.master

@@ -32,23 +32,25 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Two hosts with copies of one state directory have the same identity. The one that started
-// later takes a new identity. Its copied state, including the queue, is moved to a separate
-// state directory, which no agent uses.
+// If a state directory is copied to another host, both hosts have the same identity. The agent that
+// started later then takes a new identity, and moves the copied state, including the queue, to a
+// separate directory that no agent uses.
 
-// ErrCopied is returned when the state directory was a copy of another live node's. It has
-// a new identity now: create the agent again with the same configuration.
+// ErrCopied is returned by Start if the state directory is a copy of another running node's, for
+// example on a cloned machine. Create and start a new agent with the same configuration, which gets
+// a new identity.
 var ErrCopied = errors.New("the state directory was copied from another host, so it now has a new identity; hint: start the agent again")
 
-// An agent whose state directory comes from another host searches the pool for that host. Until then
-// it does not run the tasks in the directory, and stores no others. Only tests change the variables.
+// An agent whose state directory comes from another host searches the pool for that host. Until the
+// search ends, it neither runs the stored tasks nor stores new ones. Only tests change these
+// variables.
 var (
-	searchTimeAlone  = 10 * time.Second // longest search time without other members, see searchTime
-	searchTimeInPool = 3 * time.Second  // search time after the first other member was found
+	searchTimeAlone  = 10 * time.Second // the longest search if no other member is found; see searchTime
+	searchTimeInPool = 3 * time.Second  // how long the search continues after the first member is found
 )
 
 const (
-	searchTimeAtStart = 500 * time.Millisecond // part of the search before the agent is up
+	searchTimeAtStart = 500 * time.Millisecond // how much of the search happens inside Start
 	searchInterval    = 250 * time.Millisecond
 	watchEvery        = 3 * time.Second
 )
@@ -57,17 +59,17 @@ const (
 type copies struct {
 	home  *home.Home
 	self  doctor.Process
-	pki   bool // the identity is that of a certificate
+	pki   bool // the identity comes from a certificate (Config.PKI)
 	conns *reach.Connector
 
 	wasMoved bool // the state directory came from another host, as of this start
 
-	known map[netip.AddrPort]bool // addresses of nodes that need no further check; only check uses them
+	known map[netip.AddrPort]bool // addresses that were already checked; used only by check
 
-	dir atomic.Pointer[string] // where move puts the copied state; nil: the state is no copy
+	dir atomic.Pointer[string] // where move puts the copied state; nil unless the state is a copy
 }
 
-// serveProcess identifies the process that runs here.
+// serveProcess responds with the node ID, boot ID and name of this agent.
 func (c *copies) serveProcess(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(c.self) // an error means that the client is gone
@@ -92,8 +94,9 @@ func (c *copies) confirm() {
 	}
 }
 
-// searchOriginal searches the pool for a live node with this node's identity, for a time that is
-// shorter once there are other members.
+// searchOriginal searches the pool for a running node with this node's identity, and returns
+// ErrCopied if that node is the original. The search lasts for the duration alone, but at most
+// searchTimeInPool after another member was found.
 func (c *copies) searchOriginal(ctx context.Context, alone time.Duration) error {
 	began := time.Now()
 	var among time.Time
@@ -117,8 +120,8 @@ func (c *copies) searchOriginal(ctx context.Context, alone time.Duration) error 
 	}
 }
 
-// searchTime returns how long to search for the original as long as no other member is found. It is
-// shorter only where waiting could not reveal more.
+// searchTime returns how long to search for the host that the state directory was copied from, if
+// no other member is found. It is less than searchTimeAlone only if waiting could not reveal more.
 func (a *Agent) searchTime() time.Duration {
 	isNetworkDown := a.pool.Self().AddrPort.Addr().IsLoopback() && !a.hasFixedAddress()
 
@@ -135,7 +138,8 @@ func (a *Agent) searchTime() time.Duration {
 	return searchTimeInPool
 }
 
-// watch returns when this node must take a new identity, or when ctx ends.
+// watch periodically checks for another node with this identity. It returns when this node must
+// take a new identity, or when ctx ends.
 func (c *copies) watch(ctx context.Context) {
 	for c.dir.Load() == nil && wake.Wait(ctx, c.conns.Beat(watchEvery)) {
 		c.check(ctx)
@@ -170,7 +174,7 @@ func (c *copies) check(ctx context.Context) error {
 		}
 
 		dir := c.home.Path("copy-of-" + c.self.ID)
-		if _, err := os.Lstat(dir); err == nil { // from an earlier copy
+		if _, err := os.Lstat(dir); err == nil { // the name is taken by an earlier copy
 			dir += "-" + c.self.Boot
 		}
 		c.dir.Store(&dir)
@@ -188,10 +192,10 @@ func (c *copies) move() error {
 	dir := *c.dir.Load()
 	err := os.MkdirAll(dir, 0o700)
 	if o, ok := home.ReadOwner(c.home.StateDir); ok && err == nil {
-		err = home.WriteOwner(dir, o) // the cluster of the queue
+		err = home.WriteOwner(dir, o) // records which cluster the queue belongs to
 	}
 
-	for _, name := range []string{hostFile, namesFile, "journal", "blobs", backup.ReplicaDir, "boot", "node.key"} { // the key last: the rest is useless without it
+	for _, name := range []string{hostFile, namesFile, "journal", "blobs", backup.ReplicaDir, "boot", "node.key"} { // the key last, because the rest is useless without it
 		if err == nil {
 			err = os.Rename(c.home.Path(name), filepath.Join(dir, name))
 		}
@@ -206,7 +210,7 @@ func (c *copies) move() error {
 	return nil
 }
 
-// checkPeer rejects the link of a node that has the identity of a live node on another host.
+// checkPeer returns an error if peer uses the identity of a running node on another host.
 func (c *copies) checkPeer(conn net.Conn, peer wire.Hello) error {
 	m, ok := c.conns.Pool.Member(peer.Node)
 	laterBootOfLiveHost := ok && m.Status.Present() && !m.Traits.Has(membership.Replicated) && membership.OlderBoot(m.Boot, peer.Boot)
@@ -236,13 +240,14 @@ func (c *copies) members(d *server.Directory) (list []api.Member) {
 	return list
 }
 
-// startQueue opens the hub and runs the queue. If the state directory comes from another host, the queue
-// waits until that host was not found in the pool. The error is ErrCopied if it is found at once.
+// startQueue starts the hub and resumes the stored tasks. If the state directory comes from another
+// host, the tasks wait until a search of the pool has failed to find that host. The error is
+// ErrCopied if the host is found right away.
 func (a *Agent) startQueue(ctx context.Context) error {
 	if a.cfg.Temporary {
 		a.hub.Start()
 		if a.term != nil { // a submission for all workers needs the whole list
-			a.pool.Join(ctx, a.cfg.Join...) // the pool tries again
+			a.pool.Join(ctx, a.cfg.Join...) // if this fails, the membership layer tries again
 		}
 		a.master.Resume()
 		return nil
@@ -286,15 +291,17 @@ func (a *Agent) startQueue(ctx context.Context) error {
 	return nil
 }
 
-// end leaves the pool, so that the program closes the agent.
+// end leaves the pool and closes Done, so that the program closes the agent. It waits for Start to
+// finish first.
 func (a *Agent) end() {
 	for errors.Is(a.Leave(a.ctx), ErrNotStarted) {
 		time.Sleep(searchInterval)
 	}
 }
 
-// Copied reports whether the agent has found that its state directory was a copy. The
-// program must then close the agent and create another one with the same configuration.
+// Copied reports whether the agent has found that its state directory is a copy of another running
+// node's. The program must then close the agent and create a new one with the same configuration,
+// which gets a new identity.
 func (a *Agent) Copied() bool { return a.copies.dir.Load() != nil }
 
 // hostFile is the file in the state directory with the hostID.
@@ -305,7 +312,7 @@ const hostFile = "host"
 type hostID struct {
 	Machine string   `json:"machine"` // hash of the machine's ids and the path
 	Cards   []string `json:"cards"`   // hardware addresses
-	Name    string   `json:"name"`    // host name; empty: an earlier version wrote the file
+	Name    string   `json:"name"`    // the host name; empty if an older version wrote the file
 }
 
 // hostIDOf returns the hostID of this machine for a state directory.
@@ -321,8 +328,8 @@ func hostIDOf(stateDir string) hostID {
 	return hostID{Machine: hex.EncodeToString(sum.Sum(nil)[:16]), Name: name, Cards: port.Cards()}
 }
 
-// same reports whether two descriptions are of one machine. Some of the network cards may
-// differ, but not all.
+// same reports whether h and o describe the same machine and path. Network cards may differ, as
+// long as one is the same.
 func (h *hostID) same(o *hostID) bool {
 	return h.Machine == o.Machine &&
 		(len(h.Cards) == 0 || len(o.Cards) == 0 || slices.ContainsFunc(h.Cards, func(c string) bool { return slices.Contains(o.Cards, c) }))
@@ -341,8 +348,9 @@ func isHere(stateDir string) bool {
 	return !wasUsed || before.same(&now)
 }
 
-// distance is lower for a state directory that this agent should rather use. Hosts can share a home
-// directory, so those that this host has used under its name come first, and then those of this machine.
+// distance ranks a state directory for this agent, where lower is better. Several hosts can share a
+// home directory, so directories that were used under this host's name come first, and then those
+// that were used on this machine.
 func distance(stateDir string) (d int) {
 	before, _ := readHostID(stateDir)
 	now := hostIDOf(stateDir)

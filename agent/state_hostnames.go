@@ -9,18 +9,19 @@ import (
 	"github.com/scagent/scagent/agent/home"
 )
 
-// namesFile is the file in the state directory with the hostNames. They are not in hostFile, because older releases
-// rewrite that.
+// namesFile is the file in the state directory that stores the hostNames. It is separate from
+// hostFile, because older releases overwrite that file.
 const namesFile = "names.json"
 
 // maxNames limits hostNames.Names.
 const maxNames = 64
 
-// hostNames is what a state directory remembers of the names of its host; see package ownership.
+// hostNames records the names that a state directory's host has had, so that users still own their
+// jobs after a rename. See package ownership.
 type hostNames struct {
 	Machine  string   `json:"machine"`  // as in hostID
-	Hostname string   `json:"hostname"` // at the first start
-	Names    []string `json:"names"`    // of the node without Config.Name: the first one, then by their last use
+	Hostname string   `json:"hostname"` // the host name at the first start
+	Names    []string `json:"names"`    // the node's default names: the first, then the others by last use
 }
 
 // rememberNames restores the names of this host, and adds the present one.
@@ -55,8 +56,8 @@ func (a *Agent) rememberNames(context.Context) error {
 	return nil
 }
 
-// ownerHosts returns the names that the owners of this node's jobs can have. It returns nil for a configured name, which
-// is an identity by the choice of the user.
+// ownerHosts returns the host names that can appear in the owners of this node's jobs. It returns
+// nil if Config.Name is set, because the user has then chosen a fixed identity.
 func (a *Agent) ownerHosts() []string {
 	if a.cfg.Name != "" {
 		return nil
@@ -72,7 +73,8 @@ func readHostNames(stateDir string) (h hostNames) {
 	return h
 }
 
-// namesOfLastStart returns the one name that an older release has left, or none.
+// namesOfLastStart returns the host name from the last start, for a directory of an older release,
+// which has no namesFile. It returns the zero value if the name is unknown.
 func namesOfLastStart(h *home.Home) hostNames {
 	last, _ := readHostID(h.StateDir)
 	if last.Name == "" {
@@ -81,8 +83,9 @@ func namesOfLastStart(h *home.Home) hostNames {
 	return hostNames{Machine: last.Machine, Hostname: last.Name, Names: []string{nodeName(last.Name, h.N)}}
 }
 
-// applyTo reports whether these are the names of a host, and not of one whose state directory it has got. Network cards
-// do not count, because a laptop may change their addresses together with its name.
+// applyTo reports whether h belongs to this host, rather than to a host from which the state
+// directory was copied. It ignores network cards, because a laptop may change their addresses
+// together with its name.
 func (h *hostNames) applyTo(host *hostID, n int) bool {
 	if len(h.Names) == 0 {
 		return false
@@ -92,7 +95,8 @@ func (h *hostNames) applyTo(host *hostID, n int) bool {
 	return h.Machine == host.Machine || hasKeptName
 }
 
-// add makes a name the last one. The first name keeps its place, so it can occur twice.
+// add moves or appends name to the end of h.Names. The first entry never moves, so the first name
+// can occur twice.
 func (h *hostNames) add(name string) {
 	if len(h.Names) == 0 || slices.Equal(h.Names, []string{name}) {
 		h.Names = []string{name}

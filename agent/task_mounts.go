@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// askMounts is master.Config.AskMounts.
+// askMounts asks a worker why it can't mount the directories in list. It returns the zero value if
+// the worker can, or doesn't answer. It implements master.Config.AskMounts.
 func (a *Agent) askMounts(ctx context.Context, node string, list []tasks.Mount) tasks.Mismatch {
 	if node == a.id.ID {
 		return a.mountMismatch(list)
@@ -20,8 +21,9 @@ func (a *Agent) askMounts(ctx context.Context, node string, list []tasks.Mount) 
 	return why
 }
 
-// mountMismatch is the mounts.Check of this node. A node that runs no programs in images reveals nothing about its
-// directories.
+// mountMismatch returns the reason why this node can't mount the directories in list, or the zero
+// value. A node that can't run images always returns the zero value, so that it reveals nothing
+// about its directories.
 func (a *Agent) mountMismatch(list []tasks.Mount) tasks.Mismatch {
 	if a.mounts == nil || a.mounts.NoImages() != nil {
 		return tasks.Mismatch{}
@@ -29,7 +31,8 @@ func (a *Agent) mountMismatch(list []tasks.Mount) tasks.Mismatch {
 	return a.runners.Environments.MountMismatch(list)
 }
 
-// askProjectPath is master.Config.AskProjectPath.
+// askProjectPath asks a worker why it can't mount the project of t at its original path. It
+// implements master.Config.AskProjectPath.
 func (a *Agent) askProjectPath(ctx context.Context, node string, t *tasks.Task) tasks.Mismatch {
 	q := mounts.Project{Project: t.Project, InImage: t.Image != nil}
 	if node == a.id.ID {
@@ -43,7 +46,8 @@ func (a *Agent) askProjectPath(ctx context.Context, node string, t *tasks.Task) 
 	return why
 }
 
-// projectMismatch is the mounts.CheckProject of this node. Without a worker it has no objection, and gets no task.
+// projectMismatch returns the reason why this node can't mount a project at its original path, or
+// the zero value. A node without a worker returns the zero value, because it gets no tasks anyway.
 func (a *Agent) projectMismatch(q mounts.Project) tasks.Mismatch {
 	if a.mounts == nil || a.runners.Work.Projects == nil {
 		return tasks.Mismatch{}

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// ownerName returns the owner of the jobs of a user on this host. The user of the agent stands for an unknown one, such
-// as a client with the token.
+// ownerName returns the job owner, as USER@HOST, for a user on this host. If user is empty, as for
+// a client that uses the API token, it returns the agent's own owner name.
 func (a *Agent) ownerName(user string) string {
 	if user == "" {
 		return a.queue.owner
@@ -18,7 +18,7 @@ func (a *Agent) ownerName(user string) string {
 	return tasks.OwnerName(user, a.name)
 }
 
-// setOwner gives options without an owner that of this process.
+// setOwner fills in this process's owner name if o has none.
 func (q *queue) setOwner(o *tasks.Options) {
 	o.Owner = cmp.Or(o.Owner, q.owner)
 	if o.Owner == q.owner {
@@ -26,10 +26,12 @@ func (q *queue) setOwner(o *tasks.Options) {
 	}
 }
 
-// OwnedBy serves the lists with the parameter owner.
+// OwnedBy returns lists that contain only the jobs of owner, for API requests with the owner
+// parameter.
 func (b backend) OwnedBy(owner ownership.Identity) server.Lister { return ownedLists{&b.queue, owner} }
 
-// ownedLists has the lists of one owner. They are empty unless the agent is up.
+// ownedLists lists the jobs and tasks of one owner. The lists are empty unless the agent is
+// running.
 type ownedLists struct {
 	q     *queue
 	owner ownership.Identity
@@ -64,7 +66,8 @@ func (o ownedLists) list(of func(master.Owned, tasks.ID, []tasks.State, int) []t
 // CancellingAs serves POST /v1/tasks/{id}/cancel.
 func (b backend) CancellingAs(user string) server.Canceller { return canceller{&b.queue, user} }
 
-// SilentWorkers serves the same route.
+// SilentWorkers returns the names of unresponsive workers that may still be running these tasks or
+// jobs. It serves the response to a cancel request.
 func (b backend) SilentWorkers(ids []tasks.ID) []string {
 	if b.queue.running() != nil {
 		return nil

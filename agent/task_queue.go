@@ -29,16 +29,17 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// ErrNotMaster is returned by submissions to an agent without the role master.
+// ErrNotMaster is returned when tasks are submitted to an agent whose Config.Roles lacks the master
+// role.
 var ErrNotMaster error = &api.Error{Code: "not_master", Status: http.StatusConflict,
 	Message: "this agent doesn't have the master role; hint: restart it with master added to its roles, as in -role worker,master"}
 
-// ErrWorkerToken is returned by submissions to an agent that has only a worker token, or a
-// certificate with the same rights.
+// ErrWorkerToken is returned when tasks are submitted to an agent that may only run them, because
+// it has a worker token instead of the secret, or a certificate with the same rights.
 var ErrWorkerToken = api.ErrWorkerToken
 
-// queue has the tasks that were submitted to an agent, and their files. Its exported methods are methods
-// of Agent. Its fields are constant from the start on.
+// queue manages the tasks that were submitted to an agent, and their files. Agent embeds it, so its
+// exported methods are part of Agent's API. Its fields are constant once Start has returned.
 type queue struct {
 	*lifetime
 	cfg       *Config
@@ -46,13 +47,13 @@ type queue struct {
 	health    *doctor.Health
 	figures   *figures
 	master    *master.Master
-	service   *jobs.Service  // for jobs wherever they are kept, see withJobs
-	owners    *server.Owners // of tasks of other nodes
+	service   *jobs.Service  // reaches jobs wherever they are stored; use it through withJobs
+	owners    *server.Owners // forwards requests about jobs that other nodes store
 	contents  *content.Store
-	budget    *budget.Budget // of all caches; nil for the member pool
+	budget    *budget.Budget // the disk budget of all caches; nil in the keepers' pool member
 	program   ownProgram
-	owner     string           // of the jobs that this process submits
-	firstHost string           // see tasks.Options
+	owner     string           // USER@HOST for the jobs that this process submits
+	firstHost string           // the value for tasks.Options.FirstHost
 	idle      state.IdleQueues // queues in the state directory that this agent does not run
 }
 
@@ -72,10 +73,14 @@ func (q *queue) checkMaster() error {
 	return q.access.CheckSubmit()
 }
 
-// Submit queues a submission and returns its run, whose results can be ranged over as they
-// arrive. Start from tasks.DefaultOptions, because the zero values of the options are not their
-// defaults. If too few workers match within Options.WaitWorkers, the error wraps
-// tasks.ErrNoMatch and gives the reason.
+// Submit queues s on this agent, and returns its Run, which the command line calls a job. Range
+// over Run.Results to get the results as the tasks end. Set s.Options from tasks.DefaultOptions,
+// because zero options are not the defaults.
+//
+// If too few workers match within Options.WaitWorkers, the error wraps tasks.ErrNoMatch and gives
+// the reason. ctx limits only that wait. An invalid submission gives an error that wraps
+// tasks.ErrBadTask, tasks.ErrBadTarget or tasks.ErrBadOptions. If Options.Key is in use, Submit
+// returns the earlier job, and an error that wraps tasks.ErrDuplicate.
 func (q *queue) Submit(ctx context.Context, s tasks.Submission) (*master.Run, error) {
 	if err := refuseLimits(&s.Options); err != nil {
 		return nil, err
@@ -85,7 +90,9 @@ func (q *queue) Submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 	return run, q.explainTimeout(err)
 }
 
-// refuseLimits returns an error if a submission that always stays with this agent has limits. Another agent may count them.
+// refuseLimits returns an error if o has shared limits. It is for submissions that are never handed
+// to another agent, whereas the keepers or another copy of the program may be the ones that enforce
+// the limits.
 func refuseLimits(o *tasks.Options) error {
 	if o.Limits == "" {
 		return nil
@@ -93,7 +100,8 @@ func refuseLimits(o *tasks.Options) error {
 	return fmt.Errorf("%w: limits apply only to stored jobs; hint: use Func.Enqueue or Jobs.Submit", tasks.ErrBadOptions)
 }
 
-// submit is Submit for the job service, which has chosen this agent.
+// submit is like Submit, but accepts Options.Limits. The job service calls it once it has chosen
+// this agent to store the job.
 func (q *queue) submit(ctx context.Context, s tasks.Submission) (*master.Run, error) {
 	done, err := q.prepare(ctx, &s)
 	if err != nil {
@@ -106,8 +114,8 @@ func (q *queue) submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 	return q.master.Submit(ctx, s)
 }
 
-// SubmitMany is Submit for up to master.MaxMany submissions. It accepts all or none, and
-// takes hardly longer than one Submit.
+// SubmitMany is like Submit, but takes up to 10,000 submissions (master.MaxMany). It accepts either
+// all of them or none, and takes hardly longer than one Submit.
 func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*master.Run, error) {
 	if err := q.maySubmit(); err != nil {
 		return nil, err
@@ -132,8 +140,8 @@ func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*maste
 	return q.master.SubmitMany(ctx, ss)
 }
 
-// SubmitFollowed is Submit with a follower, which receives all output of the tasks. The
-// caller must read it and close it.
+// SubmitFollowed is like Submit, but also returns a Follower that streams all output of the tasks.
+// The caller must read from the Follower and close it.
 func (q *queue) SubmitFollowed(ctx context.Context, s tasks.Submission) (*master.Run, *master.Follower, error) {
 	if err := refuseLimits(&s.Options); err != nil {
 		return nil, nil, err
@@ -153,15 +161,20 @@ func (q *queue) submitFollowed(ctx context.Context, s tasks.Submission) (*master
 	return q.master.SubmitFollowed(ctx, s)
 }
 
-// Batch is a run to which tasks can be added. Add adds one, Seal ends the input, Results yields the
-// results as tasks end, and Cancel stops the remaining tasks. Results ends after the last result,
-// or with its context. See package tasks/master, Batch and Run, for the other methods.
+// Batch is a job to which tasks can be added while it runs. Create one with Agent.OpenBatch.
+//
+// Call Add for each task and then Seal, and range over Results in another goroutine. Results yields
+// the results as the tasks end, and stops after the last one or when its context ends. Cancel stops
+// the remaining tasks. For the other methods, see Batch and Run in package tasks/master.
 type Batch struct {
 	*master.Batch
 	q *queue
 }
 
-// Add queues a task, and waits until the batch has room for it, see master.Batch.Add.
+// Add queues a task and returns its ID. If the batch is at its limit (see Agent.OpenBatch), Add
+// first waits for a free place, or until ctx ends. It also fails if the task is invalid, if no
+// worker matches (tasks.ErrNoMatch), if too many tasks are queued (tasks.ErrFull), or after Seal
+// (tasks.ErrSealed).
 func (b *Batch) Add(ctx context.Context, t *tasks.Task) (tasks.ID, error) {
 	t, needs, done, err := b.prepare(ctx, t)
 	if err != nil {
@@ -171,7 +184,8 @@ func (b *Batch) Add(ctx context.Context, t *tasks.Task) (tasks.ID, error) {
 	return b.Batch.Add(ctx, t, needs...)
 }
 
-// AddAt is Add with an index that the caller chooses, see master.Batch.AddAt.
+// AddAt is like Add, but lets the caller choose the task's index, which appears in Result.Index.
+// Add numbers the tasks from 0.
 func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.ID, error) {
 	t, needs, done, err := b.prepare(ctx, t)
 	if err != nil {
@@ -181,7 +195,8 @@ func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.I
 	return b.Batch.AddAt(ctx, index, t, needs...)
 }
 
-// prepare is Agent.prepare for one task of the batch. It copies only the few tasks that it changes.
+// prepare completes one task of the batch, as queue.prepare does for a submission. It copies t only
+// if it has to change it, which is rare.
 func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, needs []string, done func(), err error) {
 	needsNoCopy := len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.cfg.Propagate == nil && tasks.Metadata(ctx) == nil
 	if needsNoCopy && worker.CallDepth(ctx) == 0 {
@@ -195,8 +210,12 @@ func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, 
 	return &s.Task, s.Needs, done, err
 }
 
-// OpenBatch begins a run of many tasks, each for one of the workers that the target allows. At most
-// limit tasks (0: 10,000) may be unfinished or have unread results; further calls of Add wait.
+// OpenBatch starts a job to which many tasks can be added. Each task runs on one of the workers
+// that the target allows. Set options from tasks.DefaultOptions; invalid ones give an error that
+// wraps tasks.ErrBadOptions. The batch exists only in memory, unless options.Durable is set.
+//
+// Batch.Add waits while limit tasks are unfinished or have unread results. A limit of 0 means
+// 10,000, or 1,000,000 for a batch that is both Durable and Detached.
 func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int) (*Batch, error) {
 	if err := cmp.Or(q.maySubmit(), refuseLimits(&options)); err != nil {
 		return nil, err
@@ -211,7 +230,8 @@ func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int)
 	return &Batch{b, q}, nil
 }
 
-// OpenBatchFollowed is OpenBatch with a follower, which receives the results; see SubmitFollowed.
+// OpenBatchFollowed is like OpenBatch, but also returns a Follower that receives the results. The
+// caller must read from the Follower and close it.
 func (q *queue) OpenBatchFollowed(target tasks.Target, options tasks.Options, limit int) (*Batch, *master.Follower, error) {
 	if err := refuseLimits(&options); err != nil {
 		return nil, nil, err
@@ -233,29 +253,37 @@ func (q *queue) openBatchFollowed(target tasks.Target, options tasks.Options, li
 	return &Batch{b, q}, f, nil
 }
 
+// APIBatch is for scagent's HTTP API. It opens a batch as OpenBatchFollowed does.
+//
 // Deprecated: use OpenBatchFollowed.
 func (q *queue) APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error) {
 	return q.OpenBatchFollowed(target, options, limit)
 }
 
-// APIBatchOf is for the HTTP API. It returns the handle of a batch that a client has rejoined.
+// APIBatchOf is for scagent's HTTP API. It wraps an existing batch, so that a client that has
+// reconnected can add tasks to it.
 func (q *queue) APIBatchOf(b *master.Batch) api.Batch { return &Batch{Batch: b, q: q} }
 
-// Call runs a task on one worker that the target allows and returns its result, which is
-// not kept. If ctx ends, the task is cancelled.
+// Call runs t on one worker that the target allows, with the default options, and waits for the
+// result. Nothing is stored. If ctx ends first, the task is cancelled, and the error is a
+// *tasks.RunError. Use Result.Err to find out whether the task succeeded.
+//
+// To call a Go function, tasks.Func.Call is more convenient.
 func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (res tasks.Result, err error) {
 	o := tasks.DefaultOptions()
 	err = q.call(ctx, &t, &target, &o, &res)
 	return res, err
 }
 
-// CallWith is Call with options; start from tasks.DefaultOptions.
+// CallWith is like Call, but takes options. Set them from tasks.DefaultOptions, because zero
+// options are not the defaults.
 func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target, o tasks.Options) (res tasks.Result, err error) {
 	err = q.call(ctx, &t, &target, &o, &res)
 	return res, err
 }
 
-// call is CallWith with pointers, because each copy of these large values enlarges the stack of a waiting caller.
+// call implements Call and CallWith. It takes pointers, because each copy of these large values
+// would enlarge the stack of a waiting caller.
 func (q *queue) call(ctx context.Context, t *tasks.Task, target *tasks.Target, o *tasks.Options, res *tasks.Result) error {
 	if err := refuseLimits(o); err != nil {
 		return err
@@ -284,8 +312,9 @@ func (q *queue) call(ctx context.Context, t *tasks.Task, target *tasks.Target, o
 	return err
 }
 
-// borrowSlots lets a task use the slots of the function that submits it, if ctx is that of a function. Without a call of giveBack
-// the loan lasts until the function returns, because nothing tells when it waits for a run.
+// borrowSlots lets t use the slots of the running function that submits it, if ctx belongs to such
+// a function. The loan ends when giveBack is called, or else when that function returns. Callers
+// that return a Run don't call giveBack, because they can't tell when the function waits for it.
 func borrowSlots(ctx context.Context, t *tasks.Task) (giveBack func()) {
 	if t.Depth = worker.CallDepth(ctx); t.Depth == 0 {
 		return noDone
@@ -293,7 +322,8 @@ func borrowSlots(ctx context.Context, t *tasks.Task) (giveBack func()) {
 	return worker.Lend(ctx)
 }
 
-// submissions reuses the memory of calls, of which a program can make 100,000 a second.
+// submissions pools the Submission values of calls, because a program can make 100,000 calls a
+// second.
 var submissions = sync.Pool{New: func() any { return new(tasks.Submission) }}
 
 func noDone() {}
@@ -319,7 +349,8 @@ func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), 
 	return noDone, err
 }
 
-// prepareCall is prepare for the call of a function.
+// prepareCall completes a task that calls a Go function. It attaches the program if the call is
+// shipped, and moves large arguments to the blob store.
 func (q *queue) prepareCall(ctx context.Context, t *tasks.Task) (done func(), err error) {
 	if err := q.program.attach(ctx, q.contents.Blobs, t); err != nil {
 		return nil, err
@@ -336,7 +367,8 @@ func (q *queue) prepareCall(ctx context.Context, t *tasks.Task) (done func(), er
 	return noDone, nil
 }
 
-// moveArgumentsToBlob replaces the arguments of a function by a blob with args, their encoding.
+// moveArgumentsToBlob stores args, the encoded arguments of t, as a blob, and makes t refer to that
+// blob instead. done releases the blob.
 func (q *queue) moveArgumentsToBlob(ctx context.Context, t *tasks.Task, args []byte) (done func(), err error) {
 	if n := len(args); n > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("%w: the arguments of %s are too large (%d bytes, the limit is %d)", tasks.ErrBadTask, t.Name, n, tasks.MaxLargeValueBytes)
@@ -353,7 +385,8 @@ func (q *queue) moveArgumentsToBlob(ctx context.Context, t *tasks.Task, args []b
 	return func() { q.DropBlob(hash) }, nil
 }
 
-// metadata returns the metadata of a task with that of ctx.
+// metadata merges the metadata of ctx, the entries from Config.Propagate and the task's own
+// metadata, where later ones take precedence.
 func (q *queue) metadata(ctx context.Context, own map[string]string) map[string]string {
 	inherited := tasks.Metadata(ctx)
 	if inherited == nil && q.cfg.Propagate == nil {
@@ -369,8 +402,8 @@ func (q *queue) metadata(ctx context.Context, own map[string]string) map[string]
 	return all
 }
 
-// needs returns the interpreter for the file of a task, so that only workers with that
-// interpreter get it.
+// needs returns the interpreter that a file task requires, if any, so that only workers with that
+// interpreter get the task.
 func (q *queue) needs(t *tasks.Task) ([]string, error) {
 	if t.Kind != tasks.File || t.Content == nil {
 		return nil, nil
@@ -394,23 +427,25 @@ func (q *queue) needs(t *tasks.Task) ([]string, error) {
 	return nil, nil
 }
 
-// MaxBlobBytes limits the size of one file.
+// MaxBlobBytes is the maximum size of one uploaded file, 1 TiB.
 const MaxBlobBytes = content.MaxBytes
 
-// PutBlob stores content that tasks can refer to by its hash. Content that no task uses is
-// removed after some minutes.
+// PutBlob stores the data from r as a blob, and returns the hash by which tasks can refer to it
+// (see tasks.Content). A blob that no task uses is removed after a few minutes. The size limit is
+// MaxBlobBytes. Call PutBlob only after Start.
 func (q *queue) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	return q.contents.Put(ctx, r)
 }
 
-// DropBlob undoes one PutBlob, for a caller that uses the content in no further tasks. The content
-// is removed when the last task that uses it has ended, unless another PutBlob has stored it too.
+// DropBlob undoes one PutBlob. Call it when no further tasks will use the blob. The blob is removed
+// once the last task that uses it has ended, unless another PutBlob has stored it too.
 func (q *queue) DropBlob(hash string) { q.contents.Withdraw(hash) }
 
-// OpenBlob opens content by its hash.
+// OpenBlob opens the blob with the given hash, and also returns its size. The caller must close it.
+// OpenBlob returns an error if this agent doesn't have the blob, or if the blob is damaged.
 func (q *queue) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
 	f, size, err := q.contents.Get(hash)
-	if errors.Is(err, blob.ErrDamaged) { // the caller names the file
+	if errors.Is(err, blob.ErrDamaged) { // the caller adds the file's name to this error
 		return nil, 0, err
 	}
 	if err != nil {
@@ -419,8 +454,9 @@ func (q *queue) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
 	return f, size, nil
 }
 
-// PutStream copies r to the standard input of the tasks whose Task.StdinStream is the name. The tasks
-// may run already. PutStream returns at the end of r, or when all of these tasks have ended.
+// PutStream copies r to the standard input of the tasks whose Task.StdinStream equals name. The
+// tasks may already be running. PutStream returns at the end of r, or when all of these tasks have
+// ended.
 func (q *queue) PutStream(ctx context.Context, name string, r io.Reader) error {
 	if err := q.maySubmit(); err != nil {
 		return err
@@ -428,7 +464,8 @@ func (q *queue) PutStream(ctx context.Context, name string, r io.Reader) error {
 	return q.contents.Streams.Write(ctx, name, r)
 }
 
-// DryRun reports for each worker whether it would get the task, or else the reason.
+// DryRun reports for each worker whether it could get the task, and if not, why. It submits
+// nothing. If Submit would fail, DryRun returns that error too.
 func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice, error) {
 	done, err := q.prepare(ctx, &s)
 	if err != nil {
@@ -439,7 +476,9 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 	return q.master.DryRun(ctx, s)
 }
 
-// APIFindReusable is for the HTTP API, see master.Master.FindReusable.
+// APIFindReusable is for scagent's HTTP API. It returns nil if s would reuse an earlier result (see
+// tasks.Options.Reuse), and otherwise the reason why not. See master.Master.FindReusable for
+// promise.
 func (q *queue) APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) {
 	done, err := q.prepare(ctx, &s)
 	if err != nil {
@@ -449,7 +488,8 @@ func (q *queue) APIFindReusable(ctx context.Context, s tasks.Submission, promise
 	return q.master.FindReusable(ctx, s, promise)
 }
 
-// APIReusable is APIFindReusable without the reason for a miss.
+// APIReusable is for scagent's HTTP API. It is like APIFindReusable, but only reports whether s
+// would reuse an earlier result.
 func (q *queue) APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
 	miss, err := q.APIFindReusable(ctx, s, promise)
 	return miss == nil && err == nil, err
@@ -464,26 +504,34 @@ func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T,
 	return found, q.idle.Explain(id, err)
 }
 
-// Task returns the state of a task that was submitted here.
+// Task returns the current state of a task that was submitted to this agent, including its result
+// if it has ended. The error wraps tasks.ErrUnknown if there is no such task.
 func (q *queue) Task(id tasks.ID) (tasks.Result, error) {
 	return lookUp(q, id, (*master.Master).Task)
 }
 
-// Run returns a run that was submitted here.
+// Run returns a job that was submitted to this agent. The error wraps tasks.ErrUnknown if there is
+// no such job.
 func (q *queue) Run(id tasks.ID) (*master.Run, error) {
 	return lookUp(q, id, (*master.Master).Run)
 }
 
-// Follow attaches a follower to a run or a task.
+// Follow returns a Follower that streams the output and results of a job or task that was submitted
+// to this agent. The caller must read from it and close it. The error wraps tasks.ErrUnknown for an
+// unknown ID.
 func (q *queue) Follow(id tasks.ID) (*master.Follower, error) {
 	return lookUp(q, id, (*master.Master).Follow)
 }
 
-// AttemptOutput returns the stored output of one attempt of a task, which may be an earlier one.
+// AttemptOutput returns the stored output of one attempt of a task that was submitted to this
+// agent. Attempts are numbered from 1. The error wraps tasks.ErrUnknown for an unknown task, and
+// master.ErrNoAttempt for an unknown attempt.
 func (q *queue) AttemptOutput(id tasks.ID, attempt uint32) ([]master.Event, error) {
 	return lookUp(q, id, func(m *master.Master, id tasks.ID) ([]master.Event, error) { return m.AttemptOutput(id, attempt) })
 }
 
+// Overview is for scagent's HTTP API. It returns the summary of a job and up to 1,000 of its tasks.
+//
 // Deprecated: use client.Client.Run, see APIHandler.
 func (q *queue) Overview(run tasks.ID) (s master.Summary, failed []tasks.Result, err error) {
 	s, err = lookUp(q, run, func(m *master.Master, run tasks.ID) (s master.Summary, err error) {
@@ -493,26 +541,39 @@ func (q *queue) Overview(run tasks.ID) (s master.Summary, failed []tasks.Result,
 	return s, failed, err
 }
 
+// Repeat is for scagent's HTTP API. It returns a submission that reruns the unsuccessful tasks of a
+// job.
+//
 // Deprecated: keep the submission and submit it again, or use POST /v1/tasks/{id}/retry of
 // APIHandler.
 func (q *queue) Repeat(id tasks.ID) (tasks.Submission, error) {
 	return lookUp(q, id, (*master.Master).Repeat)
 }
 
+// Unfinished is for scagent's HTTP API. It returns the tasks to rerun for a batch that is stored on
+// disk.
+//
 // Deprecated: use POST /v1/tasks/{id}/retry of APIHandler.
 func (q *queue) Unfinished(id tasks.ID) (*master.Repetition, error) {
 	return lookUp(q, id, (*master.Master).Unfinished)
 }
 
+// Drop is for scagent's HTTP API. It cancels the tasks of a job that haven't started, and returns
+// about how many.
+//
 // Deprecated: use client.Client.Drop, see APIHandler.
 func (q *queue) Drop(run tasks.ID) (int, error) { return lookUp(q, run, (*master.Master).Drop) }
 
+// DropFiles is for scagent's HTTP API. It deletes the output files of an ended task or job.
+//
 // Deprecated: use client.Client.DropOutputs, see APIHandler.
 func (q *queue) DropFiles(id tasks.ID) error {
 	_, err := lookUp(q, id, func(m *master.Master, id tasks.ID) (any, error) { return nil, m.DropFiles(id) })
 	return err
 }
 
+// FindID is for scagent's HTTP API. It returns up to five IDs of tasks and jobs that end with e.
+//
 // Deprecated: use client.Client.FindID, see APIHandler.
 func (q *queue) FindID(e tasks.Ending) ([]tasks.ID, error) {
 	if err := q.running(); err != nil {
@@ -521,29 +582,38 @@ func (q *queue) FindID(e tasks.Ending) ([]tasks.ID, error) {
 	return q.master.FindID(e)
 }
 
-// list returns a list of the master, and nothing unless the agent is up.
+// list calls one of the master's list methods. It returns nil unless the agent is running.
 func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []tasks.Result, id tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	if q.running() != nil {
 		return nil
 	}
-	return of(q.master, id.OwnedBy(q.contents.Node), states, limit) // a list with jobs of the keepers may end with one of them
+	return of(q.master, id.OwnedBy(q.contents.Node), states, limit) // id may be from the keepers, if the previous page ended with their job
 }
 
-// Tasks lists tasks that were submitted here, see master.Master.List.
+// Tasks lists up to limit tasks that were submitted to this agent, in order of submission. The list
+// starts after the given ID, or at the beginning if that is zero. If states isn't empty, only tasks
+// in those states are listed. The results lack output, values and files; use Task for those.
 func (q *queue) Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return list(q, (*master.Master).List, after, states, limit)
 }
 
+// NewestTasks is for scagent's HTTP API. It is like Tasks, but returns the last limit tasks instead
+// of the first.
+//
 // Deprecated: use client.Client.Tasks, see APIHandler.
 func (q *queue) NewestTasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return list(q, (*master.Master).Newest, after, states, limit)
 }
 
+// TasksBefore is for scagent's HTTP API. It returns the last limit tasks before the given ID.
+//
 // Deprecated: use GET /v1/tasks?newest=1&before=ID of APIHandler.
 func (q *queue) TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return list(q, (*master.Master).Before, before, states, limit)
 }
 
+// Runs is for scagent's HTTP API. It lists up to limit jobs that were submitted to this agent.
+//
 // Deprecated: use client.Client.Runs, see APIHandler.
 func (q *queue) Runs(limit int) []master.Summary {
 	if q.running() != nil {

@@ -15,20 +15,23 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// shippable has the names of the functions of RunShipped, as keys.
+// shippable is the set of function names that were passed to RunShipped.
 var shippable sync.Map
 
-// programFile is the file of this program, even if go run has deleted it. Only tests change it.
+// programFile is the path of this program's executable. It works even if go run has deleted the
+// file. Only tests change it.
 var programFile = "/proc/self/exe"
 
-// RunShipped lets this program call the functions on hosts that do not have it, see tasks.CallOptions.Ship. Call it once,
-// first thing in main, or in TestMain. Flags must be parsed after it.
+// RunShipped lets this program call fs on workers that don't have the program. A call with
+// tasks.CallOptions.Ship then uploads the binary, which must be built for Linux with CGO_ENABLED=0.
+// Call RunShipped once, at the top of main or TestMain, and before parsing flags.
 //
-// Workers fetch the program and start it. There RunShipped serves the functions and never returns. So package variables
-// and init functions run on each worker, with an empty environment, and the rest of main does not. Such a process makes
-// one call at a time and keeps its variables between calls. It has no agent.
+// In an ordinary run of the program, RunShipped returns at once. When a worker starts the uploaded
+// binary, RunShipped serves the functions and never returns. Package initializers and init
+// functions therefore run on each worker, with an empty environment, but the rest of main does not.
+// That process handles one call at a time, keeps its variables between calls, and has no agent.
 //
-// RunShipped panics if Agent.Handle would reject a function.
+// RunShipped panics if Agent.Handle would reject one of the functions.
 func RunShipped(fs ...tasks.Registered) {
 	functions := function.NewRegistry()
 	for _, f := range fs {
@@ -41,13 +44,13 @@ func RunShipped(fs ...tasks.Registered) {
 	shipped.Serve(functions)
 }
 
-// ownProgram is this program as the input of tasks.
+// ownProgram caches this program's executable as a task input, for calls with CallOptions.Ship.
 type ownProgram struct {
 	mu    sync.Mutex
-	input []tasks.Input // nil until the agent holds the file
+	input []tasks.Input // nil until the executable is in the blob store
 }
 
-// attach adds the program to a task that asks for it.
+// attach adds the executable to the inputs of t, if t is a shipped call.
 func (p *ownProgram) attach(ctx context.Context, blobs *blob.Store, t *tasks.Task) (err error) {
 	if t.Ship == "" || t.Inputs != nil {
 		return nil
@@ -65,7 +68,7 @@ func (p *ownProgram) attach(ctx context.Context, blobs *blob.Store, t *tasks.Tas
 	return err
 }
 
-// storeProgram copies this program to the store, and holds it there.
+// storeProgram copies this program's executable to the blob store, and protects it from removal.
 func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error) {
 	if runtime.GOOS != "linux" {
 		return nil, fmt.Errorf("%w: only Linux programs can be shipped; hint: start the program on each host, and use Agent.Handle", tasks.ErrBadOptions)

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// tempInput returns a file that a task has left on its worker, as an input of a later task.
+// tempInput converts a temporary file, which task t has left on its worker, to an input for a later
+// task.
 func tempInput(t *api.TaskStatus, f *api.OutputStatus) tasks.Input {
 	in := tasks.Input{Name: f.FullName(), Mode: f.Mode, ModTime: f.ModTime}
 	if f.Type == api.TypeDir {
@@ -33,7 +34,8 @@ func tempInput(t *api.TaskStatus, f *api.OutputStatus) tasks.Input {
 	return in
 }
 
-// addTemp adds the files that a task has left on its worker, and holds them there.
+// addTemp adds the temporary files that a task has left on its worker, and keeps the worker from
+// removing them.
 func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 	var inputs []tasks.Input
 	for i := range t.Temp {
@@ -42,7 +44,7 @@ func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 	made.basis = master.BasisOfFiles(t.TempUsed)
 	made.version = master.VersionOfTemp(t.ID, inputs)
 
-	for i := range t.TempDirs { // the version omits them, because older workers report none
+	for i := range t.TempDirs { // not part of made.version, because workers up to release 5 report no directories
 		inputs = append(inputs, tempInput(t, &t.TempDirs[i]))
 	}
 
@@ -58,7 +60,8 @@ func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 	}
 }
 
-// followAgainAfter is the pause after the results of a job have broken off or ended.
+// followAgainAfter is how long HoldTemp waits before it reopens a job's stream of results that has
+// broken off or ended.
 const followAgainAfter = blob.FreshTime / 4
 
 // HoldTemp implements master.TempHolder.
@@ -78,8 +81,9 @@ func (j otherJobs) HoldTemp(ctx context.Context, id tasks.ID) {
 
 type heldTemp struct{ holder, hash string }
 
-// followTemp holds the files in the results of a job, and adds them to held. It returns false at once if the first task
-// that succeeds has none, so that the results of an ordinary job do not travel twice.
+// followTemp protects the temporary files in a job's results from removal, and adds them to held.
+// It returns false as soon as the first successful task has no such files, so that an ordinary
+// job's results aren't transferred twice.
 func (j otherJobs) followTemp(ctx context.Context, id tasks.ID, held map[heldTemp]*tasks.Content) (mayHaveTemp bool) {
 	results, err := j.a.service.Follow(ctx, jobs.Job(id), jobs.FollowOptions{Muted: true})
 	if err != nil {

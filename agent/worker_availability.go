@@ -12,15 +12,18 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SetAvailable removes this node's worker from the list of available workers, or adds it
-// again, also after Drain. Running tasks continue.
+// SetAvailable sets whether this node's worker gets new tasks. Running tasks continue.
+// SetAvailable(true) also undoes Drain.
 func (a *Agent) SetAvailable(available bool) error {
 	_, err := a.ChangeAvailability(api.AvailableRequest{Available: &available})
 	return err
 }
 
-// ChangeAvailability is SetAvailable that can also send the running tasks elsewhere, and limit the time out of use.
-// Each call replaces the earlier ones. It does not wait for the tasks: TasksHere lists them until they have ended.
+// ChangeAvailability is like SetAvailable, but can also move the running tasks to other workers
+// (r.Now), and make the worker available again after a set time (r.ForSeconds). Each call replaces
+// the effect of earlier ones. It returns an error if r is invalid.
+//
+// It doesn't wait for the stopped tasks to end. TasksHere lists them until they have.
 func (a *Agent) ChangeAvailability(r api.AvailableRequest) (api.Availability, error) {
 	if err := a.running(); err != nil {
 		return api.Availability{}, err
@@ -36,7 +39,7 @@ func (a *Agent) ChangeAvailability(r api.AvailableRequest) (api.Availability, er
 		s.Vacated = r.Now
 		s.Until = answer.Until
 
-		if available { // the host's own user has the last word
+		if available { // a local request overrides one from another member
 			s.Remote = nil
 		}
 		a.enforceAvailability(available)
@@ -51,10 +54,12 @@ func (a *Agent) ChangeAvailability(r api.AvailableRequest) (api.Availability, er
 	return answer, err
 }
 
-// errSetLocally is the answer to a member that tries to undo what this host's own user has set.
+// errSetLocally is returned to a member that tries to make this host available after it was made
+// unavailable locally.
 var errSetLocally = errors.New("it was made unavailable on the host itself; hint: run this on that host: scagent available on")
 
-// changeRemoteAvailability is ChangeAvailability for another member.
+// changeRemoteAvailability applies an availability request from another member. It can't undo a
+// local request.
 func (a *Agent) changeRemoteAvailability(r api.AvailableRequest) (api.Availability, error) {
 	answer := requestedAvailability(r)
 	var staysOut bool
@@ -88,8 +93,8 @@ func requestedAvailability(r api.AvailableRequest) api.Availability {
 	return answer
 }
 
-// applyOutageLocked plans the worker's return and, if r asks for it, stops its tasks. It completes the answer.
-// The caller holds the lock of the settings.
+// applyOutageLocked sets the timer that makes the worker available again, and stops the running
+// tasks if r.Now is set. It fills in the rest of answer. The caller must hold the settings lock.
 func (a *Agent) applyOutageLocked(s *state.Values, r api.AvailableRequest, answer *api.Availability) {
 	a.planReturnLocked(s)
 	answer.Until = a.unavailableUntil()
@@ -106,7 +111,8 @@ func (a *Agent) applyOutageLocked(s *state.Values, r api.AvailableRequest, answe
 	}
 }
 
-// enforceAvailability passes the availability to the worker, and to the masters that have a link. Gossip may be late or lost.
+// enforceAvailability passes the availability to the worker, and sends it directly to the connected
+// masters, because gossip may be late or lost.
 func (a *Agent) enforceAvailability(available bool) {
 	if a.worker != nil {
 		a.worker.SetAvailable(available)
@@ -139,7 +145,8 @@ func (a *Agent) restoreAvailability() {
 	a.logger.Warn(text)
 }
 
-// endPassedOutages clears the local and the remote setting if their time is over, and reports which it has cleared.
+// endPassedOutages clears the local and the remote "unavailable" setting if they have expired, and
+// reports which it has cleared.
 func endPassedOutages(s *state.Values) (local, remote bool) {
 	if local = hasPassed(s.Until); local {
 		s.EndUnavailable()
@@ -174,21 +181,24 @@ func (a *Agent) restoreRejections() {
 	}
 }
 
-// planStoredReturn starts the timer for a time out of use that was set before this start.
+// planStoredReturn starts the timer that makes the worker available again, if it was made
+// unavailable for a limited time before this start.
 func (a *Agent) planStoredReturn() {
 	a.settings.View(a.planReturnLocked)
 }
 
-// cancelReturn stops that timer, and waits if it has just fired.
+// cancelReturn stops the timer that makes the worker available again. If the timer has just fired,
+// it waits for the callback.
 func (a *Agent) cancelReturn() {
 	a.settings.View(func(*state.Values) { a.planReturnLocked(&state.Values{}) })
 }
 
-// returnCheckEvery is how often the agent compares the end of the time out of use with the clock. One timer
-// is not enough, because it stands still while the host is suspended.
+// returnCheckEvery is how often the agent checks whether it is time to make the worker available
+// again. One long timer isn't enough, because timers stand still while the host is suspended.
 const returnCheckEvery = 30 * time.Second
 
-// planReturnLocked replaces the timer that ends the limited outages in s. The caller holds the lock of the settings.
+// planReturnLocked sets the timer for the next "unavailable" setting in s to expire, replacing any
+// earlier timer. The caller must hold the settings lock.
 func (a *Agent) planReturnLocked(s *state.Values) {
 	a.returnAt.Store(a.returnTime(s))
 	if a.returnTimer != nil {
@@ -207,7 +217,8 @@ func (a *Agent) planReturnLocked(s *state.Values) {
 // errNotDue keeps returnIfDue from writing the settings.
 var errNotDue = errors.New("the worker stays out of use")
 
-// returnIfDue makes the worker available if its time out of use has ended. A worker that drains continues to do so.
+// returnIfDue makes the worker available again if its "unavailable" setting has expired. A draining
+// worker keeps draining.
 func (a *Agent) returnIfDue() {
 	err := a.settings.Change(func(s *state.Values) error {
 		defer a.planReturnLocked(s)
@@ -239,7 +250,7 @@ func (a *Agent) returnIfDue() {
 		return nil
 	})
 
-	if err != nil && !errors.Is(err, errNotDue) { // the next start sees from the old file that the time has passed
+	if err != nil && !errors.Is(err, errNotDue) { // harmless, because the next start sees that the saved time has passed
 		a.logger.Debug("agent: can't save the settings", "err", err)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// watchAsGuest pauses the worker while the host's own user needs the machine. A host that starts on battery is paused when it returns.
+// watchAsGuest pauses the worker while the host's own user needs the machine. It makes the first
+// check before it returns, so a host that starts on battery is paused right away.
 func (a *Agent) watchAsGuest() {
 	host := a.guestHost()
 	if host == nil {
@@ -34,7 +35,8 @@ func (a *Agent) watchAsGuest() {
 	})
 }
 
-// guestHost returns the machine of the agent. A test network has none, unless it is one itself.
+// guestHost returns the source of the host's battery and load readings. With a test network, that
+// is the network itself if it implements guest.Host, and otherwise nil.
 func (a *Agent) guestHost() guest.Host {
 	if !a.cfg.onRealNetwork() {
 		host, _ := a.cfg.Network.(guest.Host)

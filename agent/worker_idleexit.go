@@ -13,14 +13,17 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// minIdleExtension is the least time for which a duty postpones the exit.
+// minIdleExtension is the shortest time by which the idle exit is postponed while the agent is
+// still needed.
 const minIdleExtension = time.Second
 
-// dutyChecks is how often in Config.IdleExit an agent with a duty checks whether that has ended.
+// dutyChecks is how many times per Config.IdleExit period a busy agent checks whether it is still
+// needed.
 const dutyChecks = 10
 
-// Err returns an error if Config.IdleExit has ended an agent that had Config.Join and never found another member.
-// Otherwise it returns nil. Call it after Done is closed.
+// Err reports whether the agent gave up joining its pool. It returns an error if Config.Join was
+// set and Config.IdleExit ended the agent before it had found another member, and nil otherwise.
+// Call it after Done is closed.
 func (a *Agent) Err() error {
 	if !a.gaveUpJoining.Load() {
 		return nil
@@ -37,7 +40,8 @@ func (a *Agent) watchIdleness(context.Context) error {
 	return nil
 }
 
-// leaveWhenIdle asks the parts of the agent when the time is up and while a duty lasts, so tasks need not reset a timer.
+// leaveWhenIdle leaves the pool once the agent has been idle for Config.IdleExit. It polls the
+// agent's parts for a duty, meaning a reason to stay, so that tasks don't have to reset a timer.
 func (a *Agent) leaveWhenIdle() {
 	period := a.cfg.IdleExit
 	wait := period
@@ -48,7 +52,8 @@ func (a *Agent) leaveWhenIdle() {
 	for wake.Wait(a.ctx, time.After(wait)) {
 		use := a.currentUse()
 
-		// Some duties record no end, so the first check without them stands for it.
+		// Some duties don't record when they ended, so use the first check that finds no duty as
+		// their end.
 		if hadDuty && use.duty == "" {
 			dutyEnd = time.Now()
 		}
@@ -91,9 +96,9 @@ func (a *Agent) leaveIfIdle(since time.Time) (left bool) {
 	return true
 }
 
-// agentUse combines the duties of the parts of an agent.
+// agentUse sums up whether any part of the agent is still needed, and when one last had work.
 type agentUse struct {
-	duty     string // why the agent is still needed, for the log; empty: it is not
+	duty     string // why the agent is still needed, for the log; empty if it isn't
 	lastWork time.Time
 }
 
@@ -123,7 +128,8 @@ func (a *Agent) currentUse() agentUse {
 	return use
 }
 
-// openTransfers counts the downloads and sessions that an agent serves. They need no task of this agent.
+// openTransfers counts the downloads and sessions that an agent is serving. They postpone the idle
+// exit, even if the agent has no tasks.
 type openTransfers struct {
 	mu      sync.Mutex
 	open    int

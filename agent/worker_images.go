@@ -13,11 +13,13 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// probeInterval is the time between probes for images while the host is short of disk space or memory.
+// probeInterval is how often the agent retests whether it can run images, while the host is short
+// of disk space or memory.
 const probeInterval = 30 * time.Second
 
-// openMounts decides whether the worker runs images. Only a worker that requires them waits for the probe,
-// because it must say at its start if it cannot work.
+// openMounts sets up the test of whether the worker can run container images. It waits for the
+// result only if the policy requires images, because such a worker must warn at its start if it
+// can't run anything.
 func (a *Agent) openMounts() {
 	a.mounts = host.NewMounts(a.hostConfig(), a.runners.Work.Root, a.runAs)
 
@@ -33,7 +35,8 @@ func (a *Agent) openMounts() {
 
 func (a *Agent) requiresImages() bool { return a.cfg.Policy.Images == policy.RequireImages }
 
-// watchImages probes until the result is final.
+// watchImages tests whether the worker can run images, and repeats the test until the result is
+// final.
 func (a *Agent) watchImages() {
 	for again := true; again; again = wake.Wait(a.ctx, a.conns.Beat(probeInterval)) {
 		if final := a.probeImages(); final {
@@ -42,7 +45,8 @@ func (a *Agent) watchImages() {
 	}
 }
 
-// probeImages finds out whether the worker can run images, and tells the pool. It returns what ProbeImages returns.
+// probeImages tests whether the worker can run images, and announces the result to the pool. It
+// reports whether the result is final.
 func (a *Agent) probeImages() (final bool) {
 	final = a.mounts.ProbeImages()
 
@@ -74,10 +78,11 @@ func (a *Agent) imageFindings() []api.Finding {
 	}}
 }
 
-// diagnoseMounts probes again, and adds whether this host has overlays and images, and can mount projects.
+// diagnoseMounts tests again whether this host supports overlays, images and mounted projects, and
+// adds any problems to d.
 func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	mounts := a.mounts
-	if mounts == nil { // the remarks tell what a worker would find
+	if mounts == nil { // this agent isn't a worker, so report what a worker would find
 		mounts = host.NewMounts(a.hostConfig(), a.home.StateDir, a.runAs)
 		mounts.ProbeImages()
 	} else {
@@ -100,7 +105,8 @@ func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
 	}
 }
 
-// projectRemark says what a host without mounts means for -project. It returns "" if noMount is nil.
+// projectRemark returns a remark on how -project is affected if this host can't mount projects, or
+// "" if noMount is nil.
 func projectRemark(noMount, noProtection *sandbox.Unavailable) string {
 	if noMount == nil {
 		return ""
@@ -113,7 +119,8 @@ func projectRemark(noMount, noProtection *sandbox.Unavailable) string {
 	return fmt.Sprintf("this host can't mount a -project at its original path, so %s: %v", effect, noMount)
 }
 
-// taskAccess returns Info.TaskAccess for a worker.
+// taskAccess returns the value of Info.TaskAccess, a sentence about what tasks can read on this
+// worker.
 func (a *Agent) taskAccess() string {
 	isProgram := func(k string) bool { return k != string(tasks.JS) && k != string(tasks.Function) }
 	lack := a.mounts.NoImages()
@@ -138,7 +145,7 @@ func (a *Agent) taskAccess() string {
 	return access + ` (to confine them to images, start the agent with a -policy file that contains {"images": "require"})`
 }
 
-// describeCaches adds the environments and images of the worker to i.
+// describeCaches adds the statistics of the worker's setup and image caches to i.
 func (a *Agent) describeCaches(i *api.Info) {
 	environments := a.runners.Environments.Stats()
 	i.Environments = &api.CacheInfo{

@@ -21,7 +21,7 @@ func (a *Agent) privatePaths() []string {
 			continue
 		}
 
-		// An error: the current directory has been removed, and the file with it.
+		// Abs fails only if the current directory has been removed, and the file with it.
 		if path, err := filepath.Abs(name); err == nil {
 			paths = append(paths, path)
 		}

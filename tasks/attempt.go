@@ -7,106 +7,122 @@ import (
 	"time"
 )
 
-// Attempt is one try at a task, as its runner gets it. It is valid until the
-// runner returns. The runner must not return while anything of the attempt still
-// runs, because its return frees the slots.
+// Attempt is for scagent's own use; Go functions call FromContext instead. It describes one
+// execution of a task to the runner, the code on the worker that executes it.
 //
-// When the attempt has to stop, its context ends, with a *StopError as the cause.
-// When it has to end at once, Kill is closed.
+// An Attempt is valid until the runner returns. Returning frees the slots, so the runner must not
+// return while any part of the attempt is still running. When the attempt has to stop, its context
+// ends, with a *StopError as the cause. When it has to end at once, Kill is closed.
 type Attempt struct {
+	// Task is the task to run. ID identifies it, and Run identifies its job.
 	Task  *Task
 	ID    ID
 	Run   ID
-	N     uint32 // number of the attempt, from 1
-	Index int    // position in the run, from 0
+	N     uint32 // the number of this attempt, from 1
+	Index int    // the task's position in its job, from 0
 	Slots int
-	Slot  int // the number of its first slot, from 1; 0 without a slot, and for most functions
+	Slot  int // the number of its first slot, from 1; 0 if it has none, as for most functions
 
-	Env         map[string]string // variables that name its resources; the task's own replace them
-	MemoryBytes int64             // that are reserved for it; 0: none
+	Env         map[string]string // variables that identify its reserved resources; Task.Env overrides them
+	MemoryBytes int64             // the memory reserved for it, or 0
 
-	// MayDecline lets the runner of a shell line return it unstarted if a program is missing, see Cause.MissingProgram.
-	// The master then offers the task again.
+	// MayDecline allows the runner of a shell command to return without starting it if a program
+	// that it needs is missing (see Cause.MissingProgram). The master then assigns the task again.
 	MayDecline bool
 
-	Node             string // name of the worker
-	Caller, CallerID string // name and id of the node that submitted the task
+	Node             string // the worker's name
+	Caller, CallerID string // the name and ID of the node that submitted the task
 	Logger           *slog.Logger
 
-	Stdin  io.Reader // nil: closed
-	Stdout io.Writer // a Write blocks while the reader at the other end is slow
+	Stdin  io.Reader // nil if standard input is closed
+	Stdout io.Writer // Write blocks while the reader at the other end is slow
 	Stderr io.Writer
 
-	// Functions have no files and cannot be killed, so the fields below are nil for them. There are two
-	// exceptions: Open is set if the arguments are too large to travel inside the task, and Task.Ship sets Open and Kill.
+	// Go functions have no files and cannot be killed, so the fields below are nil for them. There
+	// are two exceptions: Open is set if the arguments are too large to be sent inside the task,
+	// and both Open and Kill are set if Task.Ship is.
 
-	// Open opens content that the task names by hash, and downloads it if necessary.
+	// Open opens a blob that the task refers to, and downloads it first if necessary.
 	Open func(context.Context, *Content) (io.ReadCloser, error)
-	// Keep moves or copies the named file into the worker's store, and returns the content
-	// for the outcome.
+	// Keep moves or copies the file at path into the worker's store, and returns the Content to put
+	// in the Outcome.
 	Keep func(path string) (Content, error)
-	// KeepTemp is Keep for a file of Task.OutputsTemp. It is set only for such tasks.
+	// KeepTemp is like Keep, but for a file that matches Task.OutputsTemp. It is set only if the
+	// task has such patterns.
 	KeepTemp func(path string) (Content, error)
-	// Checkpoints is set only for tasks with a Checkpoint.
+	// Checkpoints saves the task's checkpoints. It is set only if Task.Checkpoint is.
 	Checkpoints CheckpointSaver
 
+	// Kill is closed when the attempt has to end at once.
 	Kill <-chan struct{}
 
-	// Preparing reports what the attempt waits for before its program starts, such as "sets up". The first
-	// call halts the clock of the task's timeout. A call with "" ends the preparation, and starts that
-	// clock again from zero. Preparing is set only for tasks with a Setup or an Image.
+	// Preparing reports the step that the attempt is in before its program starts, such as "sets
+	// up". The first call stops the timer for the task's timeout. A call with "" ends the
+	// preparation, and restarts that timer from zero. Preparing is set only for tasks with a Setup
+	// or an Image.
 	//
-	// The task may move to another worker during a step or a call of Open, so its program must not run then.
+	// The task may be moved to another worker during a step or a call of Open, so its program must
+	// not be running then.
 	Preparing func(step string)
-	// Waiting reports that the attempt waits for room on its worker, such as "waits for disk space", and "" ends that. It is a step
-	// as for Preparing, but the step before it continues afterwards. Waiting is set for tasks with files, and may be nil otherwise.
+	// Waiting reports that the attempt is waiting for a resource of its worker, as in "waits for
+	// disk space". This counts as a step of Preparing, but a call with "" returns to the previous
+	// step. Waiting is set for tasks with files, and may be nil otherwise.
 	Waiting func(step string)
-	// Postpone frees the attempt's slots while it waits for something. After this call the runner must return without running
-	// anything, and it is called again when the postponement is ready. To keep its files cached meanwhile, it may wait for
-	// Ready before it returns. Postpone is nil if the attempt cannot begin again, as with live input.
+	// Postpone frees the attempt's slots while it waits for something. After this call, the runner
+	// must return without running anything, and is called again once Postponement.Ready is closed.
+	// To keep its files cached meanwhile, it may wait for Ready before it returns. Postpone is nil
+	// if the attempt can't be restarted, for example because it reads live input.
 	Postpone func(*Postponement)
-	// Entering names the phase of the steps that follow; the first is PhaseInputs. It is set with Preparing.
+	// Entering sets the Phase of the preparation steps that follow. The initial phase is
+	// PhaseInputs. Entering is set whenever Preparing is.
 	Entering func(Phase)
-	// WatchSetup shows the output of a setup to the master, until stop is called. read returns the output so far,
-	// which must not change afterwards. WatchSetup is set with Preparing.
+	// WatchSetup sends the output of a setup to the master until stop is called. read must return
+	// the output so far, and must not modify it afterwards. WatchSetup is set whenever Preparing
+	// is.
 	WatchSetup func(read func() SetupLog) (stop func())
-	// WatchWait names the function that says what the running program waits for, or "". It is set with Preparing.
+	// WatchWait registers a function that returns what the running program is waiting for, or "".
+	// It is set whenever Preparing is.
 	WatchWait func(read func() string)
-	// Timeout is the time limit of the task on this worker. 0: none.
+	// Timeout is the task's time limit on this worker, or 0 for no limit.
 	Timeout time.Duration
-	// SetupTimeout is the time limit of its setup on this worker. 0: the setup has Timeout for itself.
+	// SetupTimeout is the setup's time limit on this worker. If it is 0, the setup gets a separate
+	// limit equal to Timeout.
 	SetupTimeout time.Duration
 }
 
-// Postponement is something that an attempt waits for, see Attempt.Postpone.
+// Postponement is for scagent's own use. It describes what an attempt waits for after it has given
+// up its slots with Attempt.Postpone.
 type Postponement struct {
-	Step  string          // for the status, as in Attempt.Preparing
+	Step  string          // shown in the task's status, as with Attempt.Preparing
 	Ready <-chan struct{} // closed when the attempt should begin again
 	End   func()          // called when the attempt has ended, whether or not it began again
 
-	// ForSpace is true if the attempt waits for disk space, and false if it waits for the path of its project.
+	// ForSpace is true if the attempt waits for disk space, and false if it waits for another task
+	// to free its project's path.
 	ForSpace bool
 }
 
-// StopReason says why an attempt is stopped, which decides how.
+// StopReason says why a task is stopped, and so determines which signals its process gets. Programs
+// pass one to Agent.Cancel, usually StopCancel.
 type StopReason uint8
 
-// The reasons. Links carry these numbers: do not change any, only append.
+// The reasons for stopping a task. Between two signals, the process gets its grace period. These
+// numbers are sent over the network, so never change one; only append.
 const (
-	StopCancel      StopReason = 1 // on request: SIGTERM, grace, SIGKILL
-	StopInterrupt   StopReason = 2 // ^C at the submitter: SIGINT, grace, SIGTERM, grace, SIGKILL
-	StopKill        StopReason = 3 // at once: SIGKILL
-	StopTimeout     StopReason = 4 // its timeout ran out: as StopCancel
-	StopSuperfluous StopReason = 5 // another attempt has ended the task, or its master is gone: as StopCancel
+	StopCancel      StopReason = 1 // cancelled on request: SIGTERM, then SIGKILL
+	StopInterrupt   StopReason = 2 // Ctrl-C at the submitter: SIGINT, then SIGTERM, then SIGKILL
+	StopKill        StopReason = 3 // killed on request: SIGKILL at once
+	StopTimeout     StopReason = 4 // its timeout expired: same signals as StopCancel
+	StopSuperfluous StopReason = 5 // another attempt finished first, or the master is gone: same signals as StopCancel
 )
 
 var stopReasonNames = []string{"unknown", "cancel", "interrupt", "kill", "timeout", "superfluous"}
 
-// String names the reason.
+// String returns the reason as a word, such as "cancel".
 func (r StopReason) String() string { return nameOf(stopReasonNames, uint8(r)) }
 
-// nameOf returns the name of an enum's value, and the first name for a value that only later
-// versions have.
+// nameOf returns the name of an enum value. For a value that only newer versions know, it returns
+// names[0].
 func nameOf(names []string, value uint8) string {
 	if int(value) >= len(names) {
 		return names[0]
@@ -114,13 +130,14 @@ func nameOf(names []string, value uint8) string {
 	return names[value]
 }
 
-// StopError is the cause of the context of an attempt that has to stop.
+// StopError says why a running task has to stop. The worker cancels the task's context with a
+// *StopError as the cause (see context.Cause).
 type StopError struct {
 	Reason StopReason
-	After  time.Duration // for StopTimeout: the timeout that ran out
+	After  time.Duration // the timeout that expired, if Reason is StopTimeout
 }
 
-// Error returns the reason.
+// Error describes the reason, as in "timed out after 1s".
 func (e *StopError) Error() string {
 	if e.Reason == StopTimeout {
 		return "timed out after " + e.After.String()

@@ -5,26 +5,30 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxCalleeValueBytes limits the result of a Python or Node task, as JSON.
+// MaxCalleeValueBytes is the maximum size of the value that a Python or Node task returns, as JSON.
 const MaxCalleeValueBytes = 256 << 20
 
-// Callee says where the function of a Python or Node task is, and what belongs to this call alone. Task.Name is the
-// name of the function. A worker makes calls that differ only in their own parts in the same process.
+// Callee locates the function that a Python or Node task calls. Task.Name is the function's name. A
+// worker keeps the interpreter running, and reuses it for calls that differ only in their
+// arguments, OwnInputs and OwnEnv.
 type Callee struct {
-	// File defines the function. It is a slash-separated path in the work directory.
+	// File is the source file that defines the function, as a slash-separated path in the work
+	// directory.
 	File string `json:"file"`
-	// Version is the version that the interpreter must have, such as "3.12". Empty: any.
+	// Version is the version that the interpreter must have, such as "3.12". Default: any version.
 	Version string `json:"version,omitempty"`
 
-	// OwnInputs names the files and directories of Inputs and Tree that only this call gets.
+	// OwnInputs lists the files and directories in Task.Inputs and Task.Tree that belong only to
+	// this call.
 	OwnInputs []string `json:"own_inputs,omitempty"`
-	// OwnEnv names the variables of Env that differ between the calls of a run.
+	// OwnEnv lists the variables in Task.Env that differ between the calls of a job.
 	OwnEnv []string `json:"own_env,omitempty"`
 }
 
 var versionNumber = text.MustCompile(`^[0-9]{1,4}(\.[0-9]{1,4}){0,2}$`)
 
-// checkCallee checks the function of a Python or Node task, and the fields that a warm process excludes.
+// checkCallee validates the function of a Python or Node task, and rejects fields that can't work
+// in a process that serves many calls.
 func (t *Task) checkCallee() error {
 	switch {
 	case t.Callee == nil:

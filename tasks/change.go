@@ -6,27 +6,31 @@ import (
 	"math"
 )
 
-// ErrEnded is the error for a Change of a job that has ended.
+// ErrEnded is returned when a Change is applied to a job that has already ended.
 var ErrEnded = errors.New("the job has ended")
 
 // MaxAtOnce is the highest value of Change.AtOnce.
 const MaxAtOnce = 1_000_000
 
-// Change changes a job that has not ended. A field that is nil or zero changes nothing. Running tasks always continue.
+// Change describes how to modify a job that hasn't ended; pass it to Agent.Change. Fields that are
+// nil or zero change nothing, and running tasks always continue.
 //
 // For a schedule, Priority, AtOnce and Limit apply to the runs that it starts from then on.
 type Change struct {
-	// Hold true starts no more tasks of the job, and false ends that. A held schedule leaves out its times.
+	// Hold pauses the job if true, so that no more of its tasks start, and resumes it if false. A
+	// paused schedule skips its runs.
 	Hold *bool `json:"hold,omitempty"`
-	// Priority replaces Options.Priority.
+	// Priority replaces the job's Options.Priority.
 	Priority *int `json:"priority,omitempty"`
-	// AtOnce replaces the limit of tasks that run at once. 0 removes the limit.
+	// AtOnce sets how many of the job's tasks may run at the same time, up to MaxAtOnce. 0 removes
+	// the limit.
 	AtOnce *int `json:"at_once,omitempty"`
-	// Limit replaces the number of the job's shared limit with the same Name and Per. The change
-	// fails if the job has no such limit.
+	// Limit replaces N in the job's shared limit that has the same Name and Per. The change fails
+	// if the job has no such limit.
 	Limit Limit `json:"limit,omitzero"`
 
-	// Detach makes a followed job independent of its client. For a batch, the change waits until the client has sent all tasks.
+	// Detach turns a foreground job into a background job, which no longer depends on its client.
+	// For a batch, the change waits until the client has sent all tasks.
 	Detach bool `json:"detach,omitempty"`
 }
 

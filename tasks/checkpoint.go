@@ -10,65 +10,77 @@ import (
 	"unicode/utf8"
 )
 
-// The intervals of a Checkpoint.
+// The default and the minimum of Checkpoint.Every.
 const (
 	DefaultCheckpointEvery = 5 * time.Minute
 	MinCheckpointEvery     = 100 * time.Millisecond
 )
 
-// MaxCheckpointPaths is the highest number of paths in a Checkpoint.
+// MaxCheckpointPaths is the maximum length of Checkpoint.Paths.
 const MaxCheckpointPaths = 100
 
-// Checkpoint names the files in which a task keeps its progress. The worker copies them to the master at intervals, and
-// when an attempt is stopped or fails. Each later attempt finds the last whole copy in its work directory. Commands,
-// files and repositories can have a checkpoint.
+// Checkpoint lists the files in which a task saves its progress, so that a later attempt can
+// resume. The worker copies them to the master at intervals, and when an attempt is stopped or
+// fails. Each later attempt starts with the last complete copy in its work directory. Only tasks of
+// the kinds Command, File and Git can have a checkpoint.
 type Checkpoint struct {
-	// Paths are files or directories: slash-separated, relative, and inside the work directory. They are saved together.
+	// Paths lists the files or directories, as slash-separated relative paths inside the work
+	// directory. They are saved together.
 	Paths []string
-	// Every is the time between two copies. 0: DefaultCheckpointEvery.
+	// Every is the time between two copies, at least MinCheckpointEvery. Default:
+	// DefaultCheckpointEvery (5 minutes).
 	Every time.Duration
 
-	// From has the copies from which an attempt can continue, the best one first. The master sets it.
+	// From is set only by scagent, and must be empty in a submission. It lists the saved copies
+	// from which an attempt can resume, best first.
 	From []CheckpointCopy
 
-	// Work is a digest of the command and the inputs. The master sets it if it keeps CheckpointResults.
+	// Work is set only by scagent, and must be empty in a submission. It is a digest of the command
+	// and the inputs, and is set if the master keeps CheckpointResults for the task.
 	Work string
 }
 
-// CheckpointCopy is a saved state of a task.
+// CheckpointCopy is created only by scagent. It is one saved copy of a task's checkpoint files.
 type CheckpointCopy struct {
-	Content               // a blob with the files, see package tasks/tree
-	Ran     time.Duration // the running time behind it, of all attempts that have led to it
+	Content               // a blob with the files, in the format of package tasks/tree
+	Ran     time.Duration // the total running time of the attempts that led to this copy
 
-	// Results is nil if it is unknown what the task had made, as for a copy of release 5.
+	// Results holds the output that the task had produced by then. It is nil if that is unknown, as
+	// for copies saved by older agents.
 	Results *CheckpointResults `codec:",omitempty" json:"-"`
 }
 
-// SavedCheckpoint describes the checkpoint that a master has for a task.
+// SavedCheckpoint describes the checkpoint that the master has stored for a task; see
+// Result.Checkpoint.
 type SavedCheckpoint struct {
 	CheckpointCopy // zero if no copy was saved yet
 
 	SavedAt time.Time // by the master's clock
-	Attempt uint32    // that has saved it
-	Worker  string    // name of the worker of that attempt
-	// Place is the directory for its files on the submitter's host, as Origin.Places has it.
+	Attempt uint32    // the number of the attempt that saved it
+	Worker  string    // the name of that attempt's worker
+	// Place is the directory on the submitter's host to download its files to, from Origin.Places.
 	Place string
 
-	// Problem says why the latest state of the task is not saved. It is empty if no such reason is known.
+	// Problem says why the task's latest state couldn't be saved. It is empty if no problem is
+	// known.
 	Problem string
 }
 
-// CheckpointSaver receives the copies of an attempt's checkpoint from its runner. The methods are for one goroutine at a time.
+// CheckpointSaver is for scagent's own use. A runner passes copies of an attempt's checkpoint to
+// it. Its methods must not be called concurrently.
 type CheckpointSaver interface {
-	// Save reads a tree of about size bytes, which has the running time ran behind it. It returns when the worker
-	// has the copy, which then travels to the master. After an error of r, it keeps nothing. last says that the
-	// program has ended; such a copy travels only if the attempt does not succeed.
+	// Save reads a copy of the checkpoint from r, as a tree of about size bytes. ran is the task's
+	// running time up to this copy. Save returns once the worker has stored the copy, which is then
+	// sent to the master. If r returns an error, nothing is kept.
+	//
+	// last says that the program has ended. Such a copy is sent only if the attempt doesn't
+	// succeed.
 	Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error
-	// Report tells the master why the files are not saved.
+	// Report tells the master why the checkpoint can't be saved.
 	Report(problem string)
 }
 
-// checkCheckpoint checks Checkpoint, and the fields that it excludes.
+// checkCheckpoint validates t.Checkpoint, and rejects fields that can't be combined with it.
 func (t *Task) checkCheckpoint() error {
 	c := t.Checkpoint
 	switch {
@@ -97,7 +109,8 @@ func (t *Task) checkCheckpoint() error {
 	return nil
 }
 
-// CheckCheckpointPath returns an error if name cannot be one of Checkpoint.Paths.
+// CheckCheckpointPath returns an error if name is not valid in Checkpoint.Paths. It must be a UTF-8
+// path inside the work directory, and not that directory itself.
 func CheckCheckpointPath(name string) error {
 	switch {
 	case name != "" && path.Clean(name) == ".":
@@ -108,5 +121,6 @@ func CheckCheckpointPath(name string) error {
 	return CheckRemoteName(name)
 }
 
-// CheckpointPlace is the key of Origin.Places for the files of the checkpoint. No file has this name.
+// CheckpointPlace is for scagent's own use. It is the key in Origin.Places for the checkpoint's
+// files, and can't be the name of a real file.
 const CheckpointPlace = "/"

@@ -2,48 +2,59 @@ package tasks
 
 import "slices"
 
-// EarlierResultsMissingText is the Cause.Omission for CheckpointResults.LacksFiles. A master of release 5 keeps only the text.
+// A master of release 5 keeps only the text of an outcome, so it records missing results only as
+// EarlierResultsMissingText.
+
+// EarlierResultsMissingText is for scagent's own use. It is the text of Cause.Omission if
+// CheckpointResults.LacksFiles is set. Older agents keep only this text.
 const EarlierResultsMissingText = "it has continued from a checkpoint that lacks files or output of earlier attempts; logs -attempt prints their output"
 
-// CheckpointResults has what the attempts behind a CheckpointCopy have made. It is constant.
+// CheckpointResults is for scagent's own use. It holds the output files and the printed output that
+// a task's attempts had produced when a CheckpointCopy was saved. It must not be modified.
 type CheckpointResults struct {
-	Work string // see Checkpoint; for a task with other work, the files are Outdated
+	Work string // as in Checkpoint.Work; if the task's differs, the files are Outdated
 
-	// Layers are trees with the output files. A later one replaces the files of earlier ones. Copies share layers, so a
-	// file does not travel with each.
+	// Layers are trees that contain the output files. Files in a later layer replace those in
+	// earlier ones. Copies of a checkpoint share layers, so that a file isn't uploaded again with
+	// each copy.
 	Layers []Content
 
-	LacksFiles bool     // files were Lost at some time, or an attempt has continued from a copy without results
-	Unfinished []string // some output files that were being written, are newer than the state, or could not be read
-	Remade     []string // some that several attempts have made
+	LacksFiles bool     // files were Lost at some point, or an attempt resumed from a copy without results
+	Unfinished []string // some of the output files that were being written, are newer than the checkpoint, or were unreadable
+	Remade     []string // some of the output files that more than one attempt has written
 
+	// Output is what the attempts have printed.
 	Output SavedOutput
 
-	// LayerFiles names the files that each of Layers gives, without directories. Release 6 has not recorded them.
+	// LayerFiles lists the files, but not the directories, that each of Layers provides. Older
+	// agents don't record it.
 	LayerFiles []FileNames `codec:",omitempty"`
-	// Lost names the files that belong to the state, and that no layer gives. The task fails unless it makes them again.
+	// Lost lists the output files that belong to the checkpoint but are in no layer. The task fails
+	// unless it creates them again.
 	Lost FileNames `codec:",omitempty"`
-	// Outdated names the files that were made with another command, other variables or other inputs.
+	// Outdated lists the files that were created with a different command, variables or inputs.
 	Outdated FileNames `codec:",omitempty"`
 }
 
-// FileNames is a list of output files whose size is bounded. It is constant.
+// FileNames is for scagent's own use. It is a list of output files that is cut off if it gets too
+// long. It must not be modified.
 type FileNames struct {
 	Names []string // sorted
-	More  bool     // there are further files, whose names are not known
+	More  bool     // the list was cut off, so there are more files
 }
 
-// IsEmpty reports whether f stands for no file.
+// IsEmpty reports whether there are no files, either listed or cut off.
 func (f FileNames) IsEmpty() bool { return len(f.Names) == 0 && !f.More }
 
-// SavedOutput is standard output and standard error up to a CheckpointCopy.
+// SavedOutput is for scagent's own use. It holds a task's standard output and standard error up to
+// a CheckpointCopy.
 type SavedOutput struct {
-	Bytes     *Content // only workers read it; nil: none
-	HasGap    bool     // earlier output is missing
-	MayRepeat bool     // a program has printed after its last save
+	Bytes     *Content // the output, or nil if there is none; only workers read it
+	HasGap    bool     // some earlier output is missing
+	MayRepeat bool     // a program printed after its last save, so that output may be repeated
 }
 
-// Parts returns the blobs of r, which may be nil.
+// Parts returns all blobs that r refers to: its layers and its output. r may be nil.
 func (r *CheckpointResults) Parts() []Content {
 	switch {
 	case r == nil:
@@ -54,7 +65,7 @@ func (r *CheckpointResults) Parts() []Content {
 	return append(slices.Clip(r.Layers), *r.Output.Bytes)
 }
 
-// WithoutOutput returns a copy of r that has lost its output.
+// WithoutOutput returns a copy of r without the saved output, which it marks as missing.
 func (r CheckpointResults) WithoutOutput() *CheckpointResults {
 	r.Output = SavedOutput{HasGap: true}
 	return &r

@@ -2,32 +2,37 @@ package tasks
 
 import "time"
 
-// Cost has what an attempt has used beside its run time. Short attempts have none, nor have those of workers up to release 5.
+// Cost reports what an attempt used besides its running time; see Outcome.Cost. Short attempts have
+// no Cost, nor do attempts on older agents.
 type Cost struct {
-	Fetching time.Duration // of its inputs and its image, before its program started
-	Setup    time.Duration // likewise
+	Fetching time.Duration // the time spent fetching inputs and the image before the program started
+	Setup    time.Duration // the time spent on the setup before the program started
 
-	// MemoryBytes is the largest sample of the memory of all its processes together. It is 0 if it had only one.
+	// MemoryBytes is the highest sampled memory use of all the attempt's processes together. It is
+	// 0 if there was only one process.
 	MemoryBytes int64
 
-	// StartsEarly says that Outcome.Started may lie before the end of the preparation, as for a clone or a failed setup.
-	// Running is then the time of the program, or 0 if it has not started.
+	// StartsEarly says that Outcome.Started may be before the end of the preparation, as with a git
+	// clone or a failed setup.
 	StartsEarly bool
-	Running     time.Duration
+	// Running is how long the program ran if StartsEarly is set, or 0 if it never started.
+	Running time.Duration
 }
 
 // OrZero returns a copy of c, or the zero value if c is nil.
 func (c *Cost) OrZero() Cost {
+	// Workers up to release 5 never report a Cost.
 	if c == nil {
 		return Cost{}
 	}
 	return *c
 }
 
-// PeakMemoryBytes returns the most memory that the processes of the attempt are known to have had together.
+// PeakMemoryBytes returns the highest known memory use of the attempt's processes together.
 func (o *Outcome) PeakMemoryBytes() int64 { return max(o.MaxRSS, o.Cost.OrZero().MemoryBytes) }
 
-// RunTime returns how long the program or function ran. known is false if it did not, or if its worker was lost.
+// RunTime returns how long the program or function ran. known is false if it didn't run, or if its
+// worker was lost.
 func (o *Outcome) RunTime() (_ time.Duration, known bool) {
 	if o.Reused || o.Started.IsZero() || o.Finished.IsZero() {
 		return 0, false

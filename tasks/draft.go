@@ -1,27 +1,32 @@
 package tasks
 
-// Draft marks a task of a batch that its client could not complete. Such a task fails without an attempt, until a retry
-// brings its files. Paths that are not UTF-8 are escaped as in the JSON of Origin.
+// Draft is set only by scagent's own commands. It marks a task in a batch that the client couldn't
+// complete, for example because an input file was unreadable. Such a task fails without running,
+// until a retry supplies its files. Paths that aren't UTF-8 are escaped as in the JSON of Origin.
 type Draft struct {
-	// Reason is the text of the failure.
+	// Reason is the error message for the task.
 	Reason string `json:"reason,omitempty"`
 
-	// Files and Stdin name what the task lacks, on the host of the client. Without them, no retry can complete it.
+	// Files and Stdin are the missing inputs, by their paths on the client's host. If both are
+	// empty, no retry can complete the task.
 	Files []DraftFile `json:"files,omitempty"`
 	Stdin string      `json:"stdin,omitempty"`
 
-	// Place names the user, the host and the directory for which the paths hold, in the client's words.
+	// Place identifies the user, the host and the directory for which the paths are valid, in a
+	// format that the client chooses.
 	Place string `json:"place,omitempty"`
-	// By is the Task.By of the submission. The agent sets it, and shows the paths only to that user.
+	// By is the submitting user, as in Task.By. The agent sets it, and shows the paths only to that
+	// user.
 	By string `json:"by,omitempty"`
 }
 
-// DraftFile is an input that was not read.
+// DraftFile is set only by scagent's own commands. It is an input file of a Draft that the client
+// didn't read.
 type DraftFile struct {
 	Path    string `json:"path"`
-	Name    string `json:"name"`              // in the work directory
-	Pattern string `json:"pattern,omitempty"` // selects the files in place of Path
+	Name    string `json:"name"`              // the file's path in the work directory
+	Pattern string `json:"pattern,omitempty"` // a glob pattern that selects the files, instead of Path
 }
 
-// LacksFiles reports whether files would complete the task. d may be nil.
+// LacksFiles reports whether a retry could complete the task by supplying files. d may be nil.
 func (d *Draft) LacksFiles() bool { return d != nil && (len(d.Files) > 0 || d.Stdin != "") }

@@ -1,13 +1,14 @@
 package tasks
 
-// Environment shows people the image and the setup of a task. Each field is one line, and may be empty.
+// Environment summarizes a task's image and setup for display. Each field is a single line, and may
+// be empty.
 type Environment struct {
-	Image  string // Image.Name
-	Digest string // Image.Digest
-	Setup  string // Setup.Line
+	Image  string // from Image.Name
+	Digest string // from Image.Digest
+	Setup  string // from Setup.Line
 }
 
-// Environment returns the image and the setup of t, or nil if it has neither.
+// Environment returns a summary of t's image and setup, or nil if it has neither.
 func (t *Task) Environment() *Environment {
 	if t.Setup == nil && t.Image == nil {
 		return nil

@@ -7,57 +7,66 @@ import (
 	"slices"
 )
 
-// rejection is the error of a submission that was not accepted.
+// rejection is the error for a submission that was not accepted. It matches ErrNeverStarted.
 type rejection string
 
 func (e rejection) Error() string        { return string(e) }
 func (e rejection) Is(target error) bool { return target == ErrNeverStarted }
 
-// Errors of submissions that were rejected, so no task was started. All except ErrUnknown match
-// ErrNeverStarted.
+// Errors for rejected requests. Test for them with errors.Is. No task was started, so all of them
+// except ErrUnknown also match ErrNeverStarted.
 var (
-	ErrBadTask    error = rejection("invalid task")
-	ErrBadTarget  error = rejection("invalid target")
+	// ErrBadTask means that the task, or a function's argument, is invalid.
+	ErrBadTask error = rejection("invalid task")
+	// ErrBadTarget means that the Target is invalid.
+	ErrBadTarget error = rejection("invalid target")
+	// ErrBadOptions means that an option is out of range, or conflicts with another one.
 	ErrBadOptions error = rejection("invalid options")
-	ErrNoMatch    error = rejection("no worker matches")
-	ErrFull       error = rejection("too many tasks are queued")
-	ErrSealed     error = rejection("the batch is sealed and accepts no more tasks")
-	ErrDraining   error = rejection("the agent is draining and accepts no new tasks")
-	// ErrDuplicate: a job with the same Options.Key stands for this one. It is returned with the error.
+	// ErrNoMatch means that too few workers matched the target within Options.WaitWorkers.
+	ErrNoMatch error = rejection("no worker matches")
+	// ErrFull means that the agent has too many unfinished tasks to accept more.
+	ErrFull error = rejection("too many tasks are queued")
+	// ErrSealed means that a task was added to a batch after Seal.
+	ErrSealed error = rejection("the batch is sealed and accepts no more tasks")
+	// ErrDraining means that the agent is draining, and accepts no new tasks.
+	ErrDraining error = rejection("the agent is draining and accepts no new tasks")
+	// ErrDuplicate means that a job with the same Options.Key already exists. That job is returned
+	// along with the error.
 	ErrDuplicate error = rejection("a job with this key was already submitted")
-	ErrUnknown         = errors.New("no such task")
-	// ErrNotKept: the task could not be written to disk.
+	// ErrUnknown means that no task or job has the given ID, or that it is no longer stored.
+	ErrUnknown = errors.New("no such task")
+	// ErrNotKept means that the task couldn't be saved to disk.
 	ErrNotKept error = rejection("the task was rejected, because it couldn't be saved to disk")
 )
 
-// Code says why a task or an attempt did not succeed.
+// Code says why a task or an attempt did not succeed. It is OK after a success.
 type Code uint8
 
-// The codes. RunError.Unwrap says after which of them a task has never started, has
-// failed, or has an unknown outcome. Links carry these numbers: do not change or reuse
-// any, only append.
+// The values of Code. To find out whether the task ran, test its error against ErrNeverStarted,
+// ErrFailed and ErrOutcomeUnknown. These numbers are sent over the network, so never change or
+// reuse one; only append.
 const (
 	OK            Code = 0
-	Exit          Code = 1  // ended with a status other than 0
-	Signalled     Code = 2  // killed by a signal that scagent did not send
-	Timeout       Code = 3  // stopped because its time was up
+	Exit          Code = 1  // the program exited with a non-zero status
+	Signalled     Code = 2  // the program was killed by a signal that scagent didn't send
+	Timeout       Code = 3  // stopped because its timeout expired
 	Cancelled     Code = 4  // stopped on request
-	NotFound      Code = 5  // no such program (status 127)
-	NotExecutable Code = 6  // the program may not be executed (status 126)
+	NotFound      Code = 5  // the program doesn't exist (status 127)
+	NotExecutable Code = 6  // the program isn't executable (status 126)
 	Failed        Code = 7  // a function returned an error or threw an exception
 	Panic         Code = 8  // a function panicked
 	Refused       Code = 9  // rejected by the worker
 	NeverReached  Code = 10 // no attempt was ever started
-	Lost          Code = 11 // the worker was lost while it ran; outcome unknown
+	Lost          Code = 11 // the worker was lost while the task ran, so the outcome is unknown
 	NoMatch       Code = 12 // no worker matches
 	NoFunction    Code = 13 // the worker has no function of that name
 	BadInput      Code = 14 // the task cannot run with these arguments or files
 	Internal      Code = 15 // a fault of scagent or of the machine: disk full, no memory
 	Busy          Code = 16 // not started: the worker's queue is full, or its machine is out of processes, files or memory
 	Draining      Code = 17 // rejected: the worker accepts no new tasks
-	Poison        Code = 18 // several workers died while they ran it
+	Poison        Code = 18 // several workers died while they ran the task
 	Stopped       Code = 19 // the worker was stopped while it ran an at-most-once task
-	SetupFailed   Code = 20 // not started: its setup failed on the worker, or its image could not be unpacked there
+	SetupFailed   Code = 20 // not started: the worker couldn't run the setup or unpack the image
 )
 
 var codeNames = []string{
@@ -84,7 +93,8 @@ var codeNames = []string{
 	SetupFailed:   "setup_failed",
 }
 
-// String returns the stable word for the code, which the API uses.
+// String returns the code as a stable word, such as "timeout", which the HTTP API also uses. For
+// OK, it returns "".
 func (c Code) String() string {
 	if int(c) < len(codeNames) {
 		return codeNames[c]
@@ -92,10 +102,11 @@ func (c Code) String() string {
 	return fmt.Sprintf("code_%d", uint8(c))
 }
 
-// MarshalText returns the word of String.
+// MarshalText encodes c as the word that String returns.
 func (c Code) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
-// UnmarshalText reads the word of String. An unknown word becomes Internal.
+// UnmarshalText decodes a word that String returns. An unknown word becomes Internal, so it never
+// fails.
 func (c *Code) UnmarshalText(b []byte) error {
 	*c = Internal
 	if i := slices.Index(codeNames, string(b)); i >= 0 {
@@ -104,41 +115,45 @@ func (c *Code) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// Errors that a *RunError wraps, so that callers can distinguish the cases.
+// Errors that a *RunError wraps. Test for them with errors.Is to find out whether the task ran.
 var (
-	// ErrNeverStarted: the task did not run; it is safe to submit it again.
+	// ErrNeverStarted means that the task didn't run, so it is safe to submit it again.
 	ErrNeverStarted = errors.New("never started")
-	// ErrFailed: the task ran and did not succeed.
+	// ErrFailed means that the task ran and didn't succeed.
 	ErrFailed = errors.New("ran and failed")
-	// ErrOutcomeUnknown: the worker was lost, or the caller stopped waiting, after the task may
-	// have started.
+	// ErrOutcomeUnknown means that the task may or may not have run, because its worker was lost or
+	// the caller stopped waiting.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrTimeout and ErrCancelled say why a task was stopped. A RunError wraps them in addition
-	// to one of the errors above.
-	ErrTimeout   = errors.New("timed out")
+	// ErrTimeout means that the task was stopped because its timeout expired. The error also
+	// matches one of the first three.
+	ErrTimeout = errors.New("timed out")
+	// ErrCancelled means that the task was stopped on request. The error also matches one of the
+	// first three.
 	ErrCancelled = errors.New("cancelled")
 )
 
-// RunError is the error of a task that failed, was cancelled or was lost.
+// RunError is the error for a task that failed, was cancelled or was lost. Func.Call, Job.Wait and
+// Result.Err return it. It matches exactly one of ErrNeverStarted, ErrFailed and ErrOutcomeUnknown.
 type RunError struct {
+	// Task is the task's ID, or zero if the task was never submitted.
 	Task    ID
-	Worker  string // name of the worker; empty if none was reached
+	Worker  string // the worker's name; empty if none was reached
 	Attempt uint32
 	Code    Code
-	Exit    int    // exit status, when Code is Exit
-	Text    string // one line
-	// Cause is set if the caller stopped waiting: context.DeadlineExceeded,
-	// context.Canceled, or the cause that the context was cancelled with.
+	Exit    int    // the exit status, if Code is Exit
+	Text    string // what went wrong, in one line
+	// Cause is set if the caller stopped waiting. It is context.DeadlineExceeded, context.Canceled,
+	// or the cause that the context was cancelled with.
 	Cause error
 
-	class error       // in place of the one that Code implies
-	coded *CodedError // that the function has returned
+	class error       // overrides the error that outcome derives from Code
+	coded *CodedError // set if the function returned an error from Coded
 }
 
-// Error returns the task, its worker and what happened.
+// Error returns a message with the task, its worker and what happened.
 func (e *RunError) Error() string {
 	name := "task"
-	if !e.Task.IsZero() { // it was submitted
+	if !e.Task.IsZero() { // the task was submitted
 		name += " " + e.Task.String()
 	}
 	if e.Worker != "" {
@@ -151,8 +166,9 @@ func (e *RunError) Error() string {
 	return name + ": " + cmp.Or(e.Text, e.Code.String())
 }
 
-// Unwrap returns ErrNeverStarted, ErrFailed or ErrOutcomeUnknown, and then
-// ErrTimeout or ErrCancelled, a *CodedError and the Cause, where they apply.
+// Unwrap returns the errors that e matches. The first is ErrNeverStarted, ErrFailed or
+// ErrOutcomeUnknown. Where they apply, it is followed by ErrTimeout or ErrCancelled, a *CodedError,
+// and e.Cause.
 func (e *RunError) Unwrap() []error {
 	errs := []error{e.outcome()}
 
@@ -194,29 +210,30 @@ func (e *RunError) outcome() error {
 	return class
 }
 
-// Fault says what caused the failure of an attempt. The runner sets it, once for each failure.
-// Failures that the worker caused do not count against the task.
+// Fault is set only by scagent. It says whether the task or the worker is to blame for a failed
+// attempt. The runner sets it once for each failure. Failures that the worker caused do not count
+// against the task.
 type Fault uint8
 
-// The faults. Links carry these numbers: do not change any, only append.
+// The values of Fault. These numbers are sent over the network, so never change one; only append.
 const (
-	FaultUnknown Fault = 0 // cannot be determined, or the worker's version does not report it
-	FaultTask    Fault = 1 // the task: it would fail on other workers too
-	FaultWorker  Fault = 2 // the worker, after the task had begun
-	FaultStart   Fault = 3 // the worker could not start the task: its first instruction has not run
-	FaultStopped Fault = 4 // neither: the worker was stopped while it ran the task
-	FaultFinal   Fault = 5 // the task, which reports that every retry would fail; see NoRetry
-	FaultRestart Fault = 6 // none: the task stopped its worker's agent, and is done when that is back
+	FaultUnknown Fault = 0 // can't be determined, or the worker is too old to report it
+	FaultTask    Fault = 1 // the task is to blame, and would fail on other workers too
+	FaultWorker  Fault = 2 // the worker failed after the task had started
+	FaultStart   Fault = 3 // the worker couldn't start the task, so none of it has run
+	FaultStopped Fault = 4 // nobody is to blame: the worker was stopped while it ran the task
+	FaultFinal   Fault = 5 // the task reports that every retry would fail too; see NoRetry
+	FaultRestart Fault = 6 // not a failure: the task stopped its worker's agent, and is done once that is back
 )
 
 var faultNames = []string{"unknown", "task", "worker", "start", "stopped", "final", "restart"}
 
-// String names the fault.
+// String returns the fault as a word, such as "worker".
 func (f Fault) String() string { return nameOf(faultNames, uint8(f)) }
 
-// Blame returns the fault for a failure with code c. begun says whether the task's first
-// instruction had run. For a program that was killed by a signal or timed out, the fault is
-// unknown: the machine may have been out of memory, or slow.
+// Blame is for scagent's own use. It returns the Fault for a failure with code c. begun says
+// whether any of the task had run. For a program that was killed by a signal or timed out, it
+// returns FaultUnknown, because the machine may have been out of memory or slow.
 func Blame(c Code, begun bool) Fault {
 	switch c {
 	case Exit, Failed, Panic, BadInput:

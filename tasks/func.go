@@ -6,42 +6,55 @@ import (
 	"fmt"
 )
 
-// MaxValueBytes is the largest size of a function's encoded arguments, or of its encoded result, that
-// travels inside messages. Larger ones travel as files, up to MaxLargeValueBytes.
+// Size limits for a function's encoded argument, and for its encoded result.
 const (
-	MaxValueBytes      = 512 << 10
+	// MaxValueBytes is the largest value that is sent inside a message. Larger values are
+	// transferred as files, without any action by the caller.
+	MaxValueBytes = 512 << 10
+	// MaxLargeValueBytes is the largest value that a function can take or return, 1 GiB.
 	MaxLargeValueBytes = 1 << 30
 )
 
-// Handler runs a function on a worker. enc is the encoding of args and of the returned value.
+// Handler is for scagent's own use; NewFunc creates one for a Go function. It is the untyped form
+// in which a worker runs a function. enc is the encoding of both args and the returned value.
 type Handler func(ctx context.Context, a *Attempt, args []byte, enc Encoding) (value []byte, err error)
 
-// Registered is a function with its name, for Agent.Handle. NewFunc makes one.
+// Registered is a named function that Agent.Handle accepts. Every Func implements it, whatever its
+// argument and result types.
 type Registered interface {
+	// FuncName returns the name by which other nodes call the function.
 	FuncName() string
+	// Handler returns the code that runs the function, or nil if there is none.
 	Handler() Handler
 }
 
-// Func is a Go function that can be called on other nodes. Calls from Go encode In and Out as Pack
-// does. Calls from the command line and the API encode them as encoding/json does.
+// Func is a Go function that can be called on other nodes. Create one with NewFunc, and run it with
+// Call or Enqueue.
+//
+// Call encodes In and Out as Pack does. Enqueue, the command line and the HTTP API encode them as
+// encoding/json does.
 type Func[In, Out any] struct {
 	name    string
 	fn      func(context.Context, In) (Out, error)
-	options *CallOptions // nil: the defaults
+	options *CallOptions // set by With; nil means the defaults
 }
 
-// NewFunc names a function. Nodes that run it pass it to Agent.Handle before they
-// start. Nodes that only call it do not, and may pass a nil fn. The prefix
-// "scagent." is reserved for functions of the agent.
+// NewFunc gives fn a name by which it can be called across the pool. Programs that run the function
+// pass the result to Agent.Handle before they start their agent. Programs that only call it don't
+// register it, and may pass a nil fn.
+//
+// A name consists of up to 128 letters, digits and the characters _ . / -. The prefix "scagent." is
+// reserved for the agent's own functions. Agent.Handle reports an invalid name.
 func NewFunc[In, Out any](name string, fn func(context.Context, In) (Out, error)) Func[In, Out] {
 	return Func[In, Out]{name: name, fn: fn}
 }
 
-// FuncName returns the name.
+// FuncName returns the name that was passed to NewFunc.
 func (f Func[In, Out]) FuncName() string { return f.name }
 
-// Task returns the task that calls the function with the argument in. It can be
-// submitted to any target.
+// Task returns a task that calls the function with the argument in. Use it to add the call to a
+// batch, or to submit it to several workers, and decode each result with Func.Result. The error
+// wraps ErrBadTask if in can't be encoded.
 func (f Func[In, Out]) Task(in In) (Task, error) {
 	b, err := Pack(in)
 	if err != nil {
@@ -56,7 +69,9 @@ func (f Func[In, Out]) Task(in In) (Task, error) {
 	}, nil
 }
 
-// Result returns the function's result from the result of its task.
+// Result decodes the function's return value from the result of its task. If the task didn't
+// succeed, it returns the *RunError from r.Err. It also returns an error if the value doesn't fit
+// the type Out.
 func (f Func[In, Out]) Result(r *Result) (Out, error) {
 	var out Out
 	if err := r.Err(); err != nil {
@@ -78,7 +93,9 @@ func (f Func[In, Out]) Result(r *Result) (Out, error) {
 	return out, nil
 }
 
-// Handler returns the Handler that runs the function; nil if there is no Go function.
+// Handler is for scagent's own use, and implements Registered. It returns a Handler that decodes
+// the argument, runs the function and encodes the result. It returns nil if NewFunc was given a nil
+// function.
 func (f Func[In, Out]) Handler() Handler {
 	if f.fn == nil {
 		return nil
@@ -104,10 +121,15 @@ func (f Func[In, Out]) Handler() Handler {
 	}
 }
 
-// BadArgsError says that the arguments do not fit the function. The function did not run.
+// BadArgsError is for scagent's own use. A Handler returns it if the arguments can't be decoded
+// into the function's argument type, so that the function didn't run. The caller gets a RunError
+// with the code BadInput.
 type BadArgsError struct{ Err error }
 
+// Error returns the message of e.Err.
 func (e *BadArgsError) Error() string { return e.Err.Error() }
+
+// Unwrap returns e.Err.
 func (e *BadArgsError) Unwrap() error { return e.Err }
 
 // decodeArgs decodes msgpack, or a JSON list of arguments, into in. The list has at most one

@@ -8,45 +8,51 @@ import (
 	"time"
 )
 
-// Caller submits a task to one worker and waits for its result; *agent.Agent is
-// one.
+// Caller is what Func.Call needs to run a task. Pass an *agent.Agent, which implements it.
 type Caller interface {
+	// Call runs t on one worker that the target allows, and waits for its result.
 	Call(ctx context.Context, t Task, target Target) (Result, error)
 }
 
-// OptionsCaller is a Caller that accepts options; *agent.Agent is one.
+// OptionsCaller is what Func.Call needs in addition to Caller if options were set with Func.With.
+// An *agent.Agent implements it.
 type OptionsCaller interface {
+	// CallWith is like Caller.Call, but takes options.
 	CallWith(ctx context.Context, t Task, target Target, o Options) (Result, error)
 }
 
-// CallOptions control the delivery of a call. Zero fields have their defaults.
+// CallOptions control how a function call is delivered. Apply them with Func.With. Zero fields
+// select the defaults.
 type CallOptions struct {
-	// Timeout bounds one attempt at the function, in addition to the deadline of the context.
-	// Default: none.
+	// Timeout limits each attempt of the call. The context's deadline applies as well. Default: no
+	// limit.
 	Timeout time.Duration
-	// Retry is how often a function that returned an error or panicked is called again, on another
-	// worker if possible; see NoRetry. Default: 0.
+	// Retry is how many more times the function is called if it returns an error or panics, on
+	// another worker if possible. A function can skip the retries with NoRetry. Default: 0.
 	Retry int
-	// RetryWait is the delay before the first of these calls; it doubles with each. Default: 100ms.
+	// RetryWait is the delay before the first retry. It doubles with each further retry. Default:
+	// 100ms.
 	RetryWait time.Duration
-	// AtMostOnce prevents a second start of the function, also if its worker is lost. Retry then has no effect.
-	// Default: false.
+	// AtMostOnce prevents the function from being started twice, even if its worker is lost. Retry
+	// then has no effect. Default: false, so a lost worker's calls run again elsewhere.
 	AtMostOnce bool
-	// Slots is the number of a worker's slots that the call holds, or NoSlot or AllSlots. Default: 1.
+	// Slots is how many of the worker's slots the call occupies, or NoSlot or AllSlots. A worker
+	// has one slot per CPU by default. Default: 1.
 	Slots int
-	// Need is what the call holds of a worker's resources, such as "gpu=1". Default: nothing.
+	// Need lists the worker's resources that the call reserves, such as "gpu=1". Default: none.
 	Need string
-	// Priority orders calls that wait, larger first. Default: 0.
+	// Priority orders the calls that are waiting for a slot. Higher values start first. Default: 0.
 	Priority int
-	// WaitWorkers is how long the call waits while no worker matches, also after the
-	// last one was lost. Default: 10s.
+	// WaitWorkers is how long the call waits while no worker matches its target. This also applies
+	// if the last matching worker is lost. Default: 10s.
 	WaitWorkers time.Duration
-	// Ship sends this program to the worker, which runs the function from there, see agent.RunShipped. It does so even
-	// if a function of that name is registered there. Default: false.
+	// Ship uploads this program's binary to the worker and runs the function in it, so that the
+	// worker doesn't need to have registered the function. The binary is used even if the worker
+	// has a function with the same name. The program must call agent.RunShipped. Default: false.
 	Ship bool
 }
 
-// platform returns the Task.Ship of calls. o may be nil.
+// platform returns the value of Task.Ship for calls with these options. o may be nil.
 func (o *CallOptions) platform() string {
 	if o == nil || !o.Ship {
 		return ""
@@ -54,7 +60,8 @@ func (o *CallOptions) platform() string {
 	return Platform
 }
 
-// Options returns the options of a submission with the same meaning.
+// Options converts o to the equivalent Options, with the defaults filled in, for use with a
+// Submission or a batch.
 func (o *CallOptions) Options() Options {
 	to := DefaultOptions()
 	to.Timeout = o.Timeout
@@ -72,7 +79,8 @@ func (o *CallOptions) Options() Options {
 	return to
 }
 
-// With returns the function with options for its calls. Zero fields keep the values of an earlier With.
+// With returns a copy of f whose calls and jobs use the options o. Zero fields keep the values from
+// an earlier With.
 //
 //	out, err := resize.With(tasks.CallOptions{Retry: 3}).Call(ctx, a, tasks.Any(), in)
 func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
@@ -94,11 +102,16 @@ func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
 	return f
 }
 
-// Call runs the function on one worker that the target allows, and returns the
-// function's result. Where means any one matching worker here, but each of them in a submission.
-// The function's context has the deadline of ctx, and ends when ctx does.
-// A call that fails returns a *RunError, which says whether the function may have run. If ctx
-// ended the call, the error wraps context.DeadlineExceeded or the cause of the cancellation.
+// Call runs the function on one worker and returns its result. c is usually an *agent.Agent.
+// Nothing is stored: the function's context has the deadline of ctx, and ends when ctx does.
+//
+// The target is usually Any, On with one name, or Where, which here selects any one matching
+// worker. A target of several workers, such as All, is an error.
+//
+// A call that is rejected returns an error that wraps ErrBadTask, ErrBadTarget, ErrBadOptions or
+// ErrNoMatch. A call that fails returns a *RunError. Test it against ErrNeverStarted, ErrFailed and
+// ErrOutcomeUnknown to find out whether the function ran. If ctx ended the call, the error also
+// wraps context.DeadlineExceeded or the cause of the cancellation.
 func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In) (Out, error) {
 	var zero Out
 	t, err := f.Task(in)
@@ -133,7 +146,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 	return f.Result(&res)
 }
 
-// errNoAgent is the error of a call with an agent that is nil.
+// errNoAgent is returned if Call or Enqueue is given a nil agent.
 var errNoAgent = rejection("the agent is nil; note: a shipped function has no agent, so it can't call other functions")
 
 func checkAgent(a any) error {

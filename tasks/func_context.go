@@ -6,14 +6,16 @@ import (
 	"maps"
 )
 
-// Info describes the attempt in which a function runs.
+// Info describes the call that a function is serving. Get it with FromContext.
 type Info struct {
-	Function         string // its name
+	Function string // the function's name
+	// Task and Run are the IDs of the task and of its job.
 	Task, Run        ID
-	Attempt          uint32 // its number, from 1
-	Node             string // name of the node that runs it
-	Caller, CallerID string // name and id of the node that submitted the task
-	// Logger writes to the log of the agent that runs the function. Each line names the attempt.
+	Attempt          uint32 // the number of this attempt, from 1
+	Node             string // the name of the node that runs the function
+	Caller, CallerID string // the name and ID of the node that submitted the task
+	// Logger writes to the log of the agent that runs the function, and adds the task, the attempt
+	// and the caller to each record.
 	Logger *slog.Logger
 }
 
@@ -31,7 +33,7 @@ func withInfo(ctx context.Context, a *Attempt) context.Context {
 	}
 	if a.Task != nil {
 		i.Function = a.Task.Name
-		if len(a.Task.Metadata) > 0 && Metadata(ctx) == nil { // otherwise a middleware has it, and may have changed it
+		if len(a.Task.Metadata) > 0 && Metadata(ctx) == nil { // otherwise it was added for a middleware, which may have changed it
 			ctx = WithMetadata(ctx, a.Task.Metadata)
 		}
 	}
@@ -39,7 +41,8 @@ func withInfo(ctx context.Context, a *Attempt) context.Context {
 	return &infoContext{ctx, i}
 }
 
-// infoContext is context.WithValue for an Info, with one allocation in place of two.
+// infoContext is a context that carries an Info. It needs one allocation, where context.WithValue
+// would need two.
 type infoContext struct {
 	context.Context
 	info Info
@@ -52,8 +55,9 @@ func (c *infoContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// FromContext returns the Info for the context that a worker has passed to a function. For any other
-// context, as in a test of the function, it returns a zero Info with the default logger.
+// FromContext returns the Info for the context that a worker has passed to a function. For any
+// other context, as in a unit test of the function, it returns an Info that is zero except for
+// Logger, which is slog's default logger.
 func FromContext(ctx context.Context) Info {
 	i, ok := ctx.Value(infoKey{}).(Info)
 	if i.Logger == nil {
@@ -68,14 +72,16 @@ func FromContext(ctx context.Context) Info {
 
 type metadataKey struct{}
 
-// Keys of the metadata for the trace context of the W3C. Processes get their values as TRACEPARENT and TRACESTATE.
+// Metadata keys for the W3C trace context; see WithMetadata. Tasks that run as processes get the
+// values in the environment variables TRACEPARENT and TRACESTATE.
 const (
 	TraceParent = "traceparent"
 	TraceState  = "tracestate"
 )
 
-// WithMetadata returns a context with more metadata. Calls, jobs and submissions with that context carry it to their
-// workers. The context of the function has it there, so it goes on to the calls that the function makes.
+// WithMetadata returns a copy of ctx with the entries of more added to its metadata. Calls, jobs
+// and submissions made with that context send the metadata to the worker, where the function reads
+// it with Metadata. It is also passed on to any calls that the function makes with its own context.
 func WithMetadata(ctx context.Context, more map[string]string) context.Context {
 	if len(more) == 0 {
 		return ctx
@@ -87,17 +93,21 @@ func WithMetadata(ctx context.Context, more map[string]string) context.Context {
 	return context.WithValue(ctx, metadataKey{}, all)
 }
 
-// Metadata returns the metadata of a context, or nil. The caller must not change it.
+// Metadata returns the metadata of ctx (see WithMetadata), or nil if there is none. The caller must
+// not modify the map.
 func Metadata(ctx context.Context) map[string]string {
 	m, _ := ctx.Value(metadataKey{}).(map[string]string)
 	return m
 }
 
-// Middleware runs around a function, see Agent.Use. It calls next at most once, with ctx or a context made from it, and
-// returns the error that the caller shall get. FromContext and Metadata describe the call.
+// Middleware wraps each attempt of a registered function on the worker, for example to add logging
+// or tracing. Install it with Agent.Use.
+//
+// It must call next at most once, with ctx or a context derived from it. The error that it returns
+// is the one that the caller gets. Use FromContext and Metadata to learn about the call.
 type Middleware func(ctx context.Context, next func(context.Context) error) error
 
-// Around returns h inside the middleware.
+// Around is for scagent's own use. It returns a Handler that runs h inside the middleware.
 func (m Middleware) Around(h Handler) Handler {
 	return func(ctx context.Context, a *Attempt, args []byte, enc Encoding) (value []byte, err error) {
 		err = m(withInfo(ctx, a), func(ctx context.Context) (err error) {

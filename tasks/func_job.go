@@ -8,45 +8,66 @@ import (
 	"time"
 )
 
-// Queue keeps jobs; *agent.Agent is one.
+// Queue is what Func.Enqueue and Job need to store jobs and read their results. Pass an
+// *agent.Agent, which implements it.
 type Queue interface {
+	// Enqueue stores t as a job. If a job with the same key exists, it returns that job's ID and
+	// sets duplicate.
 	Enqueue(ctx context.Context, t Task, o JobOptions) (id ID, duplicate bool, err error)
+	// Await waits for a job to end, and returns its result.
 	Await(ctx context.Context, id ID) (Result, error)
+	// Peek returns a job's result, or only its state if it hasn't ended.
 	Peek(ctx context.Context, id ID) (Result, error)
 }
 
-// JobOptions control a job. Zero fields have their defaults.
+// JobOptions control a job of Func.Enqueue or agent.Every. Zero fields select the defaults.
 type JobOptions struct {
-	// CallOptions are added to those of Func.With. The default of WaitWorkers is DetachedWait.
+	// CallOptions override the options set with Func.With, where they aren't zero. For a job,
+	// WaitWorkers defaults to DetachedWait (7 days).
 	CallOptions
-	// Target allows workers, of which one runs the job. Its On has names, and no ids or patterns. Default: all.
+	// Target restricts the workers, one of which runs the job. Target.On must contain plain names,
+	// not IDs or patterns. Default: any worker.
 	Target Target
-	// At is the time before which the job does not start. With a time in the past, and by default, it starts at once.
+	// At is the earliest time at which the job starts. If it is zero or in the past, the job starts
+	// at once.
 	At time.Time
-	// Key makes the job unique, see Options.Key. Default: none.
+	// Key makes the job unique. If a job with this key is waiting, running, or has succeeded and is
+	// still stored, Enqueue returns that job with Duplicate set. All functions share one set of
+	// keys, so start each key with the function's name. Default: none.
 	Key string
-	// Limits are shared with all other jobs that use the same names. The job starts when all of them have room. Default: none.
+	// Limits restrict concurrency or rate across all jobs that use the same limit names. The job
+	// starts when all of its limits allow it. Default: none.
 	Limits []Limit
-	// Metadata is added to that of the context, see WithMetadata.
+	// Metadata is sent with the job, in addition to the context's metadata (see WithMetadata).
 	Metadata map[string]string
 }
 
-// Job is a call of a function that does not depend on its caller.
+// Job is a stored call of a function, which continues even if its caller stops. Get one from
+// Func.Enqueue or Func.Job.
 type Job[Out any] struct {
-	ID ID // for Func.Job, and for commands such as scagent status and cancel
-	// Duplicate says that Enqueue has added nothing: this is an earlier job with the same key.
+	// ID identifies the job. Pass it to Func.Job, or to commands such as `scagent status` and
+	// `scagent cancel`.
+	ID ID
+	// Duplicate is true if Enqueue created no job, and returned an earlier one with the same
+	// JobOptions.Key instead.
 	Duplicate bool
 
 	queue  Queue
 	result func(*Result) (Out, error)
 }
 
-// Enqueue hands a call over, and returns when it is on disk: with the keepers if the pool has any, else in the state
-// directory of the agent. It is accepted also while no worker can run it. If its worker is lost, it runs again,
-// for up to three attempts in total, unless AtMostOnce is set.
+// Enqueue stores a call of the function as a job, and returns once the job is on disk. q is usually
+// an *agent.Agent. The job is stored by the pool's keepers if there are any, and otherwise in the
+// agent's state directory.
 //
-// The argument and the result are encoded as encoding/json does, so that the command line and later versions of the
-// program can read them. Each may take MaxLargeValueBytes.
+// The job is accepted even if no worker can run it yet. If its worker is lost, it runs again, for
+// up to three attempts in total, unless AtMostOnce is set.
+//
+// The argument and the result are encoded with encoding/json, so that the command line and later
+// versions of the program can read them. Each may be up to MaxLargeValueBytes.
+//
+// The error wraps ErrBadTask if in can't be encoded, ErrBadTarget if o.Target is invalid, and
+// ErrBadOptions if another option is invalid or o.Key belongs to a job of a different function.
 func (f Func[In, Out]) Enqueue(ctx context.Context, q Queue, in In, o JobOptions) (Job[Out], error) {
 	job := f.Job(q, ID{})
 	t, err := f.JobTask(in, &o)
@@ -61,7 +82,8 @@ func (f Func[In, Out]) Enqueue(ctx context.Context, q Queue, in In, o JobOptions
 	return job, err
 }
 
-// JobTask returns the task of a job, and adds the options of the function to o.
+// JobTask is for scagent's own use. It returns the task that Enqueue would store, with the argument
+// as JSON, and merges the options from Func.With into o.
 func (f Func[In, Out]) JobTask(in In, o *JobOptions) (Task, error) {
 	f = f.With(o.CallOptions)
 	o.CallOptions = *f.options
@@ -78,13 +100,15 @@ func (f Func[In, Out]) JobTask(in In, o *JobOptions) (Task, error) {
 	}, nil
 }
 
-// Job returns a job of this function by its ID, for example after a restart.
+// Job returns the Job with the given ID, so that a program can wait for it later, even after a
+// restart. It doesn't check the ID; Job.Wait and Job.Status report an unknown one.
 func (f Func[In, Out]) Job(q Queue, id ID) Job[Out] {
 	return Job[Out]{ID: id, queue: q, result: f.Result}
 }
 
-// Wait returns the result of the job when that has ended, with errors as Func.Call. If ctx ends first, the job goes on.
-// The error wraps ErrUnknown if the job is no longer kept.
+// Wait waits for the job to end, and returns the function's result. If the job didn't succeed, the
+// error is a *RunError, as with Func.Call. The error wraps ErrUnknown if the job is no longer
+// stored. If ctx ends first, the job continues.
 func (j Job[Out]) Wait(ctx context.Context) (out Out, err error) {
 	r, err := j.queue.Await(ctx, j.ID)
 	if err != nil {
@@ -93,8 +117,9 @@ func (j Job[Out]) Wait(ctx context.Context) (out Out, err error) {
 	return j.result(&r)
 }
 
-// Status returns the state of the job without waiting for its end. If the state is final, out and err are those of Wait.
-// Otherwise err is nil, unless the job is unknown or cannot be reached; the state is then empty.
+// Status returns the job's current state without waiting. If the job has ended, out and err are
+// what Wait would return. If the job is unknown or can't be reached, err says so and state is
+// empty. Otherwise err is nil.
 func (j Job[Out]) Status(ctx context.Context) (out Out, state State, err error) {
 	r, err := j.queue.Peek(ctx, j.ID)
 	if r.State.Final() {
@@ -103,7 +128,9 @@ func (j Job[Out]) Status(ctx context.Context) (out Out, state State, err error) 
 	return out, r.State, err
 }
 
-// OneWorker returns the target of any one of the workers that t allows, also if they are not in the pool yet.
+// OneWorker is for scagent's own use. It converts t to a target for any one of the workers that t
+// allows, including workers that haven't joined the pool yet. The error wraps ErrBadTarget if t is
+// invalid, or uses name patterns or Force.
 func (t Target) OneWorker() (Target, error) {
 	if err := t.Validate(); err != nil {
 		return t, err

@@ -12,67 +12,71 @@ import (
 	"time"
 )
 
-// ID names a task or a run.
+// ID identifies a task or a job. As text, it is 26 characters of lower-case base32; see ID.String
+// and ParseID. Its layout is:
 //
 //	bytes 0-4    the first bytes of the id of the node that submitted it
 //	bytes 5-10   Unix time in milliseconds
 //	bytes 11-15  a number that makes it unique
 //
-// So every node can find the owner of an ID, and the IDs of one node sort by
-// time. As text an ID is 26 characters of lower-case base32. The first eight are
-// the first eight characters of the submitting node's id.
+// Every node can therefore tell from an ID which node stores the job, and the IDs of one node sort
+// by time. The first eight characters of the text are the first eight characters of that node's ID.
 type ID [16]byte
 
 const (
 	idChars    = 26
-	ownerChars = 8 // of an ID's text, at its start
+	ownerChars = 8 // how many characters at the start of an ID's text identify the node
 	ownerBytes = 5
-	shortChars = 8 // of ID.Short
+	shortChars = 8 // the length of ID.Short
 
-	maxTail = 1<<40 - 1 // of the last five bytes
+	maxTail = 1<<40 - 1 // the highest value of an ID's last five bytes
 )
 
 var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// ErrBadID is returned for text that is not an ID.
+// ErrBadID is wrapped by the errors of ParseID and ParseEnding for invalid text.
 var ErrBadID = errors.New("invalid ID")
 
-// String returns the ID as text.
+// String returns the ID as 26 characters of lower-case base32.
 func (id ID) String() string { return idEncoding.EncodeToString(id[:]) }
 
 // Time returns when the ID was made, to the millisecond.
 func (id ID) Time() time.Time {
-	// The time is in the six bytes behind the owner, so they end this word.
+	// The time is in the six bytes after the node prefix, which are the low bytes of this word.
 	word := binary.BigEndian.Uint64(id[ownerBytes-2:])
 	return time.UnixMilli(int64(word & (1<<48 - 1)))
 }
 
-// IsZero reports whether the ID names nothing.
+// IsZero reports whether id is the zero value, which identifies no task.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// Owner returns the first eight characters of the id of the node that submitted
-// the task.
+// Owner returns the first eight characters of the ID of the node that stores the task. It has
+// nothing to do with the user in Options.Owner.
 func (id ID) Owner() string { return id.String()[:ownerChars] }
 
-// Short returns the last eight characters of the ID's text. IDs that were made together
-// begin alike and end differently.
+// Short returns the last eight characters of the ID's text, for display. It uses the end because
+// IDs that were made at the same time begin alike.
 func (id ID) Short() string { return id.String()[idChars-shortChars:] }
 
-// Compare orders IDs by their bytes, which is the order of their submission.
+// Compare returns -1, 0 or +1 as id sorts before, equal to or after other. For IDs of the same
+// node, that is the order of submission.
 func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 
-// CompareAge is Compare for IDs of several nodes: it orders them by time.
+// CompareAge is like Compare, but ignores the node, so that it orders IDs of different nodes by
+// time.
 func (id ID) CompareAge(other ID) int { return bytes.Compare(id[ownerBytes:], other[ownerBytes:]) }
 
-// OwnedBy returns the ID of another node that has the same age. The zero ID stays as it is.
+// OwnedBy is for scagent's own use. It returns id with its node prefix replaced by that of the
+// given node ID, which keeps its time. The zero ID is returned unchanged.
 func (id ID) OwnedBy(node string) ID {
 	if !id.IsZero() && len(node) >= ownerChars {
-		idEncoding.Decode(id[:ownerBytes], []byte(node[:ownerChars])) // the ids of nodes are valid
+		idEncoding.Decode(id[:ownerBytes], []byte(node[:ownerChars])) // can't fail, because node IDs are valid base32
 	}
 	return id
 }
 
-// ParseID reads the text of an ID.
+// ParseID parses the 26 characters that ID.String returns, in upper or lower case. The error wraps
+// ErrBadID.
 func ParseID(s string) (ID, error) {
 	id, ok := decodeID(strings.ToLower(s))
 	if !ok {
@@ -81,18 +85,18 @@ func ParseID(s string) (ID, error) {
 	return id, nil
 }
 
-// decodeID decodes text. It is ok only if String returns the same text, because
-// the decoder ignores line ends and the last two bits.
+// decodeID decodes the text of an ID. It checks that String gives the same text back, because the
+// base32 decoder ignores newlines and the last two bits.
 func decodeID(text string) (id ID, ok bool) {
 	b, _ := idEncoding.DecodeString(text)
 	copy(id[:], b)
 	return id, id.String() == text
 }
 
-// MarshalText makes an ID a string in JSON.
+// MarshalText encodes the ID as String does, so that it is a string in JSON.
 func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
-// UnmarshalText is the reverse of MarshalText.
+// UnmarshalText decodes an ID as ParseID does.
 func (id *ID) UnmarshalText(b []byte) error {
 	v, err := ParseID(string(b))
 	if err == nil {
@@ -101,28 +105,29 @@ func (id *ID) UnmarshalText(b []byte) error {
 	return err
 }
 
-// Follow returns the ID that IDs.Next usually returns after id.
+// Follow is for scagent's own use. It returns the ID that IDs.Next usually returns after id.
 func (id ID) Follow() ID { return id.Plus(1) }
 
-// Plus returns the ID that is n behind id, see IDs.Take.
+// Plus is for scagent's own use. It returns the n-th ID after id, in a range that IDs.Take has
+// reserved.
 func (id ID) Plus(n int) ID {
 	tail := binary.BigEndian.Uint64(id[8:])
 	binary.BigEndian.PutUint64(id[8:], tail&^maxTail|(tail+uint64(n))&maxTail)
 	return id
 }
 
-// IDs makes the IDs of one node. Each is larger than those before it, so IDs sort
-// by the time of submission.
+// IDs is for scagent's own use. It generates the IDs of one node. Each ID is larger than the
+// previous one, so IDs sort by time of submission. It is safe for concurrent use.
 type IDs struct {
-	owner uint64 // 40 bits; constant
+	owner uint64 // the node prefix, 40 bits; constant
 
 	mu   sync.Mutex
-	last uint64 // milliseconds of the last ID
+	last uint64 // the time of the last ID, in Unix milliseconds
 	tail uint64 // 40 bits: random at each new millisecond, then counted up
 }
 
-// NewIDs returns the source of IDs for the node with the given id (base32, as
-// membership writes it).
+// NewIDs is for scagent's own use. It returns an ID generator for the node with the given ID. It
+// returns an error unless that begins with eight characters of base32.
 func NewIDs(node string) (*IDs, error) {
 	if len(node) < ownerChars {
 		return nil, fmt.Errorf("invalid node ID %q: expected at least %d characters of base32", node, ownerChars)
@@ -135,8 +140,8 @@ func NewIDs(node string) (*IDs, error) {
 	return &IDs{owner: binary.BigEndian.Uint64(owner[:])}, nil
 }
 
-// Past makes the next IDs larger than id. A node calls it with the last ID from
-// before a restart, because its clock may have been set back since.
+// Past makes all further IDs larger than id. A node calls it with the last ID from before a
+// restart, because its clock may have been set back since.
 func (s *IDs) Past(id ID) {
 	ms := uint64(id.Time().UnixMilli())
 
@@ -151,10 +156,10 @@ func (s *IDs) Past(id ID) {
 // Next returns a new ID.
 func (s *IDs) Next() ID { return s.Take(1) }
 
-// Take returns the first of n new IDs. ID.Plus returns the others.
+// Take reserves n consecutive IDs, and returns the first. Use ID.Plus to get the others.
 func (s *IDs) Take(n int) ID { return s.TakeAt(n, time.Now()) }
 
-// TakeAt is Take for a caller that has just read the clock.
+// TakeAt is like Take, but uses the given time instead of reading the clock.
 func (s *IDs) TakeAt(n int, at time.Time) ID {
 	now := uint64(at.UnixMilli())
 
@@ -181,13 +186,15 @@ func (s *IDs) TakeAt(n int, at time.Time) ID {
 	return id
 }
 
-// MinEnding is the minimum number of characters at the end of an ID that can name it.
+// MinEnding is the minimum length of an abbreviated ID; see Ending.
 const MinEnding = 4
 
-// Ending is the end of the text of an ID.
+// Ending is an abbreviated ID, as users type it: the last few characters of an ID's text. Create
+// one with ParseEnding.
 type Ending struct{ text string }
 
-// ParseEnding reads the last MinEnding or more characters of an ID.
+// ParseEnding parses an abbreviated ID, which must have at least the last MinEnding characters. The
+// error wraps ErrBadID.
 func ParseEnding(s string) (Ending, error) {
 	e := Ending{strings.ToLower(s)}
 	if len(s) >= MinEnding && len(s) <= idChars {
@@ -207,7 +214,7 @@ func (e badEnding) Error() string {
 
 func (e badEnding) Unwrap() error { return ErrBadID }
 
-// String returns the text.
+// String returns the characters of the abbreviated ID, in lower case.
 func (e Ending) String() string { return e.text }
 
 // Of reports whether the text of id ends with e.

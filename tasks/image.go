@@ -6,48 +6,54 @@ import (
 	"slices"
 )
 
-// MaxLayers is the highest number of layers of an image for one platform.
+// MaxLayers is the maximum number of layers in an ImageVariant.
 const MaxLayers = 128
 
-// MaxSnapshotLayers is MaxLayers for a snapshot.
+// MaxSnapshotLayers replaces MaxLayers for an ImageVariant with Snapshot set.
 const MaxSnapshotLayers = 4096
 
-// NotInImageText stands between a program and the name of the image in the text of an outcome with the code NotFound.
+// NotInImageText is for scagent's own use. In the text of an outcome with the code NotFound, it
+// separates the program's name from the image's name.
 const NotInImageText = ": no such program in the image "
 
-// WholeSnapshotStep begins the step in which a worker without FUSE receives a snapshot. The sizes follow.
+// WholeSnapshotStep is for scagent's own use. It begins the status text of a worker that must
+// download a whole snapshot because it lacks FUSE. The sizes follow it.
 const WholeSnapshotStep = "has no FUSE, so it receives all files of the image mine that it lacks: "
 
-// EntrypointAdvice is the text for Cause.WithoutEntrypoint.
+// EntrypointAdvice is for scagent's own use. It is the hint that goes with Cause.WithoutEntrypoint.
 const EntrypointAdvice = "if it needs the image's ENTRYPOINT or WORKDIR, add -entrypoint"
 
-// Image is the container image in which a task runs. The submitter has fetched it, and its layers
-// travel as blobs, so workers need no registry.
+// Image is the container image in which a task runs. The submitter downloads the image and sends
+// its layers to the workers as blobs, so workers need no access to a registry. Programs usually set
+// agent.JobSpec.Image, which builds this value for them.
 type Image struct {
-	Name     string // for people: the reference or the file, as the user typed it
-	Digest   string // of the manifest or index that Name stood for at the submission, "sha256:…"
+	Name   string // the reference or file name as the user typed it, for display
+	Digest string // the "sha256:…" digest of the manifest or index that Name resolved to
+	// Variants has one entry for each platform.
 	Variants []ImageVariant
 }
 
-// ImageVariant is an image for one platform.
+// ImageVariant is the part of an Image for one platform.
 type ImageVariant struct {
-	Platform string    // as the constant Platform, such as "linux/arm64"
-	Env      []string  // NAME=value; the task's own variables replace them
-	Layers   []Content // blobs, the lowest first: tar archives, plain or compressed with gzip or zstd
+	Platform string    // such as "linux/arm64"
+	Env      []string  // NAME=value entries; the task's own variables override them
+	Layers   []Content // blobs with tar archives (plain, gzip or zstd), lowest layer first
 
-	// Snapshot says that the image has the programs of its submitter. Layers are then its listing and its packs, of which a worker
-	// fetches only the files that tasks read. Such a task runs only on trusted workers.
+	// Snapshot says that the image is a snapshot of the submitter's own software (-image mine).
+	// Layers then contains a listing of its files and packs of their contents, from which a worker
+	// fetches only the files that tasks read. Such a task runs only on trusted workers (see
+	// Target.Trusted).
 	Snapshot bool
 
-	// These fields are from the configuration of the image. They count only for a task with Entrypoint or OwnHome, and
-	// other tasks may arrive without them.
+	// These fields come from the image's configuration. They apply only to tasks with
+	// Task.Entrypoint or Task.OwnHome, and may be left out when other tasks are sent.
 	Entrypoint []string
 	Cmd        []string
 	WorkDir    string
 	User       string // a name or number, optionally with a colon and a group
 }
 
-// For returns the variant for a platform, or nil.
+// For returns the variant for a platform such as "linux/amd64", or nil if the image has none.
 func (i *Image) For(platform string) *ImageVariant {
 	for n := range i.Variants {
 		if i.Variants[n].Platform == platform {
@@ -57,12 +63,14 @@ func (i *Image) For(platform string) *ImageVariant {
 	return nil
 }
 
-// IsSnapshot reports whether an image, which may be nil, has the programs of its submitter.
+// IsSnapshot reports whether i is a snapshot of the submitter's own software (-image mine). i may
+// be nil.
 func (i *Image) IsSnapshot() bool {
 	return i != nil && slices.ContainsFunc(i.Variants, func(v ImageVariant) bool { return v.Snapshot })
 }
 
-// CheckNeed returns an error if a task cannot have the resources of an Options.Need.
+// CheckNeed is part of Submission.Validate. It returns an error that wraps ErrBadTask if t can't
+// use the resources in need, a value of Options.Need. A task in an image can't use a GPU.
 func (t *Task) CheckNeed(need string) error {
 	if t.Image != nil && NeedsOf(need, 1)[GPU] > 0 {
 		return bad("a task in an image can't use a GPU; hint: run it without the image, or without needing gpu")

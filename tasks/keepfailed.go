@@ -2,18 +2,20 @@ package tasks
 
 import "fmt"
 
-// NotKept is a reason why Options.KeepFailed had no effect. Later versions may add others.
+// NotKept says why a worker didn't keep a failed task's directory, despite Options.KeepFailed.
+// Later versions may add values.
 type NotKept string
 
-// The reasons.
+// The values of Cause.NotKept.
 const (
 	NotKeptForbidden NotKept = "forbidden" // the worker's policy forbids exec
-	NotKeptDiskFull  NotKept = "disk_full" // the task has failed on a full disk
-	NotKeptTooLarge  NotKept = "too_large" // the directory exceeds the budget of the worker's caches
-	NotKeptTooMany   NotKept = "too_many"  // the worker keeps enough other directories of the run
+	NotKeptDiskFull  NotKept = "disk_full" // the task failed on a full disk
+	NotKeptTooLarge  NotKept = "too_large" // the directory is larger than the worker's cache limit
+	NotKeptTooMany   NotKept = "too_many"  // the worker already keeps enough directories of this job
 )
 
-// CheckKeepFailed returns an error if the options keep a directory that t does not have.
+// CheckKeepFailed is part of Submission.Validate. It returns an error that wraps ErrBadOptions if
+// o.KeepFailed is set for a kind of task that has no work directory.
 func (t *Task) CheckKeepFailed(o *Options) error {
 	if o.KeepFailed == 0 || t.Kind.RunsPrograms() {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Node.js reports an uncaught exception as the line of the source, carets below it, the error, its stack, and
-// its own version.
+// These patterns match parts of the report that Node.js prints for an uncaught exception: the
+// source line, carets below it, the error, its stack, and finally the Node.js version.
 var (
 	nodeVersion = text.MustCompile(`^Node\.js v[0-9]`)
 	nodeCarets  = text.MustCompile(`^\s*\^+\s*$`)

@@ -11,15 +11,20 @@ import (
 	"unicode/utf8"
 )
 
-// Limit restricts the tasks of all jobs that use the same Name. For example, Limit{Name: "api", N: 5} allows five tasks at
-// once, and Limit{Name: "mail", N: 10, Per: time.Second} allows ten starts a second.
+// Limit restricts the concurrency or the rate of tasks across all jobs that use the same Name. For
+// example, Limit{Name: "api", N: 5} allows five tasks at once, and Limit{Name: "mail", N: 10, Per:
+// time.Second} allows ten starts per second. Set it in JobOptions.Limits.
 //
-// A name needs no registration. Each task obeys the numbers of its own job, and counts for every limit with that name.
+// Names need no registration. If jobs use the same name with different numbers, each task obeys the
+// numbers of its own job, but counts towards all of them.
 type Limit struct {
-	// Name has up to 128 bytes, and no white space, comma or equals sign.
+	// Name identifies the limit. It has up to 128 bytes, and no white space, commas or equals
+	// signs.
 	Name string
-	// N is how many tasks may run at once or, if Per is set, start within that time.
-	N   int
+	// N is how many tasks may run at once or, if Per is set, may start within that time. It ranges
+	// from 1 to 1,000,000.
+	N int
+	// Per makes the limit a rate, and is at most a year. Default: 0, which limits concurrency.
 	Per time.Duration
 }
 
@@ -32,7 +37,8 @@ const (
 
 var errLimitSyntax = errors.New("expected NAME=N or NAME=N/DURATION, such as api=5 or mail=10/1s")
 
-// ParseLimits reads a comma-separated list such as "api=5,mail=10/1s". An empty text has no limits.
+// ParseLimits parses a comma-separated list of limits, such as "api=5,mail=10/1s". It returns nil
+// for an empty text, and an error if a limit is invalid or there are more than 16.
 func ParseLimits(text string) ([]Limit, error) {
 	if text == "" {
 		return nil, nil
@@ -53,7 +59,8 @@ func ParseLimits(text string) ([]Limit, error) {
 	return limits, nil
 }
 
-// FormatLimits returns the text for Options.Limits. Lists with the same limits give the same text.
+// FormatLimits formats limits for Options.Limits. It sorts them and removes duplicates, so equal
+// sets give the same text.
 func FormatLimits(limits []Limit) string {
 	parts := make([]string, len(limits))
 	for i, l := range limits {
@@ -85,7 +92,8 @@ func (l Limit) String() string {
 // MarshalText returns the same text as String.
 func (l Limit) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// UnmarshalText reads NAME=N or NAME=N/DURATION. A bare unit stands for one of it, as in mail=10/s.
+// UnmarshalText parses NAME=N or NAME=N/DURATION, and validates the result. The durations 1s, 1m
+// and 1h may be written without the 1, as in mail=10/s.
 func (l *Limit) UnmarshalText(text []byte) error {
 	name, amount, _ := strings.Cut(string(text), "=")
 	count, per, isRate := strings.Cut(amount, "/")
@@ -107,7 +115,7 @@ func (l *Limit) UnmarshalText(text []byte) error {
 	return l.Validate()
 }
 
-// Validate returns an error if the name or a number is out of range.
+// Validate returns an error if the name is invalid, or if N or Per is out of range.
 func (l Limit) Validate() error {
 	isForbidden := func(r rune) bool { return r == ',' || r == '=' || unicode.IsSpace(r) || !unicode.IsPrint(r) }
 
@@ -124,11 +132,12 @@ func (l Limit) Validate() error {
 	return nil
 }
 
-// LimitUse describes the limit for which a task waits.
+// LimitUse describes the Limit that a task is waiting for; see Wait.Limit.
 type LimitUse struct {
 	Limit Limit `json:"limit"`
-	// Used is how many tasks with that name are running or, for a rate, have started within its duration.
+	// Used is how many tasks with this limit's name are running or, for a rate, have started within
+	// Limit.Per.
 	Used int `json:"used"`
-	// FreeAt is when a full rate has room again, if that is known.
+	// FreeAt is when a rate limit allows the next start, or zero if that is unknown.
 	FreeAt time.Time `json:"free_at,omitzero"`
 }

@@ -10,15 +10,17 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxLineBytes bounds the results of Line and Task.Line, and the name of a submission.
+// MaxLineBytes is the maximum length of one-line texts, such as Options.Name and the results of
+// Line and Task.Line.
 const MaxLineBytes = 200
 
-// Line describes t for people: its command line as it is typed in a shell, or the name of its
-// script, function or repository. It contains neither the environment nor input data.
+// Line describes t in one line, for display. That is its command as it would be typed in a shell,
+// or the name of its script, function or repository. It contains neither environment variables nor
+// input data.
 func (t *Task) Line() string { return t.line(QuoteWord) }
 
-// TypedLine is Line for a task whose words still have the replacement strings of scagent map, such as {}. These need no
-// quotes. The arguments of a function follow its name or source.
+// TypedLine is for scagent's own use. It is like Line, but for a command template of `scagent map`,
+// and leaves placeholders such as {} unquoted. For a function, it appends the arguments.
 func (t *Task) TypedLine() string {
 	line := t.line(quoteTyped)
 	if !t.Kind.ReturnsValue() {
@@ -32,10 +34,12 @@ func (t *Task) TypedLine() string {
 	return Line(line + " " + joinWords(words, quoteTyped))
 }
 
-// replacementString matches braces that a shell leaves as they are, such as {}, {/.} and {name}.
+// replacementString matches the placeholders of `scagent map` that need no quotes in a shell, such
+// as {}, {/.} and {name}.
 var replacementString = text.MustCompile(`\{[\w/#%]*\.?\}`)
 
-// quoteTyped is QuoteWord for a word with replacement strings.
+// quoteTyped quotes s as QuoteWord does, unless its only special characters are in placeholders
+// such as {}.
 func quoteTyped(s string) string {
 	if plain := replacementString.ReplaceAllString(s, "x"); QuoteWord(plain) == plain {
 		return s
@@ -74,8 +78,8 @@ func (t *Task) commandLine(quote func(string) string) string {
 	return joinWords(t.Argv, quote)
 }
 
-// repository returns the owner and the name in the URL of a repository. The rest of the URL
-// may contain a password.
+// repository returns the "owner/name" part of a repository's URL. It drops the rest, which may
+// contain a password.
 func repository(url string) string {
 	url, _, _ = strings.Cut(url, "?")
 	url = strings.TrimSuffix(strings.TrimRight(url, "/"), ".git")
@@ -93,7 +97,8 @@ func repository(url string) string {
 	return path.Join(path.Base(owner), name)
 }
 
-// joinWords returns words as they are typed in a shell.
+// joinWords quotes and joins words as they would be typed in a shell, and shortens the result to
+// MaxLineBytes.
 func joinWords(words []string, quote func(string) string) string {
 	var b strings.Builder
 	for _, w := range words {
@@ -103,7 +108,7 @@ func joinWords(words []string, quote func(string) string) string {
 
 		w = w[:min(len(w), MaxLineBytes+1)]
 		quoted := quote(w)
-		if b.Len() == 0 && quoted == w && strings.Contains(w, "=") { // a shell would set a variable
+		if b.Len() == 0 && quoted == w && strings.Contains(w, "=") { // unquoted, a shell would read it as a variable assignment
 			quoted = "'" + w + "'"
 		}
 		b.WriteString(quoted)
@@ -112,7 +117,7 @@ func joinWords(words []string, quote func(string) string) string {
 	return Line(b.String())
 }
 
-// QuoteWord returns s as one word for sh.
+// QuoteWord quotes s, if necessary, so that sh reads it as one literal word.
 func QuoteWord(s string) string {
 	special := func(r rune) bool {
 		alphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
@@ -125,8 +130,9 @@ func QuoteWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// Line returns the beginning of s as one line of at most MaxLineBytes in UTF-8. One space
-// replaces each sequence of characters that are not printable, and of spaces.
+// Line is a helper for scagent's own messages. It returns s as one line of UTF-8, shortened with an
+// ellipsis to at most MaxLineBytes. Each run of spaces and unprintable characters becomes a single
+// space.
 func Line(s string) string {
 	plain := len(s) <= MaxLineBytes
 	for i := 0; plain && i < len(s); i++ {
@@ -150,8 +156,8 @@ func Line(s string) string {
 	return strings.TrimSuffix(Cut(line, MaxLineBytes-len(more)), " ") + more
 }
 
-// OneLine returns s as one line without control characters. The parameter most is the maximum number
-// of bytes of s; an ellipsis replaces the rest.
+// OneLine is a helper for scagent's own messages. It returns s as one line without control
+// characters. If s is longer than most bytes, an ellipsis replaces the rest.
 func OneLine(s string, most int) string {
 	if len(s) > most {
 		s = Cut(s, most) + "…"
@@ -159,8 +165,8 @@ func OneLine(s string, most int) string {
 	return Clean(strings.TrimSpace(s))
 }
 
-// Clean returns s as one line of UTF-8. A space replaces each control character, so that the line cannot
-// control a terminal.
+// Clean is a helper for scagent's own messages. It returns s as one line of valid UTF-8, with a
+// space in place of each control character, so that it is safe to print on a terminal.
 func Clean(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
@@ -170,7 +176,8 @@ func Clean(s string) string {
 	}, strings.ToValidUTF8(s, "\uFFFD"))
 }
 
-// Shorten returns the first n characters of s. An ellipsis replaces the rest.
+// Shorten is a helper for scagent's own messages. It returns the first n characters of s, followed
+// by an ellipsis if s is longer.
 func Shorten(s string, n int) string {
 	if first := fmt.Sprintf("%.*s", n, s); first != s {
 		return first + "…"
@@ -178,7 +185,7 @@ func Shorten(s string, n int) string {
 	return s
 }
 
-// Plural returns one if n is 1, and else many.
+// Plural is a helper for scagent's own messages. It returns one if n is 1, and many otherwise.
 func Plural(n int, one, many string) string {
 	if n == 1 {
 		return one
@@ -186,7 +193,8 @@ func Plural(n int, one, many string) string {
 	return many
 }
 
-// Cut returns the first bytes of s, at most the given number. It does not split a character.
+// Cut is a helper for scagent's own messages. It shortens s to at most the given number of bytes,
+// without splitting a UTF-8 character.
 func Cut(s string, most int) string {
 	if len(s) <= most {
 		return s

@@ -9,19 +9,21 @@ import (
 	"unicode/utf8"
 )
 
-// MaxMounts is the highest number of mounts of a task.
+// MaxMounts is the maximum length of Task.Mounts.
 const MaxMounts = 32
 
-// Mount shows a directory of the worker in the image of a task, read-only.
+// Mount makes a directory of the worker visible, read-only, inside a task's container image.
 type Mount struct {
 	Dir  string `json:"dir"`            // an absolute path on the worker
 	Path string `json:"path,omitempty"` // an absolute path in the image; default: Dir
 }
 
-// Target returns the path in the image.
+// Target returns the path at which the directory appears in the image: Path, or Dir if that is
+// empty.
 func (m Mount) Target() string { return cmp.Or(m.Path, m.Dir) }
 
-// CheckMounts returns an error if no task can have these mounts.
+// CheckMounts returns an error if there are too many mounts, if a path isn't absolute, or if a path
+// in the image is reserved or used twice.
 func CheckMounts(mounts []Mount) error {
 	if len(mounts) > MaxMounts {
 		return fmt.Errorf("there are %d mounts, but at most %d are allowed", len(mounts), MaxMounts)
@@ -48,7 +50,8 @@ func CheckMounts(mounts []Mount) error {
 	return nil
 }
 
-// isReservedInImage reports whether the worker itself fills a clean, absolute path of an image.
+// isReservedInImage reports whether the worker itself provides the directory at name, a clean
+// absolute path in an image.
 func isReservedInImage(name string) bool {
 	top, below, _ := strings.Cut(name[1:], "/")
 	switch top {

@@ -5,11 +5,14 @@ import (
 	"strings"
 )
 
-// IsNamePattern reports whether a name in a Target is a pattern, see NameMatches.
+// IsNamePattern reports whether a worker name in a Target contains wildcards; see NameMatches.
 func IsNamePattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
-// NameMatches reports whether the name of a worker is a text, or matches it as a pattern. In a pattern, * stands for any
-// text, ? for one byte, and a list such as [1-20] or [01-09,12] for a number in it, with as many digits as its first.
+// NameMatches reports whether a worker's name equals or matches a pattern, as used in Target.On.
+//
+// In a pattern, * matches any text, and ? matches one byte. A list such as [1-20] or [01-09,12]
+// matches the numbers in it, padded with zeros to the width of the first number of their range. For
+// example, web[01-12] matches web07 but not web7.
 func NameMatches(pattern, name string) bool {
 	i := strings.IndexAny(pattern, "*?[")
 	if i < 0 || pattern == name {
@@ -48,7 +51,7 @@ func NameExcludes(pattern, name string) bool {
 	return NameMatches(pattern, name) || hasDomain && NameMatches(pattern, label)
 }
 
-// isListed reports whether digits are a number of a list such as 1-3,7.
+// isListed reports whether digits is a number in a list such as 1-3,7, with the right zero padding.
 func isListed(digits, list string) bool {
 	n, err := strconv.ParseUint(digits, 10, 32)
 	if err != nil {
@@ -76,7 +79,8 @@ func isListed(digits, list string) bool {
 	return false
 }
 
-// SplitNames splits a list of names and patterns at its commas. A comma inside brackets belongs to its pattern.
+// SplitNames splits a comma-separated list of worker names and patterns, for Target.On or
+// Target.Except. It doesn't split at commas inside brackets, as in web[1,3].
 func SplitNames(list string) (names []string) {
 	for word := range strings.SplitSeq(list, ",") {
 		if last := len(names) - 1; last >= 0 && strings.Count(names[last], "[") > strings.Count(names[last], "]") {

@@ -1,10 +1,12 @@
 package tasks
 
-// These texts describe the files of a task that do not fit on the disk of the agent that keeps it. The name of that
-// agent follows them.
+// These texts are for scagent's own use. They report that a task's files don't fit on the disk of
+// the agent that stores its job, and are followed by that agent's name.
 const (
-	// FilesWaitText begins Result.Waits of a task that has run, and ends when its files are stored.
+	// FilesWaitText begins Result.Waits for a task that has run, but can't end until its files are
+	// stored.
 	FilesWaitText = "its files wait for room on the disk of "
-	// FilesDroppedText is part of the text of a cancelled task, which does not wait for room.
+	// FilesDroppedText is part of Outcome.Text for a cancelled task, whose files are discarded
+	// instead.
 	FilesDroppedText = "its files were dropped for lack of room on the disk of "
 )

@@ -6,48 +6,56 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// Origin is what the submitter knows of a task of scagent map, or of scagent submit -detach.
+// Origin is set only by scagent. It records what is needed to download a task's results or to retry
+// it later, such as its input and where its files belong. It is used for tasks of `scagent map` and
+// `scagent submit -detach`.
 //
-// In JSON, a text that is not UTF-8 is a NUL, "base64:" and its bytes in that encoding; see Unescaped.
+// In JSON, a string that isn't valid UTF-8 is written as a NUL, "base64:" and its bytes in base64;
+// see Unescaped.
 type Origin struct {
-	// Values are the values of the input, if InputText is not the only one.
+	// Values are the values of the task's input, unless Task.InputText is the only value.
 	Values []string `json:"values,omitempty"`
-	// Names are the names of the values, with -header.
+	// Names are the column names of the values, from `scagent map -header`.
 	Names []string `json:"names,omitempty"`
-	// Seq is the position of the input, from 1. Zero means that it follows from the index of the task.
+	// Seq is the position of the input, from 1. If it is 0, the position follows from the task's
+	// index.
 	Seq int `json:"seq,omitempty"`
-	// Separate says that a command gets the input only where a replacement string says so. Other commands without
-	// replacement strings get it as their last argument.
+	// Separate says that the input is inserted only at placeholders such as {}. Otherwise, a
+	// command without placeholders gets the input as its last argument.
 	Separate bool `json:"separate,omitempty"`
-	// Places has the paths that files of the task get on the submitter's host, by their path in the work directory.
-	// The path "" stands for all others, and CheckpointPlace for the checkpoint. Without a place, a file keeps its path.
+	// Places maps paths in the work directory to the paths that those files get on the submitter's
+	// host. The key "" applies to all other files, and the key CheckpointPlace to the checkpoint. A
+	// file without an entry keeps its path.
 	Places map[string]string `json:"places,omitempty"`
-	// On is the name or id of the only worker that may run this task of a batch.
+	// On is the name or ID of the only worker that may run this task of a batch.
 	On string `json:"on,omitempty"`
-	// Outputs and OutputsAlways are the patterns of the task. Only results have them here.
+	// Outputs and OutputsAlways are copied from the Task. They are set only in results.
 	Outputs       []string `json:"outputs,omitempty"`
 	OutputsAlways []string `json:"outputs_always,omitempty"`
-	// Sent is that of Task.Sent. Only results have it here.
+	// Sent is the value of Task.Sent. It is set only in results.
 	Sent *Sent `json:"sent,omitempty"`
-	// OutputsTemp is as Outputs. Results of releases up to 5 lack it.
+	// OutputsTemp is copied from the Task. It is set only in results, and not by older agents.
 	OutputsTemp []string `json:"outputs_temp,omitempty" codec:",omitempty"`
 
-	// Project is that of the task. Only results have it here.
+	// Project is copied from the Task. It is set only in results.
 	Project *Project `json:"project,omitempty" codec:",omitempty"`
-	// Always is that of the task. Only results have it here.
+	// Always is copied from the Task. It is set only in results.
 	Always bool `json:"always,omitempty" codec:",omitempty"`
 }
 
-// MarshalJSON escapes the texts that are not UTF-8.
+// Results from agents up to release 5 lack Origin.OutputsTemp.
+
+// MarshalJSON encodes o, escaping the strings that aren't valid UTF-8.
 func (o *Origin) MarshalJSON() ([]byte, error) {
-	type fields Origin // without this method
+	type fields Origin // the same fields without this method, to avoid recursion
 	return encodeJSON(fields(o.converted(rawtext.Escape)))
 }
 
-// Unescaped returns a copy of an Origin from JSON, with the original bytes of all texts. For nil it returns the zero value.
+// Unescaped undoes the escaping of MarshalJSON. It returns a copy of o, which was decoded from
+// JSON, with the original bytes of all strings. If o is nil, it returns the zero value.
 func (o *Origin) Unescaped() Origin { return o.converted(rawtext.Unescape) }
 
-// converted returns a copy of o in which a function has replaced each path and value.
+// converted returns a copy of o with convert applied to each path and value. o may be nil.
 func (o *Origin) converted(convert func(string) string) Origin {
 	if o == nil {
 		return Origin{}

@@ -1,22 +1,24 @@
 package tasks
 
-// ProgressCode says what a Progress is about. The words never change, and later versions may add others.
+// ProgressCode says which activity a Progress reports on. Existing values never change, but later
+// versions may add more.
 type ProgressCode string
 
-// The subjects of progress.
+// The values of Progress.Code.
 const (
-	ProgressInput       ProgressCode = "input"       // the transfer of an input
-	ProgressPreparation ProgressCode = "preparation" // the inputs, setups and images on workers
-	// ProgressChanges says that all programs of a cancelled job have stopped, and that only their changes to a project are
-	// still being stored. It has no Detail.
+	ProgressInput       ProgressCode = "input"       // an input is being transferred
+	ProgressPreparation ProgressCode = "preparation" // workers are preparing inputs, setups or images
+	// ProgressChanges says that all programs of a cancelled job have stopped, and that their
+	// changes to the project are still being stored. It has no Detail.
 	ProgressChanges ProgressCode = "changes"
 )
 
-// Progress is a notice that replaces the last one with the same code.
+// Progress is a status message in a job's event stream. It replaces the previous message with the
+// same Code.
 type Progress struct {
 	Code   ProgressCode `json:"code"`
-	Detail string       `json:"detail,omitempty"` // for people, as in "n2 sets up, 40 s"; empty: the work has ended
+	Detail string       `json:"detail,omitempty"` // for display, as in "n2 sets up, 40 s"; empty when the activity has ended
 }
 
-// Is reports whether p has the code. p may be nil.
+// Is reports whether p.Code equals code. It returns false if p is nil.
 func (p *Progress) Is(code ProgressCode) bool { return p != nil && p.Code == code }

@@ -12,49 +12,56 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// Project says that the work directory of a task is a copy of a directory of the submitter. The task returns its changes,
-// and runs only on trusted workers. The names of its inputs, outputs and checkpoints begin at the top of the project.
+// Project is filled in by scagent; programs set agent.JobSpec.Project, which also uploads the
+// files. It says that a task's work directory is a copy of a directory on the submitter's host. The
+// task returns its changes, and runs only on trusted workers (see Target.Trusted).
 //
-// agent.JobSpec.Project fills it, and sends the files. All paths have slashes. Tasks share a Project, so it must not change.
+// The paths of the task's inputs, outputs and checkpoint are relative to the top of the project.
+// All paths use slashes. Tasks share one Project, so it must not be modified.
 type Project struct {
-	// Path is the absolute path of the directory, without symbolic links. Workers with Linux show the copy there.
+	// Path is the directory's absolute path, with symbolic links resolved. Linux workers mount the
+	// copy at this path.
 	Path string `json:"path"`
-	// Alias is a further path to it, such as the one in the submitter's shell. It may be empty.
+	// Alias is a second path to the directory, such as the one in the submitter's shell. It may be
+	// empty.
 	Alias string `json:"alias,omitempty"`
 
-	// Start is the directory in the project in which the task starts. Empty: the top.
+	// Start is the subdirectory in which the task starts. Default: the top of the project.
 	Start string `json:"start,omitempty"`
-	// Programs has directories in the project that precede the PATH of the worker.
+	// Programs lists directories in the project that are put at the front of the task's PATH.
 	Programs []string `json:"programs,omitempty"`
 
-	// Umask is that of the submitter, in octal. Workers that show the path apply it. It may be empty.
+	// Umask is the submitter's umask, in octal, and may be empty. Workers apply it if they mount
+	// the copy at Path.
 	Umask string `json:"umask,omitempty"`
 
-	// SentAt is the time at which the submitter began to read the files, by the clock of their disk.
+	// SentAt is when the submitter began to read the files, by the clock of their file system.
 	SentAt time.Time `json:"sent_at,omitzero"`
 
-	// Logs has the files in the project that the submitting command writes. No result replaces them.
+	// Logs lists the files in the project that the submitting command itself writes. Results never
+	// overwrite them.
 	Logs []string `json:"logs,omitempty"`
-	// Joblog is the absolute path of the job log of scagent map, or empty.
+	// Joblog is the absolute path of the job log that `scagent map` writes, or empty.
 	Joblog string `json:"joblog,omitempty"`
 
-	// OwnRepositories names the .git at the top, that of the checkout, and those of their submodules, even if they do not exist.
-	// No task makes, changes or removes them. Empty: that applies to each .git.
+	// OwnRepositories lists the .git paths that tasks can't create, change or remove: the one at
+	// the top of the project, the one of its checkout, and those of their submodules, whether or
+	// not they exist. If it is empty, this applies to every .git.
 	OwnRepositories []string `json:"own_repositories,omitempty"`
-	// RebuiltRepositories names each other .git whose copy has other files than the original, as a shallow one has. A task
-	// can remove it, but not change it.
+	// RebuiltRepositories lists the other .git directories whose copy doesn't have the same files
+	// as the original, such as a shallow copy. A task can remove one, but can't change it.
 	RebuiltRepositories []string `json:"rebuilt_repositories,omitempty"`
 }
 
 // projectFields is a Project without its methods.
 type projectFields Project
 
-// MarshalJSON escapes the paths that are not UTF-8, as in an Origin.
+// MarshalJSON encodes p, escaping the paths that aren't valid UTF-8 in the same way as Origin.
 func (p *Project) MarshalJSON() ([]byte, error) {
 	return encodeJSON(projectFields(p.converted(rawtext.Escape)))
 }
 
-// UnmarshalJSON is the reverse of MarshalJSON.
+// UnmarshalJSON decodes p, and restores the paths that MarshalJSON has escaped.
 func (p *Project) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, (*projectFields)(p)); err != nil {
 		return err
@@ -87,7 +94,8 @@ func (p *Project) Paths() []string {
 	return []string{p.Path, p.Alias}
 }
 
-// ReturnsFiles reports whether t may give files to its submitter.
+// ReturnsFiles reports whether t can return files to its submitter, because it has output patterns
+// or a Project.
 func (t *Task) ReturnsFiles() bool {
 	return len(t.Outputs)+len(t.OutputsAlways) > 0 || t.Project != nil
 }
@@ -127,7 +135,8 @@ func (t *Task) checkProject() error {
 	return nil
 }
 
-// whyNoProject returns the end of a sentence about a part of t that a project excludes, or "".
+// whyNoProject says which part of t can't be combined with a project, in words that follow
+// "-project". It returns "" if there is no conflict.
 func (t *Task) whyNoProject() string {
 	switch {
 	case t.Dir != "":
@@ -142,7 +151,8 @@ func (t *Task) whyNoProject() string {
 	return ""
 }
 
-// CheckProject returns an error if the task has a Project, and another part of s excludes that.
+// CheckProject is part of Validate. It returns an error that wraps ErrBadOptions if the task has a
+// Project, and s also has a setting that can't be combined with one, such as Options.Reuse.
 func (s *Submission) CheckProject() error {
 	if s.Task.Project == nil {
 		return nil

@@ -6,21 +6,27 @@ import (
 	"time"
 )
 
-// Removal says when and why an agent has removed an ended job, or files, values or output of it.
+// Removal says when and why an agent removed an ended job, or removed the job's files, values or
+// output.
 type Removal struct {
 	At     time.Time     `json:"at"`
 	Reason RemovalReason `json:"reason"`
 }
 
-// RemovalReason is the cause of a Removal. Later releases may add values.
+// RemovalReason is the reason for a Removal. Later versions may add values.
 type RemovalReason string
 
 // The values of RemovalReason.
 const (
-	RemovedForAge    RemovalReason = "age"
+	// RemovedForAge means that the job was older than the agent's Config.Retain.
+	RemovedForAge RemovalReason = "age"
+	// RemovedForNumber means that the agent had more ended tasks than Config.RetainTasks.
 	RemovedForNumber RemovalReason = "number"
-	RemovedForBytes  RemovalReason = "bytes"
-	RemovedForDisk   RemovalReason = "disk"
+	// RemovedForBytes means that the agent's results exceeded Config.RetainBytes.
+	RemovedForBytes RemovalReason = "bytes"
+	// RemovedForDisk means that the agent's disk was full.
+	RemovedForDisk RemovalReason = "disk"
+	// RemovedOnRequest means that a user or a program asked for the removal.
 	RemovedOnRequest RemovalReason = "request"
 )
 
@@ -32,7 +38,8 @@ var removalTexts = map[RemovalReason]string{
 	RemovedOnRequest: "a user or a program requested it",
 }
 
-// String returns words that follow "removed", such as: at 2026-01-05T08:00:00Z, because the disk of the agent was full.
+// String returns a phrase that can follow "removed", such as "at 2026-01-05T08:00:00Z, because the
+// agent's disk was full".
 func (r Removal) String() string {
 	why := cmp.Or(removalTexts[r.Reason], "of "+Line(string(r.Reason)))
 	return fmt.Sprintf("at %s, because %s", r.At.UTC().Format(time.RFC3339), why)

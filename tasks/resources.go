@@ -14,41 +14,48 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Values of Options.Slots and CallOptions.Slots beside a number.
+// Special values for Options.Slots and CallOptions.Slots.
 const (
-	NoSlot   = -1 // the task runs at once, beside all others
-	AllSlots = -2 // no other task holds a slot of the worker meanwhile
+	NoSlot   = -1 // the task needs no slot, so it starts even if all are busy (see MaxBeside)
+	AllSlots = -2 // the task occupies all of its worker's slots
 )
 
-// Names of resources that scagent knows.
+// Names of the resources that scagent itself manages; see Resources.
 const (
 	GPU    = "gpu"
-	Memory = "memory" // in bytes
-	// Beside is what a task with NoSlot needs. Each worker that knows resources announces it, with 0 if its policy forbids
-	// such tasks.
+	Memory = "memory" // counted in bytes
+	// Beside is for scagent's own use. It is the resource that limits tasks with NoSlot, each of
+	// which takes one unit. Every worker that supports resources announces it, with 0 if its policy
+	// forbids such tasks.
 	Beside = "-slots 0"
 )
 
-// OutOfMemoryText begins the error of a task that the kernel has killed for lack of memory.
+// OutOfMemoryText is for scagent's own use; programs check for CauseOutOfMemory. It begins the
+// error message of a task that the kernel killed for lack of memory.
 const OutOfMemoryText = "killed for lack of memory: "
 
 // MaxBeside is how many tasks with NoSlot a worker runs at once.
 const MaxBeside = 16
 
-// maxUnits bounds a resource other than Memory.
+// maxUnits is the highest amount of any resource other than Memory.
 const maxUnits = 4096
 
-// isValidMemory reports whether bytes is an amount of Memory: 0, or from 1 MiB to 1 EiB.
+// isValidMemory reports whether bytes is a valid amount of Memory: 0, or from 1 MiB to 1 EiB.
 func isValidMemory(bytes uint64) bool {
 	return bytes == 0 || bytes >= 1<<20 && bytes <= 1<<60
 }
 
-// Resources has amounts by name: those that a host has, or that a task needs.
+// Resources maps resource names, such as GPU and Memory, to amounts. It describes either what a
+// host offers or what a task needs.
 type Resources map[string]int64
 
 var resourceName = text.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
 
-// ParseResources reads a text such as gpu=1,memory=8GB. The empty text is nil.
+// ParseResources parses a list such as "gpu=1,memory=8GB", the format of Options.Need. It returns
+// nil for an empty text.
+//
+// A name consists of lower-case letters, digits and _. Memory must be 0 or at least 1 MiB, and
+// other amounts range from 0 to 4096. Anything else is an error.
 func ParseResources(text string) (r Resources, err error) {
 	for part := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == ',' }) {
 		name, amount, _ := strings.Cut(part, "=")
@@ -74,7 +81,8 @@ func ParseResources(text string) (r Resources, err error) {
 	return r, nil
 }
 
-// NeedsOf returns what a task with valid Options.Need and Slots takes beside slots, or nil.
+// NeedsOf is for scagent's own use. It returns the resources, other than slots, that a task with
+// the given Options.Need and Options.Slots takes, or nil if there are none. need must be valid.
 func NeedsOf(need string, slots int) Resources {
 	r, _ := ParseResources(need)
 	maps.DeleteFunc(r, func(_ string, n int64) bool { return n == 0 })
@@ -90,7 +98,8 @@ func NeedsOf(need string, slots int) Resources {
 	return r
 }
 
-// Lacks returns the first name of which r has less than others take together, or "".
+// Lacks returns the name of a resource of which r has too little for needs, after subtracting what
+// others take. It returns the alphabetically first such name, or "" if needs fits.
 func (r Resources) Lacks(needs Resources, others ...Resources) (name string) {
 	for n, amount := range needs {
 		for _, o := range others {
@@ -103,14 +112,14 @@ func (r Resources) Lacks(needs Resources, others ...Resources) (name string) {
 	return name
 }
 
-// Add adds n times the other amounts.
+// Add adds n times the amounts in other to r. n may be negative.
 func (r Resources) Add(other Resources, n int) {
 	for name, amount := range other {
 		r[name] += int64(n) * amount
 	}
 }
 
-// Amount returns the amount of a resource for people. It rounds Memory.
+// Amount formats the amount of one resource for display. Memory is rounded, as in "32GB".
 func (r Resources) Amount(name string) string {
 	if name == Memory {
 		return strings.ReplaceAll(humanize.Bytes(uint64(r[name])), " ", "")
@@ -118,12 +127,12 @@ func (r Resources) Amount(name string) string {
 	return strconv.FormatInt(r[name], 10)
 }
 
-// String returns the text that ParseResources reads.
+// String formats r with exact amounts, as ParseResources reads it.
 func (r Resources) String() string {
 	return r.join(func(name string) string { return strconv.FormatInt(r[name], 10) })
 }
 
-// Rounded is String for people, such as "gpu=2,memory=32GB".
+// Rounded formats r for display, with memory rounded, as in "gpu=2,memory=32GB".
 func (r Resources) Rounded() string { return r.join(r.Amount) }
 
 func (r Resources) join(amount func(name string) string) string {
@@ -134,11 +143,13 @@ func (r Resources) join(amount func(name string) string) string {
 	return strings.Join(parts, ",")
 }
 
-// SlotMark stands for the number of the slot in a task with UsesSlot.
+// SlotMark is the placeholder that a worker replaces with the number of the task's slot, if
+// Task.UsesSlot is set.
 const SlotMark = "{%}"
 
-// WithSlot returns t with the number of a slot in place of SlotMark: in its command, arguments, variables and directory.
-// changed reports whether it has one.
+// WithSlot is for scagent's own use. It returns a copy of t with the slot number in place of each
+// SlotMark in its command, arguments, variables and directory. changed reports whether t contained
+// a SlotMark.
 func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 	number := strconv.Itoa(slot)
 	fill := func(s string) string {
@@ -149,7 +160,7 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 	t.changeShell(fill)
 	t.Dir = fill(t.Dir)
 
-	// Other copies of the task share the lists and the map.
+	// Clone these before changing them, because other copies of the task share them.
 	t.Argv = slices.Clone(t.Argv)
 	t.Args = slices.Clone(t.Args)
 	t.Env = maps.Clone(t.Env)
@@ -165,7 +176,7 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 	}
 
 	for name, s := range t.Env {
-		if _, isSecret := t.SecretEnv[name]; !isSecret { // a worker has added these to Env
+		if _, isSecret := t.SecretEnv[name]; !isSecret { // the worker has added the secrets to Env, and they must not change
 			t.Env[name] = fill(s)
 		}
 	}

@@ -9,169 +9,188 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// State is the state of a task. Done, Failed, Cancelled and Lost are final.
+// State is the state of a task. StateDone, StateFailed, StateCancelled and StateLost are final.
 type State string
 
 // The states of a task.
 const (
 	StateQueued    State = "queued"
 	StateRunning   State = "running"
-	StateDone      State = "done"      // exit status 0, or a returned result
+	StateDone      State = "done"      // exited with status 0, or returned a result
 	StateFailed    State = "failed"    // ran and failed, or could not be started
 	StateCancelled State = "cancelled" // stopped on request
 	StateLost      State = "lost"      // the worker of every attempt was lost
 )
 
-// Final reports whether the state never changes again.
+// Final reports whether a task in this state has ended, so that its state never changes again.
 func (s State) Final() bool {
 	return s == StateDone || s == StateFailed || s == StateCancelled || s == StateLost
 }
 
-// Encoding is the encoding of a function's value.
+// Encoding says how a function's argument or return value is encoded.
 type Encoding uint8
 
-// The encodings of values.
+// The values of Encoding. NoValue means that there is no value, and Msgpack is the format of Pack.
 const (
 	NoValue Encoding = 0
 	JSON    Encoding = 1
 	Msgpack Encoding = 2
 )
 
-// Outcome is the end of one attempt, as its runner reports it.
+// Outcome describes how one attempt of a task ended. Result embeds the Outcome of the last attempt.
 type Outcome struct {
-	Code   Code   // OK when it succeeded
-	Exit   int    // exit status, when Code is Exit, NotFound or NotExecutable
-	Signal string // "SIGKILL", when a signal ended it
-	Text   string // one line: what went wrong, or a remark about a task that succeeded
-	Fault  Fault  // what caused the failure
+	Code   Code   // OK if the attempt succeeded
+	Exit   int    // the exit status, if Code is Exit, NotFound or NotExecutable
+	Signal string // the signal that ended the program, such as "SIGKILL"
+	Text   string // one line about what went wrong, or a warning after a success
+	Fault  Fault  // whether the task or the worker is to blame for a failure
 
-	// TrustedWorker says that the files, and a value of Python, come from a host with more than a worker token. The master sets it.
+	// TrustedWorker is set by the master. It says that the files, and the return value of a Python
+	// function, come from a worker that has more rights than a worker token gives.
 	TrustedWorker bool `json:",omitempty"`
 
-	// Reused says that the task has not run, and has the result of an earlier one. The master sets it.
+	// Reused is set by the master. It says that the task didn't run, and got the result of an
+	// earlier task instead (see Options.Reuse).
 	Reused bool `json:",omitempty"`
 
-	// Cause has the facts behind Text. It is nil if Code says all.
+	// Cause gives further details as fields, for programs that shouldn't parse Text. It is nil if
+	// there are none.
 	Cause *Cause `json:",omitempty"`
 
-	Value    []byte // the value that a function returned
+	Value    []byte // the function's encoded return value; see Func.Result and Result.JSONValue
 	Encoding Encoding
 
-	Outputs []OutputFile // files to return
-	Steps   []Step       // the commands of a git task, in the order in which they ran
+	Outputs []OutputFile // the files that the task returns
+	Steps   []Step       // the commands of a Git task, in the order in which they ran
 
-	// Temp are the files and symbolic links that match Task.OutputsTemp. Their blobs stay on the worker. Only an attempt
-	// that has succeeded has any.
+	// Temp lists the files and symbolic links that match Task.OutputsTemp. Their contents stay on
+	// the worker. It is set only after a success.
 	Temp []OutputFile `json:",omitempty"`
-	// TempDirs are the directories that match. Workers up to release 5 report none.
+	// TempDirs lists the directories that match Task.OutputsTemp. Older agents report none.
 	TempDirs []OutputFile `json:",omitempty"`
-	// TempUsed identifies the temporary files of earlier jobs on which this result, or the checkpoint of its task, rests.
-	// It is only for the master.
+	// TempUsed is used only by the master. It identifies the temporary files of earlier jobs on
+	// which this result, or the task's checkpoint, is based.
 	TempUsed string `json:"-"`
 
 	Started, Finished time.Time     // by the worker's clock
-	User, System      time.Duration // CPU time of its processes
-	MaxRSS            int64         // peak memory of its largest process, bytes
+	User, System      time.Duration // the CPU time of the attempt's processes
+	MaxRSS            int64         // the peak memory of the largest process, in bytes
 	Cost              *Cost         `json:",omitempty"`
 
-	StdoutBytes, StderrBytes int64 // bytes written in all
+	StdoutBytes, StderrBytes int64 // the total number of bytes written to each stream
 }
 
-// ProgressText begins a notice about the transfer of an input, which replaces the one before. Nothing follows
-// when the transfer has ended.
+// ProgressText is for scagent's own use; programs use Progress. It begins a notice about the
+// transfer of an input, which replaces the previous such notice. With nothing after it, it means
+// that the transfer has ended.
 const ProgressText = "sending an input: "
 
-// PreparingText begins a notice about the workers that prepare tasks, as in "n2 sets up, 40 s". It replaces the one
-// before. Nothing follows when the preparations have ended.
+// PreparingText is for scagent's own use; programs use Progress. It begins a notice about workers
+// that are preparing tasks, as in "n2 sets up, 40 s", which replaces the previous such notice. With
+// nothing after it, it means that the preparations have ended.
 const PreparingText = "preparing: "
 
-// KilledText begins the Text of a task that succeeded and left processes running. Their names follow.
+// KilledText is for scagent's own use; programs check for CauseLeftProcesses. It begins
+// Outcome.Text for a task that succeeded but left processes running. Their names follow it.
 const KilledText = "processes that it left running were killed: "
 
-// ReplacedText begins the warning that inputs of a task have replaced files which its setup made. The warning is
-// the last part of Text, also if the program has failed.
+// ReplacedText is for scagent's own use. It begins the warning that a task's inputs have
+// overwritten files that its setup created. The warning is the last part of Outcome.Text, even if
+// the program failed.
 const ReplacedText = "-in replaces "
 
-// OutputFile is a file that a task has made and that its submitter asked for.
+// OutputFile is a file that a task has created and returns to its submitter.
 type OutputFile struct {
 	Name string // slash-separated, relative to the work directory
-	Mode uint32 // as Input.Mode, or TreeMode
-	// ModTime is as Input.ModTime. Only temporary files have it. With Task.PackOutputs the
-	// tree has the times of the files.
+	Mode uint32 // as in Input.Mode, or TreeMode for a tree of files
+	// ModTime is the modification time, and is set only for temporary files. With Task.PackOutputs,
+	// the times of other files are recorded in the tree.
 	ModTime time.Time
 	Content
 }
 
-// Step is one of several commands that an attempt ran.
+// Step is one of the commands that a Git task ran; see Outcome.Steps.
 type Step struct {
 	Stage   string // "pre", "cmd" or "post"
-	Command string // as typed in a shell
+	Command string // as it would be typed in a shell
 	Exit    int    // exit status
-	Signal  string // "SIGKILL", when a signal ended it
+	Signal  string // the signal that ended the command, such as "SIGKILL"
 }
 
-// Result is the final result of a task. Answers about tasks that have not ended use it too.
+// Result is the result of a task. It also describes the current state of a task that hasn't ended.
+// Call Err to find out whether the task succeeded, and Func.Result to decode a function's return
+// value.
 type Result struct {
+	// ID identifies the task, and Run identifies its job.
 	ID, Run    ID
-	Index      int // position in the run, from 0
+	Index      int // the task's position in its job, from 0
 	Kind       Kind
 	State      State
-	Worker     string // name of the worker of the last attempt
+	Worker     string // the name of the last attempt's worker
 	WorkerID   string
-	Attempt    uint32 // number of the last attempt, 0 if none was made
-	Stopping   bool   // it was cancelled, and has not ended yet
+	Attempt    uint32 // the number of the last attempt, or 0 if there was none
+	Stopping   bool   // the task was cancelled, but hasn't ended yet
 	QueuedAt   time.Time
-	FinishedAt time.Time // when the master recorded it
+	FinishedAt time.Time // when the master recorded the result
 
-	// Retry is set where a job is shown with its retries. It is the id of the task that has repeated this one last, and
-	// whose result this is.
+	// Retry is the ID of the latest task that has rerun this one, and to which this result belongs.
+	// It is set only if a job is reported together with its retries.
 	Retry ID
 
-	// Waits says why a queued task has not started yet, or how the worker prepares a running one.
+	// Waits says in words why a queued task hasn't started yet, or how the worker is preparing a
+	// running one.
 	Waits string
-	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
+	// Wait gives the same reason as Waits, as a code with fields. It is nil if Waits is empty.
 	Wait *Wait `json:",omitempty"`
-	// Phase is empty unless the task has its worker, and waits for the start of its program. Events lack it.
+	// Phase says what a task that has a worker is waiting for before its program starts, and is
+	// empty otherwise. It isn't set in events.
 	Phase Phase `json:",omitempty"`
-	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.
+	// Timeout is the time limit for each attempt, or 0 if there is none. It is set only until the
+	// task ends.
 	Timeout time.Duration
 
-	// Name is the name of the submission, Line the task's command line, see Task.Line, and
-	// Input its InputText. Answers about a task have them, but the final result lacks them.
+	// Name is the job's Options.Name, Line is the task's command (see Task.Line), and Input is its
+	// Task.InputText. They are set in replies to queries about a task, but not in the result that
+	// the task ends with.
 	Name, Line, Input string
 
-	// Owner is that of the Options. CancelledBy names, in the same form, the user who has cancelled the task, if that is known.
+	// Owner is the job's Options.Owner. CancelledBy is the user who cancelled the task, also as
+	// USER@HOST, if that is known.
 	Owner, CancelledBy string `json:",omitempty"`
 
-	// Environment is nil for a task without a setup and an image, and where Line is empty.
+	// Environment summarizes the task's image and setup. It is nil if the task has neither, and
+	// whenever Line is empty.
 	Environment *Environment `json:",omitempty"`
 
-	// Checkpoint is nil unless the master has a checkpoint for the task, or knows why it has none. Only answers about
-	// one task have it.
+	// Checkpoint describes the task's saved checkpoint, or why it couldn't be saved. It is nil if
+	// there is nothing to report, and is set only in replies about a single task.
 	Checkpoint *SavedCheckpoint `json:",omitempty"`
 
-	// Origin says where files of the task belong. Only results with files have it.
+	// Origin says where the task's files belong on the submitter's host. It is set only in results
+	// with files.
 	Origin *Origin
 
-	// Past are the earlier attempts, the last MaxPast of them.
+	// Past lists the task's earlier attempts, up to the last MaxPast.
 	Past []PastAttempt
 
 	Outcome
 
-	Stdout, Stderr       []byte // the stored output: all of it, or its first and last part
-	StdoutCut, StderrCut int64  // bytes missing between the two parts
-	Order                []byte // how Stdout and Stderr alternate, for package master
+	Stdout, Stderr       []byte // the stored output, which is only the start and the end if it was long
+	StdoutCut, StderrCut int64  // how many bytes are missing between the start and the end
+	Order                []byte // only for package master: how Stdout and Stderr were interleaved
 
-	// Load returns the value of a function if it is too large for Value; otherwise Load is nil.
+	// Load reads a function's return value that is too large for Value. It is nil otherwise.
+	// Func.Result and JSONValue call it when needed.
 	Load func() ([]byte, error) `json:"-"`
 
-	// LastLine is the last line of the standard error of a program that failed. Lists have it
-	// instead of Stderr. See Said.
+	// LastLine is the last line of a failed program's standard error. Lists of tasks set it instead
+	// of Stderr. Use Said, which works in both cases.
 	LastLine string
 }
 
-// Said returns the last line of the standard error of a program that failed, for people. It is
-// empty without such a line, or if the task ended otherwise. For Node.js it is the line with the error.
+// Said returns the last line of a failed program's standard error, for display. For Node.js, it
+// returns the line with the error instead. It returns "" if there is no such line, or if the task
+// didn't fail with an exit status or a signal.
 func (r *Result) Said() string {
 	programFailed := r.State == StateFailed && (r.Code == Exit || r.Code == Signalled)
 	if r.LastLine != "" || !programFailed {
@@ -181,7 +200,7 @@ func (r *Result) Said() string {
 	tail := r.Stderr[max(0, len(r.Stderr)-maxSaidBytes):]
 	text := bytes.TrimSpace(colours.ReplaceAll(tail, nil))
 	text = causeLine(text)
-	if n := len(text) - MaxLineBytes/2; n > 0 { // the end of a long message says most
+	if n := len(text) - MaxLineBytes/2; n > 0 { // keep the end of a long message, which is the most informative part
 		text = append([]byte("…"), text[n:]...)
 	}
 	return Line(string(text))
@@ -190,27 +209,29 @@ func (r *Result) Said() string {
 // maxSaidBytes is how much of the standard error Said looks at.
 const maxSaidBytes = 16 << 10
 
-// colours matches the escape sequences of colours and the like.
+// colours matches terminal escape sequences, such as colour codes.
 var colours = text.MustCompile(`\x1b\[[0-9;:?]*[ -/]*[@-~]`)
 
-// MaxPast is the number of earlier attempts that are stored for a task.
+// MaxPast is the maximum number of earlier attempts in Result.Past.
 const MaxPast = 20
 
-// PastAttempt is an attempt after which the task was tried again, or will be.
+// PastAttempt describes an earlier attempt of a task, after which the task was or will be tried
+// again. N is its number, from 1, and most other fields are as in Outcome.
 type PastAttempt struct {
 	N                uint32
 	Worker, WorkerID string
-	Started, Ended   time.Time // as in the outcome; Started is zero if it is not known to have started
+	Started, Ended   time.Time // Started is zero if the attempt isn't known to have started
 	Code             Code      // why another attempt was necessary
 	Exit             int
 	Signal           string
 	Text             string
 	Cause            *Cause `json:",omitempty"`
-	OutputBytes      int64  // how much it has written, if its output is kept; otherwise 0
-	StartFailed      bool   `json:",omitempty"` // the worker could not start the task, so Started is the time of its try
+	OutputBytes      int64  // the size of its output if that is stored, and otherwise 0
+	StartFailed      bool   `json:",omitempty"` // the worker couldn't start the task; Started is when it tried
 }
 
-// Err returns nil for a task that is done, and otherwise a *RunError.
+// Err returns nil if the task succeeded, and otherwise a *RunError. If the task hasn't ended yet,
+// the error matches ErrOutcomeUnknown.
 func (r *Result) Err() error {
 	if r.State == StateDone {
 		return nil
@@ -237,7 +258,8 @@ func (r *Result) Err() error {
 	return e
 }
 
-// JSONValue returns the value as JSON, whatever its encoding is; null if there is none.
+// JSONValue returns the function's return value as JSON, whatever its encoding, or null if there is
+// none. It returns an error if the value can't be loaded or converted.
 func (r *Result) JSONValue() (json.RawMessage, error) {
 	b, err := r.value()
 	switch {
@@ -258,12 +280,13 @@ func (r *Result) value() ([]byte, error) {
 	return r.Value, nil
 }
 
-// ValueFile is the name of the only output of a function whose value is too large to travel inside a
-// message.
+// ValueFile is for scagent's own use. It is the name of the output file that carries a function's
+// return value if that is too large to be sent inside a message.
 const ValueFile = "value"
 
-// ValueName returns the name of the output with a large value, which is the last output. Python and Node tasks have files of
-// their own, which may include one named ValueFile.
+// ValueName is for scagent's own use. It returns the name of the output file that carries a large
+// return value, which is always the last output. That is ValueFile, except for Python and Node
+// tasks, whose own files might use that name.
 func (k Kind) ValueName() string {
 	if k.HasCallee() {
 		return ".scagent-value"
@@ -271,8 +294,8 @@ func (k Kind) ValueName() string {
 	return ValueFile
 }
 
-// ValueContent returns the content of the output k.ValueName. It returns nil if the value is in o.Value, or
-// if there is no value.
+// ValueContent is for scagent's own use. It returns the output file that carries a large return
+// value (see Kind.ValueName). It returns nil if the value is in o.Value, or if there is no value.
 func (o *Outcome) ValueContent(k Kind) *Content {
 	if !k.ReturnsValue() || len(o.Value) > 0 || len(o.Outputs) == 0 {
 		return nil

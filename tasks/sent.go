@@ -10,26 +10,29 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// Sent says when and from where the submitter has read the inputs of a task. The commands that write
-// results use it to recognize a file that was edited since.
+// Sent is set only by scagent's own commands. It records when and where the submitter read a task's
+// input files, so that the command that downloads the results can recognize files that were edited
+// since.
 type Sent struct {
 	At      time.Time `json:"at"` // by the submitter's clock, before it read the first input
 	Sources []Source  `json:"sources"`
 }
 
-// Source is a file or directory that was sent with a task.
+// Source is set only by scagent's own commands. It is a file or directory that was uploaded with a
+// task; see Sent.
 type Source struct {
-	Name string `json:"name"` // in the work directory; "." is the work directory itself
-	Path string `json:"path"` // on the submitter's host, absolute
+	Name string `json:"name"` // its path in the work directory, where "." is that directory itself
+	Path string `json:"path"` // its absolute path on the submitter's host
 }
 
-// sentKey is the key of Task.Metadata that has a Sent in JSON. Agents of older versions reject
-// unknown fields of a task, but keep its metadata.
+// sentKey is the key in Task.Metadata under which a Sent is stored as JSON. Metadata is used
+// because older agents reject unknown fields in a task, but keep its metadata.
 const sentKey = taskmeta.Sent
 
-// SetSent records where the inputs of t come from. It does not change other copies of t.
+// SetSent is for scagent's own use. It records in t's metadata when and where its inputs were read.
+// Other copies of t are not affected.
 func (t *Task) SetSent(s *Sent) {
-	text, _ := json.Marshal(s.converted(rawtext.Escape)) // it has only texts and a current time
+	text, _ := json.Marshal(s.converted(rawtext.Escape)) // can't fail for strings and a current time
 
 	metadata := map[string]string{}
 	maps.Copy(metadata, t.Metadata)
@@ -37,7 +40,8 @@ func (t *Task) SetSent(s *Sent) {
 	t.Metadata = metadata
 }
 
-// Sent returns the record of SetSent, or nil if t has no valid one.
+// Sent is for scagent's own use. It returns the value that SetSent has recorded, or nil if there is
+// no valid one.
 func (t *Task) Sent() *Sent {
 	text, found := t.Metadata[sentKey]
 	if !found {
@@ -51,7 +55,7 @@ func (t *Task) Sent() *Sent {
 	return s.converted(rawtext.Unescape)
 }
 
-// converted is as Origin.converted. s may be nil.
+// converted returns a copy of s with convert applied to each name and path. s may be nil.
 func (s *Sent) converted(convert func(string) string) *Sent {
 	if s == nil {
 		return nil

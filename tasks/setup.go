@@ -6,31 +6,37 @@ import (
 	"time"
 )
 
-// NoWorkerLeftText ends the text of a task that all workers which match have failed to prepare. Their names precede it.
+// NoWorkerLeftText is for scagent's own use; programs check for CauseNoWorkerLeft. It ends the
+// error message of a task that every matching worker failed to prepare, after the names of those
+// workers.
 const NoWorkerLeftText = "; no other worker is left)"
 
-// Setup prepares the directory in which a task starts. A worker runs it once, and shows the result to
-// each task as a copy of its own. Each kind that runs programs can have one.
+// Setup is a command that prepares a task's work directory, for example by installing dependencies.
+// A worker runs it once, and gives each task its own copy of the result. Most programs set only
+// Line. Tasks of the kinds Function and JS can't have a setup.
 type Setup struct {
-	// Line is a line for the shell, such as "npm ci".
+	// Line is the shell command, such as "npm ci". It is required.
 	Line string
 
-	// Apart says that the setup sees only Inputs and Tree, and the worker then lays the task's own inputs on
-	// top. Without Apart, the setup sees the task's own inputs.
+	// Apart makes the setup see only the Inputs and Tree below. The worker then adds the task's own
+	// inputs on top of the result. Default: false, so the setup sees the task's inputs.
 	Apart  bool
-	Inputs []Input  // only with Apart
-	Tree   *Content // only with Apart; as Task.Tree
+	Inputs []Input  // the setup's files; requires Apart
+	Tree   *Content // the setup's directories, as in Task.Tree; requires Apart
 
-	// WithoutCommit says that the setup of a repository does not see the commit, so that a new commit needs no new
-	// setup. The worker lays the commit on top, below the task's own inputs. Only with Apart.
+	// WithoutCommit hides the repository's files from the setup of a Git task, so that a new commit
+	// needs no new setup. The worker adds the commit's files on top of the result, and then the
+	// task's own inputs. It requires Apart.
 	WithoutCommit bool
 
-	// TaskEnv names the variables of Task.Env that differ between the tasks of a run. The setup does not get them.
+	// TaskEnv lists the variables in Task.Env that differ between the tasks of a job. The setup
+	// does not get them.
 	TaskEnv []string
 
-	// Timeout limits the setup. Default: the Timeout of the Options.
+	// Timeout limits how long the setup may run. Default: Options.Timeout.
 	Timeout time.Duration
-	// Copy gives each task a plain copy of the files, even if the worker could mount an overlay. Not with an Image.
+	// Copy gives each task a plain copy of the files, even if the worker could mount an overlay. It
+	// can't be combined with Task.Image.
 	Copy bool
 }
 
@@ -63,7 +69,8 @@ func (s *Setup) validate() error {
 	return checkInputs("setup_inputs", s.Inputs)
 }
 
-// checkEnvironment checks Setup and Image, and the fields that they exclude.
+// checkEnvironment validates t.Setup and t.Image, and rejects fields that can't be combined with
+// them.
 func (t *Task) checkEnvironment() error {
 	if t.Entrypoint && t.Image == nil {
 		return bad("entrypoint needs an image")

@@ -7,19 +7,23 @@ import (
 	"strings"
 )
 
-// ShellPart is a piece of a shell line.
+// ShellPart is a piece of a shell command for Task.SetShell: either shell syntax, or a literal
+// value that needs quoting.
 type ShellPart struct {
 	Text string
-	// IsValue says that the shell must pass Text on as it is. Otherwise Text is in the language of the shell.
+	// IsValue says that Text is a literal value, which the shell must pass on unchanged. Otherwise,
+	// Text is shell syntax.
 	IsValue bool
 }
 
-// valuesKey is the key of Task.Metadata that has the byte ranges of the values in Task.Shell, such as "5-10 14-20".
-// Agents of older versions reject unknown fields of a task, but keep its metadata.
+// valuesKey is the key in Task.Metadata that lists the byte ranges of the quoted values in
+// Task.Shell, such as "5-10 14-20". Metadata is used because older agents reject unknown fields in
+// a task, but keep its metadata.
 const valuesKey = "scagent-shell-values"
 
-// SetShell sets t.Shell to the line for sh, in which the values are quoted. It records where they are, so that a
-// worker with another shell can quote them for that one. It does not change other copies of t.
+// SetShell builds t.Shell from parts, quoting the values for sh. It also records where the values
+// are, so that a worker with a different shell can quote them for that shell. Other copies of t are
+// not affected.
 func (t *Task) SetShell(parts []ShellPart) {
 	var line strings.Builder
 	var ranges []string
@@ -55,8 +59,9 @@ func isPlainInAllShells(value string) bool {
 
 var errStaleValues = errors.New("the metadata " + valuesKey + " doesn't match the shell command; hint: remove it")
 
-// ShellParts returns t.Shell in parts, with the values of SetShell without their quotes. Values that need no quotes
-// are part of the text around them. ShellParts returns an error if the line has changed since SetShell.
+// ShellParts is for scagent's own use. It splits t.Shell into the parts that were passed to
+// SetShell, with the values unquoted. Values that need no quotes are merged into the text around
+// them. It returns an error if t.Shell was changed after SetShell.
 func (t *Task) ShellParts() ([]ShellPart, error) {
 	var parts []ShellPart
 	done := 0
@@ -86,7 +91,7 @@ func unquoteWord(quoted string) string {
 	return strings.ReplaceAll(inner, `'\''`, "'")
 }
 
-// changeShell applies change to the line, and moves the record of its values along.
+// changeShell applies change to t.Shell, and keeps the recorded positions of its values correct.
 func (t *Task) changeShell(change func(string) string) {
 	parts, err := t.ShellParts()
 	if err != nil || len(parts) == 1 {

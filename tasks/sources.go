@@ -6,16 +6,19 @@ import (
 	"strings"
 )
 
-// Sources says where the files of a job are on the submitter's host. Its keys are the names of files and directories in
-// the work directory, where "." is the work directory itself. Its values are absolute paths with slashes.
+// Sources is for scagent's own use. It records where a job's uploaded files are on the submitter's
+// host. Each key is a file or directory in the work directory, where "." is that directory itself.
+// Each value is an absolute, slash-separated path.
 type Sources map[string]string
 
-// MaxSourcesBytes limits the text of Sources.
+// MaxSourcesBytes is for scagent's own use. It is the maximum length of the result of
+// Sources.String.
 const MaxSourcesBytes = 4 << 10
 
-// ParseSources is the reverse of Sources.String. It leaves out what it cannot read.
+// ParseSources is for scagent's own use. It parses the result of Sources.String, and skips entries
+// that it can't read.
 func ParseSources(text string) Sources {
-	values, _ := url.ParseQuery(text) // it returns the valid parts too
+	values, _ := url.ParseQuery(text) // even after an error, values has the valid entries
 	s := Sources{}
 	for name := range values {
 		s[name] = values.Get(name)
@@ -23,7 +26,7 @@ func ParseSources(text string) Sources {
 	return s
 }
 
-// String returns the sources in the form of the query of a URL. It returns "" if that exceeds MaxSourcesBytes.
+// String encodes s as a URL query. It returns "" if the result would exceed MaxSourcesBytes.
 func (s Sources) String() string {
 	values := url.Values{}
 	for name, at := range s {

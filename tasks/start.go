@@ -8,47 +8,54 @@ import (
 	"time"
 )
 
-// Start says when a job starts, if not at once. It does not change after the submission.
+// Start delays a job until a given time or until other jobs have ended, or repeats it on a
+// schedule; see Options.Start. It must not be modified after the submission.
 type Start struct {
-	After    []ID // tasks and runs that must have ended with success; otherwise the job is cancelled
-	AfterAny []ID // tasks and runs that must have ended
-	// Files are those of these jobs whose files tasks name in Task.JobInputs. Submit finds them itself, a batch needs them.
+	After    []ID // tasks and jobs that must succeed first; if one doesn't, this job is cancelled
+	AfterAny []ID // tasks and jobs that must end first, in any state
+	// Files lists the jobs in After and AfterAny whose files the tasks use through Task.JobInputs.
+	// It is needed only for a batch, because Submit fills it in from the task.
 	Files []ID
 
-	At time.Time // not before this time
-	// Every makes the job a schedule, which starts a copy of itself at each of its times, beginning with At if that is
-	// set. It is a duration such as 15m, or the five fields of cron.
+	At time.Time // the earliest time at which the job starts
+	// Every makes the job a schedule, which starts a copy of the job each time that it is due. It
+	// is a duration such as "15m", or a five-field cron expression. If At is set, the first copy
+	// starts then.
 	Every string
-	Zone  string // of Every, such as Europe/Berlin. Default: that of the agent
+	Zone  string // the time zone for Every, such as Europe/Berlin; default: the agent's
 
-	// ExactZone is false in a stored schedule whose Zone may be only the offset that its host had at the submission.
-	// Agents set it.
+	// ExactZone is set only by scagent. It is false in a stored schedule whose Zone may be just the
+	// UTC offset that its host had at the submission.
 	ExactZone bool `codec:",omitempty"`
 
-	Schedule ID // the schedule that has started this job; agents set it
+	Schedule ID // set only by scagent: the schedule that started this job
 
-	// Releases has, for each job of After and then of AfterAny, the oldest release of scagent that can read it. Agents set it.
+	// Releases is set only by scagent. For each job in After and then AfterAny, it gives the oldest
+	// release of scagent that can read that job.
 	Releases []uint8 `codec:",omitempty"`
 
-	// Program is the Config.Program of the Go program that has made the schedule; agent.Every sets it.
+	// Program is set only by agent.Every. It is the Config.Program of the Go program that created
+	// the schedule.
 	Program string `codec:",omitempty"`
 }
 
-// JobInput names files that an earlier job has made, as inputs of a task.
+// JobInput selects output files of an earlier job as inputs for a task; see Task.JobInputs.
 type JobInput struct {
-	Job     ID     `json:"job"`     // one of Start.After or AfterAny
-	Pattern string `json:"pattern"` // as in Task.Outputs
+	Job     ID     `json:"job"`     // must be listed in Start.After or Start.AfterAny
+	Pattern string `json:"pattern"` // a pattern as in Task.Outputs
 
-	// ForSetup adds the files to the Inputs of the task's Setup, if that is Apart.
+	// ForSetup gives the files to the task's Setup, by adding them to Setup.Inputs. It applies only
+	// if Setup.Apart is set.
 	ForSetup bool `json:"for_setup,omitempty"`
 }
 
-// Pace says how many tasks of a run go on at once, and when the run gives up. It does not change after the submission;
-// a Change overrides its limit.
+// Pace limits how many tasks of a job run at once, and says when the job stops early; see
+// Options.Pace. It must not be modified after the submission, but Change.AtOnce overrides its
+// limit.
 type Pace struct {
-	Limit int           // tasks that run at once; 0: no limit
-	Share int           // the same in percent of all tasks of the run
-	Pause time.Duration // between the end of a task and the start of the next in its place; without a limit, the limit is 1
+	Limit int           // how many tasks may run at once; 0 means no limit
+	Share int           // the limit as a percentage of the job's tasks; overrides Limit
+	Pause time.Duration // the delay between a task's end and its successor's start; the limit then defaults to 1
 	Halt  Halt
 }
 
@@ -56,7 +63,7 @@ func (p *Pace) hasNegativeField() bool {
 	return p.Limit < 0 || p.Share < 0 || p.Pause < 0
 }
 
-// AtOnce returns how many tasks of a run may run at once.
+// AtOnce returns how many tasks may run at once in a job that has the given number of tasks.
 func (p *Pace) AtOnce(tasks int) int {
 	switch {
 	case p.Share > 0:
@@ -69,15 +76,18 @@ func (p *Pace) AtOnce(tasks int) int {
 	return tasks
 }
 
-// Halt is a condition on which a run starts no more tasks. The zero Halt is never true.
+// Halt is a condition that stops a job early, such as "after three failures". Once it is met, the
+// job starts no more tasks. The zero Halt is never met.
 type Halt struct {
-	Now     bool   // running tasks are stopped too
-	What    string // what is counted: fail, success or done
-	Count   int    // the number that halts; 0: see Percent
-	Percent int    // of all tasks
+	Now     bool   // also stop the running tasks
+	What    string // which tasks to count: "fail", "success" or "done" (all that have ended)
+	Count   int    // halt at this many tasks; if it is 0, Percent applies
+	Percent int    // halt at this percentage of all tasks
 }
 
-// ParseHalt reads never or now|soon,fail|success|done=N|N%.
+// ParseHalt parses a condition as the flag -halt takes it, such as "now,fail=1" or "soon,done=10%".
+// The first word is now or soon, the second is fail, success or done, and the number may be a
+// percentage. "never" gives the zero Halt, and anything else is an error.
 func ParseHalt(s string) (h Halt, err error) {
 	if s == "never" {
 		return h, nil
@@ -96,7 +106,7 @@ func ParseHalt(s string) (h Halt, err error) {
 	return Halt{Now: when == "now", What: what, Count: count, Percent: percent}, nil
 }
 
-// Text returns the condition as ParseHalt reads it, or "" if there is none.
+// Text formats the condition as ParseHalt reads it, or returns "" for the zero Halt.
 func (h Halt) Text() string {
 	if h.What == "" {
 		return ""
@@ -113,7 +123,8 @@ func (h Halt) Text() string {
 	return fmt.Sprintf("%s,%s=%d", when, h.What, h.Count)
 }
 
-// ParseShare reads N or N%. One of the results is 0.
+// ParseShare is for scagent's own use. It parses a positive number such as "5" into count, or a
+// percentage such as "50%" into percent. The other result is 0.
 func ParseShare(s string) (count, percent int, err error) {
 	digits, isShare := strings.CutSuffix(s, "%")
 	n, err := strconv.ParseInt(digits, 10, 32)
@@ -126,13 +137,16 @@ func ParseShare(s string) (count, percent int, err error) {
 	return int(n), 0, nil
 }
 
-// HaltedPrefix and NotStartedPrefix begin the text of a task that was cancelled by a Halt, or because its Start cannot come.
+// These prefixes are for scagent's own use; programs check for CauseHalted and CauseNotStarted.
+// They begin the message of a task that was cancelled by a Halt, or because its Start condition
+// can't be met.
 const (
 	HaltedPrefix     = "halted after "
 	NotStartedPrefix = "not started: "
 )
 
-// WithTotal returns the condition with a number in place of its share. total is -1 while it is not known.
+// WithTotal returns h with Percent converted to a Count, for a job with total tasks. If total is
+// -1, meaning unknown, it returns h unchanged.
 func (h Halt) WithTotal(total int) Halt {
 	if h.Percent > 0 && total >= 0 {
 		// The share is rounded up, in two parts so that the product cannot overflow.
@@ -143,7 +157,8 @@ func (h Halt) WithTotal(total int) Halt {
 	return h
 }
 
-// Reached returns a line about the halt if the condition is true, or "". total is -1 while it is not known.
+// Reached returns a message such as "halted after 3 tasks succeeded" if the condition is met, and
+// "" otherwise. The arguments count the job's tasks, and total is -1 if it isn't known yet.
 func (h Halt) Reached(failed, ended, total int) string {
 	limit := h.WithTotal(total).Count
 	switch {

@@ -6,36 +6,42 @@ import (
 	"time"
 )
 
-// Target selects the workers for a task. The zero Target is any one worker.
+// Target selects the workers for a task. The functions Any, All, On and Where create the common
+// ones. The zero Target selects any one worker.
 type Target struct {
-	On      []string `json:"on,omitempty"`      // these workers, by name or id, or by a pattern, see NameMatches
+	On      []string `json:"on,omitempty"`      // these workers, by name, ID or pattern (see NameMatches)
 	All     bool     `json:"all,omitempty"`     // every available worker
-	Where   string   `json:"where,omitempty"`   // workers that match an expression, see package query
-	N       int      `json:"n,omitempty"`       // the number of matching workers to use; 0: all
-	Percent int      `json:"percent,omitempty"` // in place of N: a share of the matching workers, which are chosen at the start
-	Prefer  string   `json:"prefer,omitempty"`  // an expression: prefers workers for which it is true, or a larger number
-	Except  []string `json:"except,omitempty"`  // excludes these workers, by name or id
-	Force   bool     `json:"force,omitempty"`   // with On: also workers that are set unavailable
+	Where   string   `json:"where,omitempty"`   // the workers that match this expression (see package tasks/query)
+	N       int      `json:"n,omitempty"`       // how many of the matching workers to use; 0 means all
+	Percent int      `json:"percent,omitempty"` // instead of N, a percentage of the workers that match at the start
+	Prefer  string   `json:"prefer,omitempty"`  // an expression; workers for which it is true or larger are chosen first
+	Except  []string `json:"except,omitempty"`  // leave out these workers, by name, ID or pattern
+	Force   bool     `json:"force,omitempty"`   // with On, use the workers even if they are set unavailable
 
-	// Trusted excludes workers that have only a worker token, or a certificate with the same rights. The master judges
-	// a worker by the certificate of its link. In a pool without a secret, all workers are trusted.
+	// Trusted leaves out workers that have only a worker token, or a certificate with the same
+	// rights. The master checks the certificate of its connection to the worker. In a pool without
+	// a secret, all workers are trusted.
 	Trusted bool `json:"trusted,omitempty"`
 }
 
-// Any is the target of one worker, the first that has room.
+// Any returns a Target for any one worker, the first that has a free slot.
 func Any() Target { return Target{} }
 
-// All is the target of every available worker, as known at submission.
+// All returns a Target for every worker that is available at the time of submission. Each of them
+// runs the task.
 func All() Target { return Target{All: true} }
 
-// On is the target of the named workers.
+// On returns a Target for the workers with the given names. In a Submission, each of them runs the
+// task.
 func On(names ...string) Target { return Target{On: names} }
 
-// Where is the target of every worker that matches the expression. Func.Call and Func.Enqueue use any one of them.
+// Where returns a Target for the workers that match an expression, such as `data.gpu == "a100"`
+// (see package tasks/query). Func.Call and Func.Enqueue use any one of them, whereas a Submission
+// runs the task on each.
 func Where(expr string) Target { return Target{Where: expr} }
 
-// Several reports whether the target can be several workers. That depends on the
-// target alone, and not on the number of workers that match.
+// Several reports whether t can select more than one worker. This depends only on t, not on how
+// many workers match at the moment.
 func (t Target) Several() bool {
 	switch {
 	case len(t.On) > 0:
@@ -46,7 +52,8 @@ func (t Target) Several() bool {
 	return t.All || t.Where != "" || t.Percent > 0
 }
 
-// One reports whether the target is any one of the workers that match.
+// One reports whether t selects a single worker, and leaves the choice among the matching workers
+// to scagent.
 func (t Target) One() bool {
 	if len(t.On) > 0 || t.All || t.Percent != 0 {
 		return false
@@ -54,7 +61,8 @@ func (t Target) One() bool {
 	return t.N == 1 || t.N == 0 && t.Where == ""
 }
 
-// Validate returns an error if fields of t contradict each other.
+// Validate returns an error that wraps ErrBadTarget if fields of t are out of range or contradict
+// each other.
 func (t Target) Validate() error {
 	hasNumber := t.N > 0 || t.Percent > 0
 	shareInRange := t.Percent >= 0 && t.Percent <= 100
@@ -76,117 +84,148 @@ func (t Target) Validate() error {
 	return nil
 }
 
-// Options control the delivery of a task. Start from DefaultOptions.
+// Options control how the tasks of a Submission or a batch are delivered. Start from
+// DefaultOptions, because the zero Options are invalid. For function calls, use CallOptions or
+// JobOptions instead.
 type Options struct {
-	// Name is the name of the run in lists, which otherwise show its command line. Default: none.
+	// Name is the job's name in lists, as one line of at most MaxLineBytes. Default: none, so lists
+	// show the command.
 	Name string
-	// Command is the command of a batch as it was typed, with its replacement strings; see Task.TypedLine. Lists show it.
-	// Default: the command of the first task.
+	// Command is the command that lists show for a batch, as it was typed, with placeholders such
+	// as {} (see Task.TypedLine). Default: the command of the first task.
 	Command string `codec:",omitempty"`
-	// Timeout bounds the duration of one attempt; 0 is no bound.
+	// Timeout limits the duration of each attempt. Default: 0, which means no limit.
 	Timeout time.Duration
-	// Attempts is the maximum number of times that the task is started when workers are
-	// lost. With 1 it runs at most once. Default: 3.
+	// Attempts is how many times the task may be started in all if its workers are lost, from 1 to
+	// 1000. With 1, it isn't restarted. Default: 3.
 	Attempts int
-	// Retry is how often a task that ran and failed is run again. Default: 0.
+	// Retry is how many more times a task is run after it ran and failed, up to 1000. Default: 0.
 	Retry int
-	// RetryWait is the delay before the first of these runs. It doubles with each, and a
-	// random part is added. With 0 there is almost no delay. Default: 100ms.
+	// RetryWait is the delay before the first retry. It doubles with each further retry, and a
+	// random amount is added. With 0, there is almost no delay. Default: 100ms.
 	RetryWait time.Duration
-	// Priority orders queued tasks, larger first. With equal priority, owners share the slots, and their runs take turns. Default: 0.
+	// Priority orders the queued tasks, from -32768 to 32767. Higher values start first. At equal
+	// priority, owners share the slots, and each owner's jobs take turns. Default: 0.
 	Priority int
-	// Slots is the number of a worker's slots that the task holds, or NoSlot or AllSlots. Default: 1.
+	// Slots is how many of the worker's slots the task occupies, or NoSlot or AllSlots. Default: 1.
 	Slots int
-	// Need is what the task holds of a worker's resources, such as "gpu=1,memory=8GB". Default: nothing.
+	// Need lists the worker's resources that the task reserves, such as "gpu=1,memory=8GB".
+	// Default: none.
 	Need string `codec:",omitempty"`
-	// WaitWorkers is how long to wait for the first worker that matches. Default: 10s.
+	// WaitWorkers is how long to wait for a worker that matches the target. Default: 10s.
 	WaitWorkers time.Duration
-	// Expect is the minimum number of workers; fewer is an error. 0: one is enough.
+	// Expect is the minimum number of workers that must match. If there are fewer, the submission
+	// fails. Default: 0, so one is enough.
 	Expect int
-	// GiveUp bounds the wait for a worker that is away. It applies to a task that only this worker may
-	// run, if the task was sent to it before or is Detached. Other tasks wait for WaitWorkers.
-	// 0: DefaultGiveUp, or a minute for a worker that failed while a client follows the run, unless the task is
-	// Detached.
+	// GiveUp is how long a task that only one particular worker may run waits while that worker is
+	// down. It applies if the task was already sent to the worker, or is Detached. Other tasks wait
+	// for WaitWorkers.
+	//
+	// Default: 0, which means DefaultGiveUp (10 minutes). If a client is following the job and the
+	// task isn't Detached, the default for a worker that has failed is one minute.
 	GiveUp time.Duration
-	// ExpectAll makes it an error if a worker that would match is listed as failed, or has left
-	// within the last 10 minutes.
+	// ExpectAll makes the submission fail if a worker that would match is listed as failed, or has
+	// left within the last 10 minutes. Default: false.
 	ExpectAll bool
-	// Detached says that the submitter does not wait for the task to start. Its attempts run to their end while the
-	// submitting agent is away.
+	// Detached marks a background job, whose submitter doesn't wait for it to start. Its attempts
+	// keep running to their end even while the submitting agent is down. Default: false.
 	Detached bool
-	// Ephemeral tasks are deleted when they have ended.
+	// Ephemeral keeps the tasks only in memory, and forgets them when they have ended. It can't be
+	// combined with Start, Key, Limits or KeepFailed. Default: false.
 	Ephemeral bool
-	// Durable has the agent keep the tasks of a batch on disk, as it keeps those of a submission. If the batch is also
+	// Durable stores the tasks of a batch on disk, like those of a Submission. If the batch is also
 	// Detached, its tasks start when it is sealed, and continue after a restart of the agent.
+	// Default: false.
 	Durable bool
-	// Unmatched accepts a submission while no worker matches, unless it names or expects workers. The run waits, and
-	// fails if none has matched after WaitWorkers.
+	// Unmatched accepts a submission even if no worker matches yet, unless it names or expects
+	// particular workers. The job then waits, and fails if no worker has matched after WaitWorkers.
+	// Default: false.
 	Unmatched bool
-	// Start delays the job, or repeats it. Default: nil, it starts at once.
+	// Start delays the job, or repeats it on a schedule. Default: nil, so it starts at once.
 	Start *Start `codec:",omitempty"`
-	// Pace limits how many tasks of the run go on at once. Default: nil, as many as workers have room for.
+	// Pace limits how many of the job's tasks run at once, or stops the job early. Default: nil, so
+	// tasks start whenever slots are free.
 	Pace *Pace `codec:",omitempty"`
-	// Limits has the limits that the job shares with other jobs, such as "api=5,mail=10/1s"; see Limit and FormatLimits.
-	// Use them with Func.Enqueue or Jobs.Submit: Func.Call, Agent.Submit and Agent.OpenBatch reject them. Default: none.
+	// Limits lists the limits that the job shares with other jobs, such as "api=5,mail=10/1s" (see
+	// Limit and FormatLimits). Use them with Func.Enqueue or Jobs.Submit, because Func.Call,
+	// Agent.Submit and Agent.OpenBatch reject them. Default: none.
 	Limits string `codec:",omitempty"`
-	// Key makes the job unique. While a job with the same key waits or runs, and after its success until it is removed,
-	// a submission returns that job and ErrDuplicate. Default: none.
+	// Key makes the job unique, and has at most MaxLineBytes. If a job with the same key is
+	// waiting, running, or has succeeded and is still stored, a submission returns that job and
+	// ErrDuplicate. Default: none.
 	Key string `codec:",omitempty"`
-	// Grace is the time between SIGTERM and SIGKILL when a process is stopped. The worker may cap it. 0: that of the worker, 5s.
+	// Grace is the time between SIGTERM and SIGKILL when a process is stopped. The worker may cap
+	// it. Default: 0, which means the worker's setting, normally 5s.
 	Grace time.Duration `codec:",omitempty"`
-	// KeepFailed is how long the worker keeps the directory of a failed task, for scagent exec. The directory counts
-	// as a cache, so it may go earlier. Default: 0, it is removed at once.
+	// KeepFailed is how long the worker keeps the directory of a failed task, for inspection with
+	// `scagent exec`. The directory counts as cached data, so it may be removed earlier. Default:
+	// 0, so it is removed at once.
 	KeepFailed time.Duration `codec:",omitempty"`
-	// From is the id of the node that has handed the job to the keepers. Agents set it.
+	// From is set only by scagent. It is the ID of the node that handed the job to the keepers.
 	From string `codec:",omitempty"`
-	// Owner names the submitter as USER@HOST. Owners share the slots, see Priority. It is a label, and grants no rights.
-	// Default: the user of the agent's process, and the name of the agent.
+	// Owner identifies the submitter, as USER@HOST. Slots are shared between owners (see Priority).
+	// It is only a label, and grants no rights. Default: the user of the agent's process, and the
+	// agent's name.
 	Owner string `codec:",omitempty"`
-	// ClientHalt is the condition on which the client of a batch halts it. The agent does not halt the batch, and only
-	// learns that it may be a search. The map of release 4 sets it; other clients use Pace. Default: none.
+	// ClientHalt is set only for older versions of `scagent map`; other clients use Pace. It is a
+	// condition on which the client itself halts a batch. The agent doesn't enforce it, and uses it
+	// only for Options.Search.
 	ClientHalt *Halt `codec:",omitempty"`
-	// Sources is the text of the Sources of the job, so that a retry can say which files have changed. Default: none.
+	// Sources is set only by scagent. It is the result of Sources.String for the job's files, so
+	// that a retry can report which of them have changed.
 	Sources string `codec:",omitempty"`
-	// Packing says how the client has packed the directories of the job, so that a retry can leave out the same files. Agents
-	// do not interpret the text. Default: none.
+	// Packing is set only by scagent. It records how the client packed the job's directories, so
+	// that a retry can leave out the same files. Agents do not interpret it.
 	Packing string `codec:",omitempty"`
-	// Round makes the run a retry of an earlier job. Agents set it.
+	// Round is set only by scagent. It marks the run as a retry of an earlier job.
 	Round *Round `codec:",omitempty"`
-	// Hedge uses the slots that are idle at the end of a batch. A task that has taken three times the median, or whose
-	// worker is silent, gets a second attempt on another worker, and the first success counts. Attempts must be above 1.
+	// Hedge speeds up the end of a batch by using idle slots. If a task has taken three times the
+	// median time, or its worker is silent, it gets a second attempt on another worker, and the
+	// first success counts. Attempts must be above 1. Default: false.
 	Hedge bool `codec:",omitempty"`
 
-	// Reuse gives a task the result of an equal one that has succeeded with this option, as long as the agent has room for it.
-	// Tasks are equal if they get the same command, variables and contents; see docs/reference/files.md.
+	// Reuse skips a task if an equal task with this option has succeeded before, and returns the
+	// earlier result. Results are kept as long as the agent has space. Tasks are equal if they have
+	// the same command, variables and input contents; see docs/reference/files.md. Default: false.
 	Reuse bool `codec:",omitempty"`
-	// Renew, which needs Reuse, removes that earlier result. So the task runs, and its success is kept instead.
+	// Renew discards the result that Reuse would return, so that the task runs and its new result
+	// is kept instead. It requires Reuse. Default: false.
 	Renew bool `codec:",omitempty"`
-	// Ordered asks clients to show the outputs of a batch in the order of its tasks. It does not affect the tasks.
+	// Ordered asks clients to print the output of a batch in the order of its tasks. It does not
+	// affect how the tasks run. Default: false.
 	Ordered bool `codec:",omitempty"`
-	// Rejoinable lets a durable batch that is not detached continue after a restart of the agent, if its client returns.
+	// Rejoinable is for clients of the HTTP API, such as `scagent map`. It lets a Durable batch
+	// that isn't Detached continue after a restart of the agent, if its client reconnects.
 	Rejoinable bool `codec:",omitempty"`
-	// Detachable says that the client of a rejoinable batch sends the rest of its tasks on request, see Change.Detach.
+	// Detachable is for clients of the HTTP API, such as `scagent map`. It says that the client of
+	// a Rejoinable batch will send all its remaining tasks on request, so that Change.Detach works.
 	Detachable bool `codec:",omitempty"`
-	// Joblog is a name that the batches with one joblog share. With Resumes, tasks continue from the checkpoints of equal tasks
-	// in those batches. Without it, the joblog begins anew.
-	Joblog  string `codec:",omitempty"`
-	Resumes bool   `codec:",omitempty"`
+	// Joblog is set only by `scagent map`. It is a name shared by all batches that write the same
+	// job log.
+	Joblog string `codec:",omitempty"`
+	// Resumes is set only by `scagent map`. It makes tasks continue from the checkpoints of equal
+	// tasks in earlier batches with the same Joblog. Without it, those checkpoints no longer apply.
+	Resumes bool `codec:",omitempty"`
 
-	// FirstHost is the first name of the host of Owner, if that has another name now. Agents set it, so that results and
-	// checkpoints keep their keys.
+	// FirstHost is set only by scagent. If the host in Owner has been renamed, it is the host's
+	// original name, so that earlier results and checkpoints can still be found.
 	FirstHost string `codec:",omitempty"`
 
-	// Syntax says how scagent map has read the replacement strings of a batch, so that a retry reads its command alike. It is
-	// the text of a replacement.Syntax. Default: braces.
+	// Syntax is set only by scagent. It records the placeholder syntax that `scagent map` used for
+	// a batch, so that a retry parses the command the same way. It is the text of a
+	// replacement.Syntax. Default: braces.
 	Syntax string `codec:",omitempty"`
-	// Request is a random text with which an agent can repeat a submission to the keepers. Programs leave it empty.
+	// Request is set only by scagent. It is a random string that lets an agent safely repeat a
+	// submission to the keepers.
 	Request string `codec:",omitempty"`
 }
 
-// MaxPackingBytes limits Options.Packing and Options.Syntax.
+// MaxPackingBytes is for scagent's own use. It is the maximum length of Options.Packing and
+// Options.Syntax.
 const MaxPackingBytes = 4 << 10
 
-// DetachedWait is how long detached tasks of scagent submit and map wait for a first worker.
+// DetachedWait is how long a background job waits for a matching worker by default. It applies to
+// Func.Enqueue, agent.Jobs, and the flag -detach of `scagent submit` and `scagent map`.
 const DetachedWait = 7 * 24 * time.Hour
 
 // DefaultAttempts is the default of Options.Attempts.
@@ -195,7 +234,8 @@ const DefaultAttempts = 3
 // DefaultGiveUp is the default of Options.GiveUp.
 const DefaultGiveUp = 10 * time.Minute
 
-// DefaultOptions returns the options of a submission without flags.
+// DefaultOptions returns the Options to start from: 3 attempts, 1 slot, a RetryWait of 100ms and a
+// WaitWorkers of 10s. They are also the defaults of `scagent submit`.
 func DefaultOptions() Options {
 	return Options{
 		Attempts:    DefaultAttempts,
@@ -205,8 +245,10 @@ func DefaultOptions() Options {
 	}
 }
 
-// Search returns the condition of a run that halts after a number of successes, or nil for other runs.
+// Search is for scagent's own use. If the job halts after a number of successes, as a search does,
+// it returns that condition. Otherwise it returns nil.
 func (o Options) Search() *Halt {
+	// The map command of release 4 sets ClientHalt instead of Pace.
 	halt := o.ClientHalt
 	if o.Pace != nil && o.Pace.Halt.What != "" {
 		halt = &o.Pace.Halt
@@ -218,10 +260,11 @@ func (o Options) Search() *Halt {
 	return halt
 }
 
-// AtMostOnce reports whether the task must never be started twice.
+// AtMostOnce reports whether Attempts is 1, so that the task isn't restarted if its worker is lost.
 func (o Options) AtMostOnce() bool { return o.Attempts == 1 }
 
-// Validate returns an error if an option is out of range.
+// Validate returns an error that wraps ErrBadOptions if an option is out of range, or conflicts
+// with another one.
 func (o Options) Validate() error {
 	if _, err := ParseResources(o.Need); err != nil {
 		return fmt.Errorf("%w: need %.80q: %w", ErrBadOptions, o.Need, err)
@@ -277,27 +320,32 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// Submission is a request to run a task. It becomes a run of one task, or of one
-// task for each worker.
+// Submission is a request to run a task, for agent.Agent.Submit. It creates a job with a single
+// task, or with one task for each worker that the Target selects.
 type Submission struct {
-	Task    Task
-	Target  Target
+	// Task is what to run.
+	Task Task
+	// Target selects the workers. Default: any one worker.
+	Target Target
+	// Options must be set, starting from DefaultOptions.
 	Options Options
 
-	// Needs are the names of interpreters that a worker must have, as in
-	// Worker.Interpreters.
+	// Needs lists the interpreters that a worker must have, as in Worker.Interpreters. The agent
+	// adds the interpreter of a File task by itself.
 	Needs []string
 
-	// Deadline is the time after which the result is of no use. The context of the task has the
-	// same deadline, and the task is stopped then. Zero: no deadline.
+	// Deadline is the time after which the result is no longer useful. The task's context gets this
+	// deadline, and the task is stopped then. Default: no deadline.
 	Deadline time.Time
 
-	// WaitAtMost bounds the wait for workers in this call, if it is shorter than
-	// Options.WaitWorkers. Callers that submit again use it. 0: no bound.
+	// WaitAtMost limits how long this call of Submit waits for workers, if it is shorter than
+	// Options.WaitWorkers. It is for callers that will submit again. Default: 0, which means no
+	// extra limit.
 	WaitAtMost time.Duration
 }
 
-// Validate checks the task, the target and the options.
+// Validate checks the task, the target and the options, and whether they fit together. The error
+// wraps ErrBadTask, ErrBadTarget or ErrBadOptions.
 func (s *Submission) Validate() error {
 	if s.Task.Draft != nil {
 		return fmt.Errorf("%w: only a batch takes a draft; hint: send the task with its files", ErrBadTask)

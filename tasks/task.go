@@ -8,24 +8,26 @@ import (
 	"time"
 )
 
-// Kind says how a task is run.
+// Kind says what a task runs, and so which fields of Task apply.
 type Kind string
 
 // The kinds of task.
 const (
-	Command  Kind = "command"  // a program on the worker, by argv or as a shell line
-	File     Kind = "file"     // a file of the submitter, run by an interpreter
-	Git      Kind = "git"      // a command inside a checked-out repository
+	Command  Kind = "command"  // a program on the worker, given by Task.Argv or Task.Shell
+	File     Kind = "file"     // a script uploaded in Task.Content, run by an interpreter
+	Git      Kind = "git"      // a command in a checkout of the repository Task.URL
 	Function Kind = "function" // a Go function that is registered on the worker
-	JS       Kind = "js"       // the source of a JavaScript function
-	Python   Kind = "python"   // a function in a Python file, see Callee
-	Node     Kind = "node"     // a function that a module for Node.js exports, see Callee
+	JS       Kind = "js"       // a JavaScript function, with its code in Task.Source
+	Python   Kind = "python"   // a function in a Python file; see Callee
+	Node     Kind = "node"     // a function that a Node.js module exports; see Callee
 )
 
-// HasCallee reports whether a task of the kind calls a function in an interpreter that stays warm, see Callee.
+// HasCallee reports whether k is Python or Node. Such tasks call a function in an interpreter that
+// keeps running between calls; see Callee.
 func (k Kind) HasCallee() bool { return k == Python || k == Node }
 
-// RunsPrograms reports whether a task of the kind runs a program of the worker, in a work directory.
+// RunsPrograms reports whether tasks of this kind run as a process in a work directory. That is
+// true for all kinds except Function and JS.
 func (k Kind) RunsPrograms() bool {
 	switch k {
 	case Command, File, Git, Python, Node:
@@ -34,148 +36,178 @@ func (k Kind) RunsPrograms() bool {
 	return false
 }
 
-// ReturnsValue reports whether a task of the kind calls a function, which has arguments and a result.
+// ReturnsValue reports whether tasks of this kind call a function, and so have arguments and a
+// return value.
 func (k Kind) ReturnsValue() bool { return k == Function || k == JS || k.HasCallee() }
 
-// Platform is the system and processor of this program.
+// Platform is the operating system and architecture of this program, such as "linux/amd64".
 const Platform = runtime.GOOS + "/" + runtime.GOARCH
 
-// Limits of a task. Contents above MaxInlineBytes travel by hash.
+// Size limits for a task.
 const (
-	MaxArgvBytes   = 128 << 10 // one argument or environment value: the kernel's MAX_ARG_STRLEN
-	MaxSpecBytes   = 768 << 10 // a whole encoded task, so that it fits into one frame
-	MaxInlineBytes = 64 << 10  // contents carried inside the task
-	MaxInputs      = 10_000    // files in Inputs
+	MaxArgvBytes   = 128 << 10 // one argument or environment value (the kernel's MAX_ARG_STRLEN)
+	MaxSpecBytes   = 768 << 10 // a whole encoded task, so that it fits into one network frame
+	MaxInlineBytes = 64 << 10  // Content.Inline; larger contents are sent as blobs
+	MaxInputs      = 10_000    // the number of files in Task.Inputs
 	MaxNameBytes   = 4096      // the path of an input or output
-	MaxNameParts   = 128       // the directories of that path, and the file
+	MaxNameParts   = 128       // the number of components in such a path, including the file name
 )
 
-// Task is the unit of work. Its Kind decides which of the other fields it may
-// have, see checkFields. A Task is a plain value that does not change after its
-// submission.
+// Task is a unit of work, such as a command or a function call. Its Kind decides which other fields
+// apply, and Validate rejects the rest. A simple command needs only two fields:
 //
-// The json tags are those of the agent's API. Contents and inputs have none,
-// because each takes several fields there, see package api.
+//	tasks.Task{Kind: tasks.Command, Argv: []string{"uptime"}}
+//
+// For a Go function, use Func.Task. To upload local files with a task, use agent.JobSpec. A Task is
+// a plain value, and must not be modified after its submission.
+//
+// The json tags are the field names in the agent's HTTP API. Contents and inputs have none, because
+// each takes several fields there; see package agent/api.
 type Task struct {
+	// Kind says what the task runs. It is required.
 	Kind Kind `json:"kind"`
 
-	Argv  []string `json:"argv,omitempty"`  // program and arguments
-	Shell string   `json:"shell,omitempty"` // a line for the worker's shell, instead of Argv; see SetShell
+	Argv  []string `json:"argv,omitempty"`  // the program and its arguments
+	Shell string   `json:"shell,omitempty"` // a shell command, instead of Argv; see also SetShell
 
-	// Name is the name of the function or of the file. For Node, an empty name means the default export.
+	// Name is the name of the function to call, or of the script in a File task. For Node, an empty
+	// name selects the default export.
 	Name string `json:"name,omitempty"`
-	// Args are the arguments: any JSON for a function, JSON strings for file.
+	// Args are the arguments, as JSON. A function takes any JSON values, and a File task takes JSON
+	// strings (see JSONWord).
 	Args []json.RawMessage `json:"args,omitempty"`
-	// Packed are the arguments of a function in msgpack, instead of Args. Calls
-	// from Go programs set it.
+	// Packed is set by Func.Task. It holds a Go function's argument in msgpack, instead of Args.
 	Packed []byte `json:"-"`
-	// ArgInBlob says that Content is the only argument of a function, in JSON, instead of Args. It is for one above
-	// MaxValueBytes.
+	// ArgInBlob is set by scagent if a function's only argument exceeds MaxValueBytes. Content then
+	// holds that argument as JSON, instead of Args.
 	ArgInBlob bool `json:"arg_in_blob,omitempty"`
 
-	// Ship is the Platform of a program that has the function. The program is the only input. An agent adds its
-	// own to a task without inputs.
+	// Ship is set by scagent for calls with CallOptions.Ship. It is the Platform of the binary that
+	// contains the function. That binary is the task's only input, and the agent adds its own
+	// binary if the task has none.
 	Ship string `json:"ship,omitempty"`
-	// Metadata is that of the submitter's context, see WithMetadata. Workers of older versions ignore it.
+	// Metadata is passed to the task. The agent adds the metadata of the submitter's context (see
+	// WithMetadata). Older agents ignore it.
 	Metadata map[string]string `json:"metadata,omitempty"`
 
-	Content     *Content `json:"-"`                     // the file to run; for a function, Packed if that is large
-	Interpreter string   `json:"interpreter,omitempty"` // the program that runs the file, or the line of Shell
+	Content     *Content `json:"-"`                     // the script of a File task, or a function's large argument
+	Interpreter string   `json:"interpreter,omitempty"` // the program that runs the script or the Shell command
 
-	URL  string     `json:"url,omitempty"`  // the repository
-	Ref  string     `json:"ref,omitempty"`  // branch, tag or commit
-	Pre  [][]string `json:"pre,omitempty"`  // commands before Argv
-	Post [][]string `json:"post,omitempty"` // commands after Argv
+	URL  string     `json:"url,omitempty"`  // the git repository to check out
+	Ref  string     `json:"ref,omitempty"`  // its branch, tag or commit
+	Pre  [][]string `json:"pre,omitempty"`  // commands that a Git task runs before Argv
+	Post [][]string `json:"post,omitempty"` // commands that a Git task runs after Argv
 
-	Source string  `json:"source,omitempty"` // the JavaScript function
-	Callee *Callee `json:"callee,omitempty"` // the function for Python or Node.js
+	Source string  `json:"source,omitempty"` // the code of a JS task's function
+	Callee *Callee `json:"callee,omitempty"` // locates the function of a Python or Node task
 
-	Env   map[string]string `json:"env,omitempty"` // added to the clean environment
-	Dir   string            `json:"dir,omitempty"` // an existing directory on the worker to run in
-	Stdin *Content          `json:"-"`             // nil: standard input is closed
-	// StdinStream, instead of Stdin, names a stream of the submitting agent. The stream
-	// may still grow, see package stream.
+	Env   map[string]string `json:"env,omitempty"` // variables added to the task's otherwise clean environment
+	Dir   string            `json:"dir,omitempty"` // an existing directory on the worker to run in, as an absolute path
+	Stdin *Content          `json:"-"`             // standard input; if nil, it is closed
+	// StdinStream, instead of Stdin, is the name of a stream on the submitting agent, which may
+	// still be written while the task runs. The name is 64 hexadecimal digits; see
+	// agent.Agent.PutStream.
 	StdinStream string   `json:"stdin_stream,omitempty"`
-	Inputs      []Input  `json:"-"`                 // files for the work directory
-	Tree        *Content `json:"-"`                 // directories that are put there before Inputs, see package tasks/tree
-	Outputs     []string `json:"outputs,omitempty"` // patterns of files to return, from the work directory or else from Dir
-	// OutputsAlways are further patterns, as Outputs. Their files keep their names on the submitter's host
-	// also if the task fails, see tree.ArrivalName.
+	Inputs      []Input  `json:"-"`                 // files to put into the work directory
+	Tree        *Content `json:"-"`                 // a tree of files to unpack there before Inputs; see package tasks/tree
+	Outputs     []string `json:"outputs,omitempty"` // glob patterns of files to return, relative to the work directory or Dir
+	// OutputsAlways are further patterns like Outputs. Their files keep their names on the
+	// submitter's host even if the task fails, whereas other files then get the suffix .failed.
 	OutputsAlways []string `json:"outputs_always,omitempty"`
-	// OutputsTemp are patterns of files for later jobs. These files stay on the worker, see Outcome.Temp. The task runs
-	// again if they are lost, so it needs more than one attempt.
+	// OutputsTemp are patterns of files that stay on the worker, for later jobs to use (see
+	// Outcome.Temp). The task runs again if they are lost, so Options.Attempts must be above 1.
 	OutputsTemp []string `json:"outputs_temp,omitempty"`
-	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
+	// JobInputs select output files of earlier jobs. The master adds them to Inputs when those jobs
+	// have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
-	// Project makes the work directory a copy of a directory of the submitter. It implies OwnHome on a host, and PackOutputs.
+	// Project is filled in by scagent; programs set agent.JobSpec.Project. It makes the work
+	// directory a copy of a directory on the submitter's host. It implies PackOutputs and, outside
+	// an image, OwnHome.
 	Project *Project `json:"project,omitempty"`
 
-	// Setup prepares the work directory, once on each worker. nil: the task starts with its inputs alone.
+	// Setup prepares the work directory, once on each worker. Default: nil, so the directory
+	// contains only the task's inputs.
 	Setup *Setup `json:"-"`
-	// Image is the root file system of the task and of its setup. nil: that of the worker.
+	// Image is the container image in which the task and its setup run. Default: nil, so they use
+	// the worker's own software.
 	Image *Image `json:"-"`
-	// Mounts are directories of the worker that the task sees in its Image.
+	// Mounts are directories of the worker to make visible inside Image.
 	Mounts []Mount `json:"mounts,omitempty"`
-	// SecretEnv has further variables, such as tokens, for the task and its setup. Other values need no new setup. Workers
-	// mask the values in errors, in standard error and in the output of the setup. Journals store them unencrypted.
+	// SecretEnv holds further environment variables, such as tokens, for the task and its setup.
+	// Changing their values doesn't cause a new setup. Workers mask the values in errors, in
+	// standard error and in the setup's output. They are stored on disk unencrypted.
 	SecretEnv map[string]string `json:"secret_env,omitempty"`
 
-	// Terminal runs the program on a pseudo terminal, whose output is Stdout. StdinStream then carries keys and
-	// sizes, see docs/reference/debugging.md. The task must have only one attempt.
+	// Terminal runs the program on a pseudo terminal, whose output becomes the task's standard
+	// output. StdinStream is then required, and carries the keystrokes and window sizes; see
+	// docs/reference/debugging.md. Options.Attempts must be 1, and Options.Retry 0.
 	Terminal *Terminal `json:"terminal,omitempty"`
 
-	// Checkpoint names files that outlast an attempt. nil: each attempt starts from the beginning.
+	// Checkpoint lists files that are saved so that a later attempt can resume from them. Default:
+	// nil, so each attempt starts from the beginning.
 	Checkpoint *Checkpoint `json:"-"`
-	// Grace, KeepFailed and Need are those of the Options. Agents set them.
+	// Grace, KeepFailed and Need are set only by scagent, which copies them from the Options.
 	Grace      time.Duration `json:"-"`
 	KeepFailed time.Duration `json:"-"`
 	Need       string        `json:"-"`
-	// Always applies the changes of a Project whatever the exit status. A task that is stopped or killed still changes nothing.
+	// Always applies the task's changes to its Project whatever the exit status. A task that is
+	// stopped or killed still changes nothing. Default: false, so changes are applied only after a
+	// success.
 	Always bool `json:"always,omitempty"`
 
-	// OwnHome gives the task and its setup a HOME apart from the work directory. In an Image, that is the home of
-	// the image's user.
+	// OwnHome gives the task and its setup a HOME that is separate from the work directory. In an
+	// Image, that is the home directory of the image's user.
 	OwnHome bool `json:"own_home,omitempty"`
-	// Discard has patterns for the paths of a Project whose changes are not returned. A pattern without a slash matches a name
-	// at any depth. Others begin at the top of the project, and ** stands for any directories. A directory includes all below it.
+	// Discard lists patterns for paths in the Project whose changes are not returned. A pattern
+	// without a slash matches a name at any depth. Other patterns start at the top of the project,
+	// and ** matches any number of directories. Matching a directory discards everything below it.
 	Discard []string `json:"discard,omitempty"`
-	// HostHome sets HOME to the real home of the user who runs the task, as ssh would. The worker never cleans or links
-	// anything there. A Setup keeps its private home. HostHome excludes Image and OwnHome.
+	// HostHome sets HOME to the real home directory of the user who runs the task, as ssh would.
+	// The worker never cleans or links anything there. A Setup keeps its private home. HostHome
+	// can't be combined with Image or OwnHome.
 	HostHome bool `json:"host_home,omitempty"`
-	// Entrypoint runs the task by the ENTRYPOINT of its Image, in its WORKDIR. A Command may then have neither Argv nor
-	// Shell, and runs the CMD. Entrypoint implies OwnHome. Only the kinds command and file support it.
+	// Entrypoint runs the task through the ENTRYPOINT of its Image, in the image's WORKDIR. A
+	// Command task may then omit both Argv and Shell to run the image's CMD. Entrypoint implies
+	// OwnHome, and works only for the kinds Command and File.
 	Entrypoint bool `json:"entrypoint,omitempty"`
-	// UsesSlot has the worker replace SlotMark, see WithSlot.
+	// UsesSlot makes the worker replace each SlotMark in the task with the number of the slot that
+	// it runs in.
 	UsesSlot bool `json:"uses_slot,omitempty"`
-	// PackOutputs returns the files as a tree: one output whose mode is TreeMode, and large
-	// files beside it. A tree holds any number of files and keeps their metadata. Workers of
-	// older versions ignore PackOutputs and send each file.
+	// PackOutputs returns the output files packed into a tree, which is a single output with the
+	// mode TreeMode. Large files are still separate outputs. A tree can hold any number of files,
+	// and preserves their metadata. Older agents ignore PackOutputs, and send each file separately.
 	PackOutputs bool `json:"pack_outputs,omitempty"`
-	// NoSubmodules leaves out the submodules of a git repository. It is here, apart from the
-	// other fields of git, to keep Task small, because tasks are copied.
+	// NoSubmodules skips the submodules of a git repository. (It is declared apart from the other
+	// git fields to keep Task small, because tasks are copied.)
 	NoSubmodules bool `json:"no_submodules,omitempty"`
-	// InputText shows people which task of a run this is. The command scagent map sets it to the
-	// input of the task. One line of at most MaxLineBytes.
+	// InputText is a label that tells a job's tasks apart, as one line of at most MaxLineBytes.
+	// `scagent map` sets it to the task's input.
 	InputText string `json:"input_text,omitempty"`
-	// Origin is for the commands that fetch the results, or run the task again. Workers ignore it.
+	// Origin is set only by scagent, for the commands that download the task's results or retry it.
+	// Workers ignore it.
 	Origin *Origin `json:"origin,omitempty"`
-	// Draft is nil for a task that can run.
+	// Draft is set only by scagent's own commands, for a task that lacks its files and so can't
+	// run.
 	Draft *Draft `json:"draft,omitempty"`
-	// By is the user on the submitting node's host who submitted the task, if the node knows
-	// the user. The worker logs it. One line of at most MaxLineBytes.
+	// By is set only by scagent. It is the user on the submitting host who submitted the task, if
+	// that is known, as one line of at most MaxLineBytes. The worker logs it.
 	By string `json:"-"`
-	// Owner is that of the Options, for the worker. Agents set it. It is empty for tasks of older masters.
+	// Owner is set only by scagent, which copies Options.Owner for the worker. It is empty in tasks
+	// from older agents.
 	Owner string `json:"-"`
-	// RunName is the Name of the Options, which the worker shows to the user of its host. Agents set it.
+	// RunName is set only by scagent. It is a copy of Options.Name, which the worker shows to the
+	// user of its host.
 	RunName string `json:"-"`
-	// FileValue allows a function to return a value above MaxValueBytes as a file. Agents set it, for workers that ask.
+	// FileValue is set only by scagent. It allows a function to return a value larger than
+	// MaxValueBytes as a file. Only some workers check it.
 	FileValue bool `json:"-"`
-	// Awaited says that the caller of a function waits for the result: the task ends when the
-	// caller has been gone for longer than the lease. Agents set it.
+	// Awaited is set only by scagent. It says that the function's caller is waiting for the result,
+	// so the task is stopped if the caller is gone for longer than the lease (agent.Config.Lease).
 	Awaited bool `json:"-"`
-	// Bound says that only this worker may run the task. Agents set it.
+	// Bound is set only by scagent. It tells the worker that no other worker may run the task.
 	Bound bool `json:"-"`
-	// Depth is the number of functions that wait for the task, each for the next. They lend it their slots. Agents set it.
+	// Depth is set only by scagent. It is how deeply the call is nested inside other functions,
+	// which wait for it and lend it their slots.
 	Depth int `json:"-"`
 }
 
@@ -184,41 +216,47 @@ func (t *Task) AllOutputs() []string {
 	return append(slices.Clip(t.Outputs), t.OutputsAlways...)
 }
 
-// HasOwnHome reports whether t has OwnHome, or an option that implies it.
+// HasOwnHome reports whether t sets OwnHome, or Entrypoint, which implies it.
 func (t *Task) HasOwnHome() bool { return t.OwnHome || t.Entrypoint }
 
-// Content is bytes that a task carries, in place or by hash.
+// Content is data that belongs to a task, such as a file or its standard input. Small data is given
+// in Inline. Larger data is first stored as a blob, for example with agent.Agent.PutBlob, and then
+// given by Blob and Size.
 type Content struct {
-	Inline []byte // at most MaxInlineBytes; empty if Blob is set
-	// Blob is the hex SHA-256 of bytes in a blob store. An output that the master has not fetched
-	// yet has a random name instead, under which the worker stores it.
+	Inline []byte // the data, at most MaxInlineBytes; empty if Blob is set
+	// Blob is the SHA-256 of the stored data, in hexadecimal. An output that the master hasn't
+	// fetched yet has a random name instead, under which the worker stores it.
 	Blob string
-	Size int64 // of the blob, in bytes
-	// Holder is the id of the worker that keeps the blob, if an input is one of the Outcome.Temp of an earlier job.
-	// It is empty if the master has the blob. Agents set it.
+	Size int64 // the size of the blob, in bytes
+	// Holder is set only by scagent. It is the ID of the worker that keeps the blob, if this input
+	// is a temporary file of an earlier job (see Outcome.Temp). It is empty if the master has the
+	// blob.
 	Holder string `json:",omitempty"`
 }
 
 // Input is a file that is put into the work directory before a task runs.
 type Input struct {
-	Name string // slash-separated, relative, inside the work directory
-	// Mode has the permission bits, 0 meaning 0644. fs.ModeDir makes it a directory,
-	// which may be empty, and fs.ModeSymlink a symbolic link to its content.
+	Name string // a slash-separated relative path inside the work directory
+	// Mode holds the permission bits, where 0 means 0644. With fs.ModeDir, the input is a
+	// directory, which may be empty. With fs.ModeSymlink, it is a symbolic link, and Content is the
+	// link's target.
 	Mode    uint32
-	ModTime time.Time // zero: the time when the worker writes the file
+	ModTime time.Time // default: the time when the worker writes the file
 	Content
 }
 
-// StreamSize is the size of a content that is a stream.
+// StreamSize is for scagent's own use. It is the Content.Size of a stream, whose length isn't known
+// in advance.
 const StreamSize = -1
 
-// TreeMode is the mode of an output that is a tree.
+// TreeMode is the OutputFile.Mode of an output that is a tree of packed files; see
+// Task.PackOutputs.
 const TreeMode = uint32(fs.ModeIrregular)
 
-// FileModes are the bits that the mode of an input or output may have.
+// FileModes is the mask of the bits that are allowed in the mode of an input or output file.
 const FileModes = uint32(fs.ModePerm | fs.ModeDir | fs.ModeSymlink)
 
-// Len returns the number of bytes in c; 0 for nil.
+// Len returns the size of the data in bytes, or 0 if c is nil.
 func (c *Content) Len() int64 {
 	switch {
 	case c == nil:

@@ -5,10 +5,10 @@ import "strings"
 // maxTerminalType bounds the length of Terminal.Type.
 const maxTerminalType = 256
 
-// Terminal describes the pseudo terminal of a program.
+// Terminal describes the pseudo terminal on which a program runs; see Task.Terminal.
 type Terminal struct {
-	Type    string `json:"type,omitempty"` // the value of TERM; empty: it is not set
-	Rows    uint16 `json:"rows,omitempty"` // the size at the start; 0: unknown
+	Type    string `json:"type,omitempty"` // the value of TERM, which is left unset if this is empty
+	Rows    uint16 `json:"rows,omitempty"` // the initial size, with Columns; 0 if unknown
 	Columns uint16 `json:"columns,omitempty"`
 }
 

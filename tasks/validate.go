@@ -19,9 +19,9 @@ func bad(format string, a ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadTask, fmt.Sprintf(format, a...))
 }
 
-// Validate returns an error for the first invalid field of t: one that is missing, that the
-// kind of t does not use, or whose value prevents the task from running on any worker. The
-// error wraps ErrBadTask and names the field.
+// Validate returns an error for the first invalid field of t. A field is invalid if it is missing,
+// doesn't apply to t.Kind, or has a value with which the task couldn't run on any worker. The error
+// wraps ErrBadTask, and says which field it is.
 func (t *Task) Validate() error {
 	if err := t.checkKind(); err != nil {
 		return err
@@ -57,8 +57,9 @@ func (t *Task) Validate() error {
 	return t.checkValues()
 }
 
-// Runnable is the part of Validate that workers repeat. It allows fields that the kind does
-// not use, because tasks of earlier versions may have them.
+// Runnable is for scagent's own use. It repeats on the worker the checks of Validate that are
+// needed to run t. It allows fields that don't apply to t.Kind, because tasks from older agents may
+// have them.
 func (t *Task) Runnable() error {
 	if err := t.checkKind(); err != nil {
 		return err
@@ -85,9 +86,9 @@ func (t *Task) checkFields() error {
 	// time of a short task.
 	fields := []struct {
 		set      bool
-		kinds    string // that use it
-		required bool   // by the only kind that uses it
-		name     string // in the API
+		kinds    string // the kinds that use the field
+		required bool   // the field is required by the one kind that uses it
+		name     string // the field's name in the HTTP API
 	}{
 		{len(t.Argv) > 0, "command, git", false, "argv"},
 		{t.Shell != "", "command, git", false, "shell"},
@@ -96,9 +97,9 @@ func (t *Task) checkFields() error {
 		{t.Ship != "", "function", false, "ship"},
 		{t.ArgInBlob, "function", false, "arg_in_blob"},
 		{len(t.Packed) > 0, "function", false, "packed"},
-		{t.Content != nil && (t.Kind != Function || t.Content.Blob == ""), "file", true, "content_base64 or blob"}, // two fields in the API
+		{t.Content != nil && (t.Kind != Function || t.Content.Blob == ""), "file", true, "content_base64 or blob"}, // Content is two fields in the HTTP API
 		{t.Interpreter != "" && (t.Kind != Command || t.Shell == ""), "file, python, node", false, "interpreter"},
-		{t.URL != "" && !t.Kind.HasCallee(), "git", true, "url"}, // optional with a callee
+		{t.URL != "" && !t.Kind.HasCallee(), "git", true, "url"}, // the URL is optional for Python and Node tasks
 		{t.Ref != "", "git, python, node", false, "ref"},
 		{len(t.Pre) > 0, "git", false, "pre"},
 		{len(t.Post) > 0, "git", false, "post"},
@@ -192,7 +193,7 @@ func (t *Task) checkValues() error {
 	return t.checkOutputs()
 }
 
-// runsImageCommand reports whether t leaves its command to its image.
+// runsImageCommand reports whether t has no command of its own, and runs its image's CMD instead.
 func (t *Task) runsImageCommand() bool {
 	hasCommand := len(t.Argv) > 0 || t.Shell != ""
 	return t.Kind == Command && t.Entrypoint && !hasCommand
@@ -230,7 +231,8 @@ func (t *Task) checkCommand() error {
 	return nil
 }
 
-// checkSecretEnv checks SecretEnv. Its errors quote no invalid name, which may be a misplaced value.
+// checkSecretEnv validates t.SecretEnv. Its errors never quote an invalid name, because that may be
+// a misplaced secret.
 func (t *Task) checkSecretEnv() error {
 	for name, value := range t.SecretEnv {
 		if !envName.MatchString(name) {
@@ -334,7 +336,7 @@ func (t *Task) checkOutputs() error {
 	return checkPatterns("outputs_always", t.OutputsAlways)
 }
 
-// checkPatterns checks the patterns of a field.
+// checkPatterns validates a list of output patterns. field is the list's name in the HTTP API.
 func checkPatterns(field string, patterns []string) error {
 	for i, o := range patterns {
 		if err := CheckRemotePath(o); err != nil {
@@ -347,9 +349,9 @@ func checkPatterns(field string, patterns []string) error {
 	return nil
 }
 
-// CheckName returns an error if name cannot be the name of an input. It must be a path that
-// CheckPath accepts, without control characters. Files with other names travel in a tree, see
-// package tree.
+// CheckName returns an error if name is not valid as Input.Name on this system. It must be a path
+// that CheckPath accepts, and contain no control characters. Files with other names can be sent in
+// a tree; see package tasks/tree.
 func CheckName(name string) error {
 	if err := CheckRemoteName(name); err != nil {
 		return err
@@ -357,7 +359,8 @@ func CheckName(name string) error {
 	return checkLocal(name)
 }
 
-// CheckRemoteName is CheckName for a file of another host, see CheckRemotePath.
+// CheckRemoteName is like CheckName, but for a file on another host. It skips the checks that
+// depend on this operating system, as CheckRemotePath does.
 func CheckRemoteName(name string) error {
 	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return fmt.Errorf("the file name %.200q contains control characters", name)
@@ -365,9 +368,9 @@ func CheckRemoteName(name string) error {
 	return CheckRemotePath(name)
 }
 
-// CheckPath returns an error if name cannot be a file in a work directory. It must be
-// relative, stay inside the directory, and not be too long. It may contain any bytes that a
-// file name can have.
+// CheckPath returns an error if name is not a valid path in a work directory on this system. It
+// must be relative, stay inside the directory, and not exceed MaxNameBytes or MaxNameParts. It may
+// contain any bytes that a file name can have.
 func CheckPath(name string) error {
 	if err := CheckRemotePath(name); err != nil {
 		return err
@@ -388,8 +391,8 @@ func leavesError(name string) error {
 	return fmt.Errorf("the file name %.200q points outside the work directory; hint: use a relative path inside it", name)
 }
 
-// CheckRemotePath is CheckPath for a file of another host: its answer is the same on all systems. A host must call
-// CheckPath before it opens a file under the name.
+// CheckRemotePath is like CheckPath, but for a file on another host, so its result is the same on
+// all operating systems. A host must still call CheckPath before it opens a file by that name.
 func CheckRemotePath(name string) error {
 	clean := path.Clean(name)
 	switch {
@@ -414,5 +417,6 @@ func CheckRemotePath(name string) error {
 	return nil
 }
 
-// IsHash reports whether s is a SHA-256 in hexadecimal, as blobs are named.
+// IsHash reports whether s has the form of a blob's name: a SHA-256 hash as 64 lower-case
+// hexadecimal digits.
 func IsHash(s string) bool { return len(s) == 64 && strings.Trim(s, "0123456789abcdef") == "" }

@@ -10,6 +10,11 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
+// The arguments and results of Go functions are encoded in msgpack. value_plan.go decides how the
+// values of a type are encoded. This file encodes and decodes them, with value_extension.go for
+// types that encode themselves and value_structmaps.go for maps of structs. value_unencodable.go
+// finds the field that cannot be encoded.
+
 // format encodes and decodes values in msgpack. It reuses encoders and decoders, because making one
 // costs more than using it for a small value.
 type format struct {
@@ -57,16 +62,21 @@ var (
 	toAnyKeys = newFormat(newHandle(anyKeys))  // for maps whose keys are not text
 )
 
-// Values of msgpack that take one byte.
+// One-byte values of msgpack.
 const (
 	emptyValue = 0x80 // a map without entries
 	nilValue   = 0xc0
 )
 
-// Pack encodes v as msgpack. Types that encode themselves (MarshalBinary, MarshalJSON,
-// MarshalText) and messages of protobuf do so. Unexported fields are left out, as in
-// encoding/json. If a value cannot be encoded, the error names its field.
-// NaN and []byte survive the round trip, but a time.Time is converted to UTC.
+// Pack encodes v as msgpack, as Func.Call does with arguments and results. Programs rarely need to
+// call it, but its rules decide which types a function can use:
+//
+//   - Types with MarshalBinary, MarshalJSON or MarshalText, and protobuf messages, can encode
+//     themselves.
+//   - Unexported fields are left out, as in encoding/json.
+//   - NaN and []byte survive the round trip, but a time.Time is converted to UTC.
+//
+// If part of v can't be encoded, the error says which field it is.
 func Pack(v any) ([]byte, error) {
 	if v == nil {
 		return plain.pack(v)
@@ -91,7 +101,8 @@ func Pack(v any) ([]byte, error) {
 	return b, err
 }
 
-// Unpack decodes the result of Pack into v, a pointer.
+// Unpack decodes the result of Pack into v, which must be a pointer. It returns an error if the
+// data doesn't fit v's type.
 func Unpack(b []byte, v any) error {
 	err := unpack(b, v)
 	if err == nil {
@@ -104,7 +115,8 @@ func Unpack(b []byte, v any) error {
 	return err
 }
 
-// kindOf returns the type that an encoded value has in JSON, by the first byte of its msgpack.
+// kindOf describes the type of the msgpack value in b in JSON's terms, such as "a list", for error
+// messages.
 func kindOf(b []byte) string {
 	if len(b) == 0 {
 		return "no value"
@@ -142,7 +154,7 @@ func unpack(b []byte, v any) error {
 		return err
 	}
 
-	// The first versions encoded all values in the plain format.
+	// The first versions encoded all values in the plain format, so try that too.
 	if to := reflect.ValueOf(v); !to.IsNil() {
 		older := reflect.New(t.Elem())
 		if p.decode(plain, b, older.Interface()) == nil {
@@ -193,7 +205,8 @@ func (f *format) unpack(b []byte, v any) error {
 	return nil
 }
 
-// PackedJSON returns the result of Pack as JSON.
+// PackedJSON converts the result of Pack to JSON. Byte slices and protobuf messages become base64
+// strings. It returns an error if b isn't valid msgpack, or has a value that JSON can't represent.
 func PackedJSON(b []byte) (json.RawMessage, error) {
 	var v any
 	if err := toAnyKeys.unpack(b, &v); err != nil {
@@ -202,7 +215,7 @@ func PackedJSON(b []byte) (json.RawMessage, error) {
 	return encodeJSON(forJSON(v))
 }
 
-// encodeJSON is json.Marshal without the escapes for HTML.
+// encodeJSON is like json.Marshal, but doesn't escape HTML characters.
 func encodeJSON(v any) (json.RawMessage, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

@@ -10,17 +10,18 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The numbers of msgpack extensions, for types that msgpack cannot represent. Encoded values contain them:
-// do not change any, only append.
+// The msgpack extension numbers for types that encode themselves. They are part of encoded values,
+// so never change one; only append.
 const (
 	textExtension  = 1 // the result of MarshalText
 	jsonExtension  = 2 // the result of MarshalJSON
-	protoExtension = 3 // a message of protobuf
+	protoExtension = 3 // a protobuf message
 )
 
-// extension encodes and decodes the values of types that have methods for that.
+// extension encodes and decodes values through one pair of their own methods, such as MarshalText
+// and UnmarshalText.
 type extension struct {
-	number         int // 0: none, because go-msgpack calls the methods itself
+	number         int // 0 if go-msgpack calls the methods itself, so that no extension is needed
 	writer, reader reflect.Type
 	write          func(v any) ([]byte, error)
 	read           func(v any, b []byte) error
@@ -61,7 +62,8 @@ func (x *extension) ReadExt(v any, b []byte) {
 	}
 }
 
-// pointerTo returns a pointer to v or to a copy of v. A pointer has the methods of both.
+// pointerTo returns a pointer to v, or to a copy if v isn't addressable. A pointer has both the
+// value methods and the pointer methods.
 func pointerTo(v reflect.Value) any {
 	if v.Kind() == reflect.Pointer {
 		return v.Interface()
@@ -75,8 +77,8 @@ func pointerTo(v reflect.Value) any {
 	return p.Interface()
 }
 
-// recovered calls f and returns its error. A panic becomes an error that says what was done with a value
-// of type t.
+// recovered calls f and returns its error. It converts a panic to an error that begins with doing
+// and t, as in "encode main.T: …".
 func recovered(doing string, t reflect.Type, f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -86,8 +88,8 @@ func recovered(doing string, t reflect.Type, f func() error) (err error) {
 	return f()
 }
 
-// forJSON prepares a decoded value for encoding/json: it decodes extensions, and makes keys text. Bytes,
-// such as messages of protobuf, become base64.
+// forJSON converts a decoded msgpack value so that encoding/json can encode it. It unwraps
+// extensions, and turns map keys into strings. Bytes, such as protobuf messages, become base64.
 func forJSON(v any) any {
 	switch v := v.(type) {
 	case map[any]any:

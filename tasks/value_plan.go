@@ -14,18 +14,19 @@ import (
 // plan says how values of a type are encoded.
 type plan struct {
 	format *format
-	// empty is true for a struct without fields, which functions without arguments or result use. It
-	// is encoded as emptyValue.
+	// empty is true for a struct without fields, which functions use when they have no argument or
+	// no result. It is encoded as emptyValue.
 	empty bool
-	// dynamic is true if only the value shows whether it can be encoded.
+	// dynamic is true if some values of the type can't be encoded, so that each value must be
+	// inspected.
 	dynamic bool
-	// structMaps is true if values contain maps of structs, see unpackStructMaps. If the type itself is
-	// a struct, fields then has the indexes of its fields by their names.
+	// structMaps is true if values contain maps of structs, which need unpackStructMaps. If the
+	// type itself is a struct, fields then maps its encoded field names to their indexes.
 	structMaps bool
 	fields     map[string][]int
 }
 
-// plans has the *plan of each reflect.Type that planOf was called with.
+// plans caches the result of planOf, as a *plan for each reflect.Type.
 var plans sync.Map
 
 func planOf(t reflect.Type) *plan {
@@ -51,8 +52,8 @@ func planOf(t reflect.Type) *plan {
 		}
 
 		if pl.renamed {
-			// Older versions used other names of fields. Decoding must fail for these names, so that
-			// unpack tries the plain format.
+			// Older versions encoded the fields under their codec tags. Make decoding fail for
+			// those names, so that unpack falls back to the plain format.
 			h.TypeInfos = codec.NewTypeInfos([]string{"json"})
 			h.ErrorIfNoField = true
 		}
@@ -63,11 +64,11 @@ func planOf(t reflect.Type) *plan {
 	return stored.(*plan)
 }
 
-// planner makes the plan of a type from all types that its values can contain.
+// planner builds the plan for a type by visiting all types that its values can contain.
 type planner struct {
 	*plan
 	seen    map[reflect.Type]bool
-	own     map[reflect.Type]*extension // of types that need one
+	own     map[reflect.Type]*extension // the types that need an extension
 	renamed bool                        // a field has different names for go-msgpack and encoding/json
 }
 
@@ -105,8 +106,8 @@ func (pl *planner) visit(t reflect.Type) {
 	}
 }
 
-// extensionOf returns the extension for values of t, or nil. Types that can encode themselves as JSON or text
-// do so only if something would be lost otherwise.
+// extensionOf returns the extension that encodes values of t, or nil. A type's JSON or text methods
+// are used only if encoding it field by field would lose data.
 func extensionOf(t reflect.Type) *extension {
 	x := ownExtension(t)
 	isTextual := x != nil && (x.number == jsonExtension || x.number == textExtension)
@@ -116,7 +117,7 @@ func extensionOf(t reflect.Type) *extension {
 	return x
 }
 
-// ownExtension returns the preferred extension whose methods values of t, or pointers to them, have.
+// ownExtension returns the first of the extensions whose methods t or *t implements, or nil.
 func ownExtension(t reflect.Type) *extension {
 	if t.PkgPath() == "" || t.Kind() == reflect.Interface { // it has no methods of its own
 		return nil
@@ -131,8 +132,9 @@ func ownExtension(t reflect.Type) *extension {
 	return nil
 }
 
-// losesData reports whether a value of t would lose a part without an extension. Parts that encode themselves are
-// not lost. The caller passes an empty map as seen.
+// losesData reports whether encoding a value of t field by field would lose data, such as
+// unexported fields. Nested values that encode themselves don't count as lost. Pass an empty map as
+// seen.
 func losesData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || len(seen) > 0 && ownExtension(t) != nil {
 		return false
@@ -205,7 +207,7 @@ func fieldsOf(t reflect.Type, byJSON bool) map[string][]int {
 			tag = f.Tag.Get("json")
 		}
 
-		// The fields of an embedded struct without a name stand in its place.
+		// The fields of an embedded struct are encoded in its place, unless a tag gives it a name.
 		flattened := f.Anonymous && (tag == "" || strings.HasPrefix(tag, ","))
 		if f.IsExported() && tag != "-" && !flattened {
 			fields[fieldName(f, tag)] = f.Index

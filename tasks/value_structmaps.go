@@ -12,11 +12,12 @@ var rawType = reflect.TypeFor[codec.Raw]()
 
 var errNested = errors.New("decode: the values are nested too deeply")
 
-// unpackStructMaps decodes b into v, a pointer to a type with plan.structMaps.
+// unpackStructMaps decodes b into v, a pointer to a type whose plan has structMaps set.
 //
-// go-msgpack decodes all elements of a map of structs into the same struct. If an element lacks a field,
-// it gets the value from the previous element, and all elements share their slices and maps. Therefore
-// unpackStructMaps decodes each element of these maps, and of every value that contains them, by itself.
+// It works around go-msgpack, which decodes all elements of a map of structs into the same struct.
+// An element that lacks a field would get the previous element's value, and all elements would
+// share their slices and maps. unpackStructMaps therefore decodes each element of such a map
+// separately, and likewise each part of the values that contain the map.
 func (f *format) unpackStructMaps(b []byte, v any) error {
 	to := reflect.ValueOf(v)
 	if to.IsNil() {

@@ -12,8 +12,9 @@ type obstacle struct {
 	why  string
 }
 
-// obstacleIn returns an error that names a part of v that cannot be encoded, or nil. With try it
-// also calls the methods with which types encode themselves, to find the one that fails.
+// obstacleIn returns an error that identifies a part of v that cannot be encoded, or nil if there
+// is none. If try is true, it also calls the values' own marshalling methods, to find the one that
+// fails.
 func obstacleIn(v any, try bool) error {
 	o := inspection{try: try}.find(reflect.ValueOf(v))
 	if o == nil {
@@ -29,8 +30,9 @@ func obstacleIn(v any, try bool) error {
 
 // inspection searches a value for an obstacle.
 type inspection struct {
-	try bool // see obstacleIn
-	// inInterface is true inside an interface, whose value is decoded as maps, lists, text and numbers.
+	try bool // also call the values' own marshalling methods
+	// inInterface is true inside an interface value, which loses its type and is decoded as plain
+	// maps, lists, strings and numbers.
 	inInterface bool
 	depth       int
 }
@@ -53,7 +55,7 @@ func (in inspection) find(v reflect.Value) *obstacle {
 
 	because := func(format string, a ...any) *obstacle { return &obstacle{why: fmt.Sprintf(format, a...)} }
 
-	// A type that encodes itself hides its parts.
+	// The fields of a type that encodes itself don't matter.
 	switch x := extensionOf(t); {
 	case x == nil:
 	case in.inInterface && x.number != 0:

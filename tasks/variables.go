@@ -2,8 +2,9 @@ package tasks
 
 import "maps"
 
-// SetVariables adds variables to Env and SecretEnv, in place of those with the same names. A variable that was secret
-// stays secret. Other copies of the task keep their values.
+// SetVariables adds the variables in plain to t.Env and those in secret to t.SecretEnv, replacing
+// any with the same names. A variable that was secret stays secret. Other copies of t are not
+// affected.
 func (t *Task) SetVariables(plain, secret map[string]string) {
 	if len(plain) == 0 && len(secret) == 0 {
 		return

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// JSONWord returns s as a JSON string, for Task.Args. Bytes that are not UTF-8 are copied, so
-// that Word returns the same s. Other JSON decoders replace them.
+// JSONWord encodes s as a JSON string for Task.Args. Bytes that aren't valid UTF-8 are copied
+// unchanged, so that Word returns exactly s. Other JSON decoders would replace them.
 func JSONWord(s string) json.RawMessage {
 	if utf8.ValidString(s) {
 		b, _ := encodeJSON(s) // encoding a string never fails
@@ -23,7 +23,7 @@ func JSONWord(s string) json.RawMessage {
 		case c == '"' || c == '\\':
 			b = append(b, '\\', c)
 		case c < ' ':
-			b = fmt.Appendf(b, `\u%04x`, c) // the only form that Word of older versions reads
+			b = fmt.Appendf(b, `\u%04x`, c) // the only form of escape that Word understands in older versions
 		default:
 			b = append(b, c)
 		}
@@ -33,7 +33,8 @@ func JSONWord(s string) json.RawMessage {
 
 var errNoString = errors.New("expected a JSON string")
 
-// Word decodes an argument of a program, a JSON string.
+// Word decodes an element of Task.Args that is a JSON string, and is the reverse of JSONWord. It
+// returns an error for any other JSON value.
 func Word(arg json.RawMessage) (string, error) {
 	isUTF8 := utf8.Valid(arg)
 	if !isUTF8 { // package json accepts only UTF-8, so decode each byte as a character of Latin-1

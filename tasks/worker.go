@@ -2,38 +2,38 @@ package tasks
 
 import "encoding/json"
 
-// Worker describes a node that runs tasks to a master. The owner of the master
-// fills it from the list of members.
+// Worker is for scagent's own use; programs get membership.Member from Agent.Members. It is the
+// master's view of a node that runs tasks, which the agent fills in from the member list.
 type Worker struct {
-	ID   string // node id, constant through restarts
-	Boot string // changes at each start
-	Name string // for people; not always unique
+	ID   string // the node's ID, which stays the same across restarts
+	Boot string // identifies one start of the node
+	Name string // for display; not always unique
 
 	Roles     []string
 	Slots     int
 	Busy      int // slots in use, as last announced by gossip
 	Available bool
-	Reason    string          // one word: why the node cannot run any task, if it has detected that
-	Others    float64         // share of the CPUs that is busy with other work than tasks, from 0 to 1
-	Data      json.RawMessage // set by the user
-	Facts     json.RawMessage // found by the agent
+	Reason    string          // one word on why the node can't run any task, if it has detected that
+	Others    float64         // the share of the CPUs that other programs use, from 0 to 1
+	Data      json.RawMessage // the node's data, set by the user
+	Facts     json.RawMessage // facts about the host, detected by its agent
 
-	// Known is false until the document (Data, Facts, Kinds, Functions,
-	// Interpreters, Resources) has been fetched.
+	// Known is false until the node's description has been fetched, which provides Data, Facts,
+	// Kinds, Functions, Interpreters and Resources.
 	Known        bool
 	Kinds        []Kind
 	Functions    []string
 	Interpreters []string
-	Pythons      []string  // the versions of Python in its PATH, such as "3.12"; empty: not known
-	Ships        string    // the Platform of the programs that it runs, see Task.Ship; empty: none
-	Resources    Resources // nil for a worker that does not know them
+	Pythons      []string  // the Python versions in its PATH, such as "3.12"; empty if unknown
+	Ships        string    // the Platform of the shipped programs that it runs, if any; see Task.Ship
+	Resources    Resources // nil if the worker doesn't support resources
 
-	Setups     bool   // it runs tasks with a Setup
-	Images     string // the Platform of the images that it runs; empty: none
-	NoImages   string // why Images is empty, in a few words; empty for a worker that does not know images
-	OnlyImages bool   // its policy lets no program run outside an image
+	Setups     bool   // the worker runs tasks with a Setup
+	Images     string // the Platform of the images that it runs, or empty if it runs none
+	NoImages   string // a short reason why Images is empty; empty if the worker predates images
+	OnlyImages bool   // its policy allows programs to run only in images
 
-	Checkpoints bool // it runs tasks with a Checkpoint
+	Checkpoints bool // the worker runs tasks with a Checkpoint
 
-	Release uint8 // the number of its release of scagent; 0 before release 6
+	Release uint8 // the scagent release that it runs; 0 for older agents, which don't announce it
 }

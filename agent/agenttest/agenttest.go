@@ -1,16 +1,23 @@
-// Package agenttest runs clusters of agents inside a test.
+// Package agenttest runs a pool of agents inside a test, for programs that embed an agent and for
+// scagent's own tests.
 //
-// New starts a cluster on a network in memory, whose connections can be cut and
-// whose hosts can be killed. It also works inside a testing/synctest bubble, where
-// waiting takes no real time. Loopback starts a cluster on sockets of 127.0.0.1.
-// Both use a random cluster name and no multicast, so they never join a real pool.
+// [New] starts a [Cluster] on an in-memory network. Register functions with a [Setup], and submit
+// work through [Cluster.Agent]:
 //
-//	c := agenttest.New(t, 3)
+//	c := agenttest.New(t, 3, agenttest.Setup(func(i int, a *agent.Agent) {
+//		a.Handle(double) // a function from tasks.NewFunc
+//	}))
 //	c.WaitMembers(t)
-//	run, err := c.Agent(1).Submit(t.Context(), …)
-//	c.Kill(2)
 //
-// Programs that embed an agent can test with it too.
+//	c.Kill(2)
+//	n, err := double.Call(t.Context(), c.Agent(1), tasks.Any(), 21)
+//
+// Inject faults with [Cluster.Kill], [Cluster.Cut] and [Cluster.Delay]. Pass [KeepState] to New if
+// agents should keep their identities and jobs across [Cluster.Restart]. New also works inside a
+// testing/synctest bubble, where waiting takes no real time.
+//
+// [Loopback] starts a cluster on real sockets of 127.0.0.1 instead. Both use a random cluster name
+// and no multicast, so they never join a real pool.
 package agenttest
 
 import (
@@ -31,25 +38,26 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-// Option changes the configuration of the i-th agent before agent.New gets it. Agents are numbered
-// from 1.
+// Option changes the configuration of the i-th agent before it is created. Agents are numbered from
+// 1. Pass an Option to New or Loopback.
 type Option func(i int, cfg *agent.Config)
 
-// KeepState gives each agent a state directory that lasts until the end of the test. After Restart, an agent then has
-// its node id and its jobs again.
+// KeepState returns an Option that gives each agent a state directory for the duration of the test,
+// so that it keeps its node ID and its jobs across Restart.
 func KeepState(t testing.TB) Option {
 	dir := t.TempDir()
 	return func(_ int, cfg *agent.Config) { cfg.StateDir = filepath.Join(dir, cfg.Name) }
 }
 
-// Setup is called with the i-th agent between agent.New and Agent.Start, for example to call
-// Agent.Handle.
+// Setup is called with the i-th agent just before it starts, for example to call Agent.Handle. Pass
+// a Setup to New or Loopback.
 type Setup func(i int, a *agent.Agent)
 
-// Cluster is a group of agents with the names n1, n2, … In memory their addresses are
-// 10.0.0.1, 10.0.0.2, …
+// Cluster is a pool of agents for a test. The agents are numbered from 1, and named n1, n2 and so
+// on. On the in-memory network, their addresses are 10.0.0.1, 10.0.0.2 and so on.
 type Cluster struct {
-	// Net is the network of a cluster from New. It is nil for Loopback.
+	// Net is the in-memory network, which offers more faults than Cluster's methods. It is nil in a
+	// cluster from Loopback.
 	Net *memnet.Network
 
 	name    string
@@ -60,14 +68,19 @@ type Cluster struct {
 	agents []*agent.Agent // an element is nil if the agent does not run
 }
 
-// New starts n agents on a network in memory, and joins them. Each of opts is an Option, a Setup or a
-// function with the signature of one. The agents are closed when the test ends.
+// New starts n agents on an in-memory network, and closes them when the test ends. The agents join
+// each other; call WaitMembers to wait for that. Each has agent.DefaultConfig with two slots, is
+// temporary, and logs to t.
+//
+// Each element of opts must be an Option, a Setup, or a function with the signature of either. New
+// fails the test if it is anything else, or if an agent can't start.
 func New(t testing.TB, n int, opts ...any) *Cluster {
 	t.Helper()
 	return start(t, memnet.New(), n, opts)
 }
 
-// Loopback is New on free ports of 127.0.0.1.
+// Loopback is like New, but the agents listen on free ports of 127.0.0.1. Don't call Cut, Heal,
+// Reset or Delay on its cluster, because they need the in-memory network.
 func Loopback(t testing.TB, n int, opts ...any) *Cluster {
 	t.Helper()
 	return start(t, nil, n, opts)
@@ -99,7 +112,7 @@ func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 	return c
 }
 
-// Host returns the address of the i-th agent's host.
+// Host returns the IP address of the i-th agent's host.
 func (c *Cluster) Host(i int) string {
 	if c.Net == nil {
 		return "127.0.0.1"
@@ -108,7 +121,8 @@ func (c *Cluster) Host(i int) string {
 	return fmt.Sprintf("10.0.%d.%d", i/250, i%250+1)
 }
 
-// Add starts another agent and returns its number.
+// Add starts another agent with the cluster's options, and returns its number. It fails the test if
+// the agent can't start.
 func (c *Cluster) Add(t testing.TB) int {
 	t.Helper()
 
@@ -121,8 +135,9 @@ func (c *Cluster) Add(t testing.TB) int {
 	return i
 }
 
-// Restart starts the i-th agent again after it was killed or closed. The new agent has the
-// same name, and in memory the same address, but another node id, except with KeepState.
+// Restart starts the i-th agent again after it was killed or closed, and fails the test if it
+// can't. The new agent has the same name and, on the in-memory network, the same address. It gets a
+// new node ID unless the cluster uses KeepState.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 
@@ -188,8 +203,9 @@ func (c *Cluster) Agent(i int) *agent.Agent {
 	return c.agents[i-1]
 }
 
-// Kill closes the i-th agent without an announcement. In memory it first resets the
-// connections of its host, as if the process was killed with SIGKILL.
+// Kill closes the i-th agent without telling the other members, so they see it fail. On the
+// in-memory network, it first resets the host's connections, as if the process had been killed with
+// SIGKILL.
 func (c *Cluster) Kill(i int) {
 	c.mu.Lock()
 	a := c.agents[i-1]
@@ -204,20 +220,23 @@ func (c *Cluster) Kill(i int) {
 	}
 }
 
-// Cut stops all traffic between two agents, in both directions, until Heal.
+// Cut stops all traffic between agents i and j, in both directions, until Heal is called. It needs
+// a cluster from New.
 func (c *Cluster) Cut(i, j int) { c.Net.Cut(c.Host(i), c.Host(j)) }
 
-// Heal undoes Cut.
+// Heal restores the traffic between agents i and j after Cut. It needs a cluster from New.
 func (c *Cluster) Heal(i, j int) { c.Net.Heal(c.Host(i), c.Host(j)) }
 
-// Reset resets every connection between two agents. They keep running, and can connect again.
+// Reset breaks every connection between agents i and j. They keep running, and can connect again.
+// It needs a cluster from New.
 func (c *Cluster) Reset(i, j int) { c.Net.Reset(c.Host(i), c.Host(j)) }
 
-// Delay sets the time that data takes from one host to another.
+// Delay sets the one-way latency between all hosts, which is 0 by default. It needs a cluster from
+// New.
 func (c *Cluster) Delay(d time.Duration) { c.Net.SetDelay(d) }
 
-// WaitMembers waits until every running agent sees all others as alive and knows their
-// documents. It fails the test after a minute.
+// WaitMembers waits until every running agent sees all the others as alive, and knows their data
+// and functions. It fails the test after a minute.
 func (c *Cluster) WaitMembers(t testing.TB) {
 	t.Helper()
 	want := len(c.running())
@@ -273,7 +292,8 @@ const probeTime = 30 * time.Second
 // goroutines have. Its clock starts in the year 2000, unlike that of a real machine.
 func inBubble() bool { return time.Now().Year() == 2000 }
 
-// Dialer returns a function that connects from the host of the j-th agent to the port of the i-th.
+// Dialer returns a function that opens a connection to the i-th agent's port, from the j-th agent's
+// host.
 func (c *Cluster) Dialer(i, j int) func(context.Context) (net.Conn, error) {
 	addr := c.Agent(i).Self().AddrPort.String()
 	if c.Net == nil {

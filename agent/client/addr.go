@@ -50,21 +50,24 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 	return u, tcp, err
 }
 
-// tokenFileVariable names the file with the token of an agent over TCP. There is no argument for
-// the token, because every user of the host can see arguments.
+// tokenFileVariable is the environment variable with the path of the token file for an agent over
+// TCP. There is no flag for the token, because every user of the host can see command-line
+// arguments.
 const tokenFileVariable = "SCAGENT_TOKEN_FILE"
 
 // token authenticates requests over TCP.
 type token struct {
 	text   string
 	source string // the file that it was read from
-	why    error  // why there is no text
+	why    error  // why text is empty
 }
 
-// findToken returns the token of the agent at a loopback address, and the address that this agent
-// listens on: localhost can be IPv4 or IPv6. Without a file that the user names, it reads that of a
-// running agent of this user or of root. Such an agent holds the port, so that no other program
-// receives the token.
+// findToken returns the token for the agent at a loopback address. It also returns the address that
+// the agent really listens on, because localhost can be IPv4 or IPv6.
+//
+// It reads the file named by tokenFileVariable if that is set. Otherwise it uses the token file of
+// a running agent of this user or of root that has this address. Because that agent occupies the
+// port, no other program can receive the token.
 func findToken(host string, tcp netip.AddrPort) (token, netip.AddrPort, error) {
 	if path := os.Getenv(tokenFileVariable); path != "" {
 		text, err := home.ReadToken(path)

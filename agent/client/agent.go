@@ -13,18 +13,19 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is
-// too old for this request.
+// Keepers reports the state of the pool's keepers, the always-on hosts that store its detached
+// jobs. Older agents return an error with the code not_found.
 func (c *Client) Keepers(ctx context.Context) (schema.Keepers, error) {
 	return ask[schema.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
 }
 
-// Keep changes the keepers. New ones get their copies after it has returned.
+// Keep changes which hosts are the pool's keepers, and returns their state. New keepers copy the
+// jobs after Keep has returned.
 func (c *Client) Keep(ctx context.Context, r schema.KeepRequest) (schema.Keepers, error) {
 	return ask[schema.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
 }
 
-// Info returns the description of the agent.
+// Info returns the agent's identity, addresses, settings and counters.
 func (c *Client) Info(ctx context.Context) (schema.Info, error) {
 	return ask[schema.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)
 }
@@ -34,86 +35,92 @@ func (c *Client) Members(ctx context.Context) ([]schema.Member, error) {
 	return ask[[]schema.Member](ctx, c, http.MethodGet, "/v1/members", nil, nil)
 }
 
-// SetAvailable removes the agent's worker from the list of those that get tasks, or adds it again.
+// SetAvailable sets whether the agent's worker gets new tasks. Running tasks continue.
 func (c *Client) SetAvailable(ctx context.Context, available bool) error {
 	return c.call(ctx, http.MethodPut, "/v1/available", schema.AvailableRequest{Available: &available})
 }
 
-// ChangeAvailability is SetAvailable that can also send the running tasks elsewhere, and limit the time out of use. It does
-// not wait for the tasks: TasksHere lists them until they have ended.
+// ChangeAvailability is like SetAvailable, but can also move the running tasks to other workers
+// (r.Now), and make the worker available again after a set time (r.ForSeconds). It doesn't wait for
+// the stopped tasks to end; TasksHere lists them until they have.
 func (c *Client) ChangeAvailability(ctx context.Context, r schema.AvailableRequest) (schema.Availability, error) {
 	return ask[schema.Availability](ctx, c, http.MethodPut, "/v1/available", nil, r)
 }
 
-// TasksHere returns the tasks that run on the agent's host, for any node, the oldest first. The code of the error is
-// not_found if the agent is too old for this request.
+// TasksHere returns the tasks on the agent's worker, oldest first, no matter which node submitted
+// them. Older agents return an error with the code not_found.
 func (c *Client) TasksHere(ctx context.Context) ([]schema.HostTask, error) {
 	return ask[[]schema.HostTask](ctx, c, http.MethodGet, "/v1/here", nil, nil)
 }
 
-// SetData replaces the node's data, which is any JSON.
+// SetData replaces the node's data, the JSON by which queries select workers. The error has the
+// code schema.CodeDataTooLarge if the data is too large.
 func (c *Client) SetData(ctx context.Context, data json.RawMessage) error {
 	return c.call(ctx, http.MethodPut, "/v1/data", data)
 }
 
-// Drain makes the agent accept no new tasks, and waits until all that run there have ended.
+// Drain makes the agent reject new tasks, and waits until its running tasks have ended.
 func (c *Client) Drain(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/v1/drain", nil)
 }
 
-// Join makes the agent join the pool at addresses, and returns how many of them answered.
+// Join makes the agent join a pool through the members at addrs, and returns how many of them
+// answered.
 func (c *Client) Join(ctx context.Context, addrs ...string) (int, error) {
 	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Addrs: addrs})
 	return out.Joined, err
 }
 
-// JoinInvited makes the agent join the pool of an invitation, and returns the name of the inviting node. The
-// agent starts again soon afterwards. With now it interrupts running tasks.
+// JoinInvited makes the agent join a pool with an invitation code, and returns the name of the
+// inviting node. The agent restarts soon afterwards. If now is true, it interrupts its running
+// tasks instead of waiting for them.
 func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool string, err error) {
 	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Code: code, Now: now})
 	return out.Pool, err
 }
 
-// Invite makes an invitation to the agent's pool.
+// Invite creates an invitation with which another host can join the agent's pool (see JoinInvited).
 func (c *Client) Invite(ctx context.Context, r schema.InviteRequest) (schema.Invitation, error) {
 	return ask[schema.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
 }
 
-// Invitations returns the open invitations that the agent has made, the oldest first.
+// Invitations returns the agent's invitations that can still be used, oldest first.
 func (c *Client) Invitations(ctx context.Context) ([]schema.OpenInvitation, error) {
 	return ask[[]schema.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
 }
 
-// WithdrawInvitation ends an open invitation of the agent, and returns it. Hosts that have used it stay in the pool.
+// WithdrawInvitation revokes one of the agent's invitations, and returns it. Hosts that have
+// already used it stay in the pool.
 func (c *Client) WithdrawInvitation(ctx context.Context, id string) (schema.OpenInvitation, error) {
 	return ask[schema.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
 }
 
-// Leave makes the agent leave the pool and end.
+// Leave makes the agent leave the pool and shut down.
 func (c *Client) Leave(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/v1/leave", nil)
 }
 
-// Remove shuts hosts out of a pool with a secret: the other known members get a new secret. The code of the error is
-// not_found if the agent is too old for this request.
+// Remove shuts hosts out of a pool that has a secret, by giving all other known members a new
+// secret. Older agents return an error with the code not_found.
 func (c *Client) Remove(ctx context.Context, r schema.RemoveRequest) (schema.Removal, error) {
 	return ask[schema.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
 }
 
-// ForceLeave removes a failed member from the lists of all nodes, by its name or id. It returns the
-// member's last state.
+// ForceLeave removes a failed member, given by name or ID, from the member lists of all nodes. It
+// returns the member's last state.
 func (c *Client) ForceLeave(ctx context.Context, member string) (schema.Member, error) {
 	return ask[schema.Member](ctx, c, http.MethodPost, "/v1/force-leave", nil, schema.ForceLeaveRequest{Member: member})
 }
 
-// Diagnose makes the agent find out why nodes do not see each other or get no work. The agent
-// connects to its members, to nodes that announce themselves, and to the addresses.
+// Diagnose makes the agent look for reasons why nodes don't see each other or get no work, as
+// `scagent doctor` does. The agent tests connections to its members, to nodes that announce
+// themselves, and to addrs.
 func (c *Client) Diagnose(ctx context.Context, addrs ...string) (schema.Diagnosis, error) {
 	return ask[schema.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
 }
 
-// Bench makes the agent measure the pool, and calls each with every figure as soon as it is known.
-// The agent stops when ctx ends or each returns an error.
+// Bench makes the agent benchmark the pool, and passes every figure to the callback as soon as it
+// is measured. The benchmark stops early if ctx ends or the callback returns an error.
 func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(schema.Figure) error) error {
 	for l, err := range askEach[schema.BenchLine](ctx, c, "/v1/bench", r) {
 		switch {
@@ -132,8 +139,9 @@ func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(sch
 	return nil
 }
 
-// PutBlob stores content on the agent, for a task that names it by its hash. The agent removes the
-// content after some minutes unless a task names it. PutBlob does not close r, and returns an error of r as it is.
+// PutBlob uploads the data from r to the agent as a blob, and returns the hash by which tasks can
+// refer to it. The agent removes the blob after a few minutes unless a task uses it. PutBlob does
+// not close r, and returns a read error from r unchanged.
 func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	from := &source{r: r}
 	out, err := ask[schema.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{from, fsutil.SizeOf(r)})
@@ -143,7 +151,7 @@ func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size in
 // upload is the body of PutBlob. It hides the Close method of the reader from net/http, which would call it.
 type upload struct {
 	io.Reader
-	size int64 // 0: unknown
+	size int64 // 0 if unknown
 }
 
 // uploadPieceBytes is how much of a large upload is read and sent at once. net/http would take 32 KiB, and
@@ -158,45 +166,50 @@ func (u upload) WriteTo(w io.Writer) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{u.Reader}, make([]byte, uploadPieceBytes))
 }
 
-// PutCachedBlob is PutBlob for a content that later jobs may need. After its tasks, it stays while the cache has space.
+// PutCachedBlob is like PutBlob, but for data that later jobs may need too. After its tasks have
+// ended, the blob stays in the agent's cache as long as there is space.
 func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	return c.withHeader(schema.CacheHeader, "1").PutBlob(ctx, r)
 }
 
-// PutBlock is PutBlob for the standard input of one task of a batch with InMemory. The agent may keep it in memory, under a name
-// that is no hash. Only workers from release 7 on can then run the task.
+// PutBlock is for scagent's own commands. It is like PutBlob, but uploads the standard input of one
+// task in a batch with InMemory. The agent may keep the data in memory, under a name that isn't a
+// hash. Older workers can't run the task then.
 func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
 	return c.withHeader(schema.BlockHeader, "1").PutBlob(ctx, r)
 }
 
-// PutBlobAgain is PutCachedBlob without the data. It fails if the agent lacks the content, or is older than release 7.
+// PutBlobAgain has the effect of PutCachedBlob for a blob that the agent already has, without
+// uploading the data again. It returns an error if the agent lacks the blob, and on older agents.
 func (c *Client) PutBlobAgain(ctx context.Context, hash string) (size int64, err error) {
+	// Agents have this route from release 7 on.
 	out, err := ask[schema.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
 	return out.Size, err
 }
 
-// DropBlob undoes one PutBlob: the agent removes the content when the last task that names it has
-// ended. Agents of earlier versions reject the request, and keep the content for some minutes.
+// DropBlob undoes one PutBlob, so that the agent removes the blob once the last task that uses it
+// has ended. Older agents reject the request, and keep the blob for a few minutes.
 func (c *Client) DropBlob(ctx context.Context, hash string) error {
 	return c.call(ctx, http.MethodDelete, "/v1/blobs/"+hash, nil)
 }
 
-// DropOutputs removes the files that an ended task made. Call it when they were fetched. Agents of
-// earlier versions reject the request, and keep the files until they forget the task.
+// DropOutputs deletes the output files of an ended task from the agent. Call it after downloading
+// them. Older agents reject the request, and keep the files as long as they keep the task.
 func (c *Client) DropOutputs(ctx context.Context, id tasks.ID) error {
 	_, err := askAboutJob[struct{}](ctx, c, id, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", nil, nil)
 	return err
 }
 
-// PutStream sends the standard input of the tasks that name it, also while they run. It returns at
-// the end of r or when these tasks have ended. The name is 64 hexadecimal digits that are not in
-// use.
+// PutStream copies r to the standard input of the tasks whose Task.StdinStream equals name, even if
+// they are already running. The name must be 64 hexadecimal digits that no other stream uses.
+// PutStream returns at the end of r, or when these tasks have ended.
 func (c *Client) PutStream(ctx context.Context, name string, r io.Reader) error {
 	from := &source{r: r}
 	return from.blame(ctx, c.call(ctx, http.MethodPut, "/v1/streams/"+name, from))
 }
 
-// GetFile returns a file that a task of any agent of the pool made, by its hash.
+// GetFile downloads the output file of a task that has the given hash. The task may belong to any
+// agent in the pool. The caller must close the reader.
 func (c *Client) GetFile(ctx context.Context, task tasks.ID, hash string) (io.ReadCloser, error) {
 	resp, err := c.requestFile(ctx, task, hash, nil)
 	if err != nil {
@@ -205,7 +218,8 @@ func (c *Client) GetFile(ctx context.Context, task tasks.ID, hash string) (io.Re
 	return &body{resp.Body, c, ctx}, nil
 }
 
-// GetBlob returns content by its hash.
+// GetBlob downloads the blob with the given hash from the agent. The caller must close the reader.
+// The error has the code schema.CodeUnknownBlob if the agent lacks the blob.
 func (c *Client) GetBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
 	return c.open(ctx, "/v1/blobs/"+hash, nil)
 }

@@ -12,21 +12,26 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Batch is a run to which tasks can be added, with the stream of its events. Call Add and Seal in
-// one goroutine and Next in another: both wait for the agent, which accepts tasks only as fast as
-// Next reads results. The error of Next can be an *schema.Error about an added task; the event that
-// Next returns with it has the index of this task. The agent then accepts no more tasks, and Next
-// continues with the accepted ones. Close must be called.
+// Batch is a job to which tasks can be added while it runs, together with the stream of its events.
+// Create one with Client.OpenBatch, and always close it.
+//
+// Call Add and Seal in one goroutine and Next in another, because the agent accepts tasks only as
+// fast as Next reads results.
+//
+// If the agent rejects an added task, Next returns a *schema.Error, along with an event that has
+// the task's index. The agent then accepts no more tasks, but Next continues with those that were
+// accepted.
 type Batch struct {
 	*Stream
 	in *lines
 }
 
-// ErrBatchEnded is the error of Add when the agent accepts no more tasks. Next returns the reason.
+// ErrBatchEnded is returned by Batch.Add when the agent accepts no more tasks. Batch.Next returns
+// the reason.
 var ErrBatchEnded = errors.New("the agent accepts no more tasks for this batch")
 
-// OpenBatch begins a batch. Unfinished tasks are cancelled if ctx ends, or if the stream is closed
-// before its end.
+// OpenBatch starts a job to which tasks can be added with Batch.Add. The unfinished tasks are
+// cancelled if ctx ends, or if the Batch is closed before its last result.
 func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, error) {
 	in := newLines()
 	in.head = r
@@ -34,7 +39,8 @@ func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, 
 		return nil, err
 	}
 
-	// net/http waits until its read of in returns, even after ctx has ended.
+	// net/http waits for its pending read of the request body, even after ctx has ended. Closing
+	// the body ends that read.
 	stop := context.AfterFunc(ctx, func() { in.Close() })
 	defer stop()
 
@@ -43,14 +49,15 @@ func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, 
 
 	s, err := c.stream(watched, http.MethodPost, "/v1/batches", nil, in)
 	if err != nil {
-		in.Close() // ends that read
+		in.Close() // unblocks the read by net/http
 		return nil, err
 	}
 	return &Batch{Stream: s, in: in}, nil
 }
 
-// HandOver submits a detached run of the tasks that add sends, each an *schema.BatchTask. It returns when all of them are
-// on the disk of the agent. If add returns an error, or ctx ends, none of them is left.
+// HandOver submits a batch that runs in the background. It calls add, which must call send with a
+// *schema.BatchTask for each task. HandOver returns when all tasks are on the agent's disk. If add
+// returns an error, or ctx ends, the agent discards all of them.
 func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(send func(task any) error) error) (s schema.Submitted, err error) {
 	r.Detached = true
 
@@ -64,7 +71,7 @@ func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(s
 	stop := context.AfterFunc(ctx, func() { in.end(context.Cause(ctx)) })
 	defer stop()
 
-	go func() { in.end(add(in.add)) }() // nothing waits for it: add may read from a terminal
+	go func() { in.end(add(in.add)) }() // nothing waits for this goroutine, because add may be reading from a terminal
 	s, err = ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
 
 	// If the body ended early, its cause explains the error best.
@@ -74,10 +81,12 @@ func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(s
 	return s, err
 }
 
-// Add sends a task. It waits while the agent accepts none.
+// Add sends a task to the agent, and blocks while the agent isn't ready for more. It returns
+// ErrBatchEnded once the batch accepts no more tasks.
 func (b *Batch) Add(t *schema.BatchTask) error { return b.in.add(t) }
 
-// Next is Stream.Next. After an error of the agent, Add sends no more tasks.
+// Next waits for the next event, and returns io.EOF after the last result. After it has returned an
+// error from the agent, Add sends no more tasks.
 func (b *Batch) Next() (schema.StreamEvent, error) {
 	e, err := b.Stream.Next()
 	if e.Type == schema.StreamError {
@@ -89,7 +98,7 @@ func (b *Batch) Next() (schema.StreamEvent, error) {
 // Seal tells the agent that no more tasks follow. Next returns io.EOF after the last result.
 func (b *Batch) Seal() { b.in.end(nil) }
 
-// Close ends the stream.
+// Close ends the batch's connection. The agent cancels any unfinished tasks.
 func (b *Batch) Close() error {
 	b.in.Close()
 	return b.Stream.Close()
@@ -98,15 +107,15 @@ func (b *Batch) Close() error {
 // maxWaitingLines is the number of lines that may wait to be sent.
 const maxWaitingLines = 128
 
-// lines is the body of a batch: values as lines of JSON. Lines that are added while others are
-// being sent are sent together.
+// lines is the request body of a batch, with one JSON value on each line. Lines that are added
+// during a write are sent together in the next one.
 type lines struct {
-	head schema.BatchRequest // some of its fields travel as headers
+	head schema.BatchRequest // some of its fields are sent as headers
 
 	queue  chan []byte     // add waits while it is full
 	open   context.Context // ends when no more lines are added; the cause is ErrBatchEnded unless lines are missing
 	cancel context.CancelCauseFunc
-	buf    bytes.Buffer // belongs to Read
+	buf    bytes.Buffer // used only by Read
 }
 
 func newLines() *lines {
@@ -137,11 +146,11 @@ func (l *lines) Close() error {
 	return nil
 }
 
-// end ends the body. An error means that lines are missing.
+// end closes the body for further lines. A non-nil err means that the batch is incomplete.
 func (l *lines) end(err error) { l.cancel(cmp.Or(err, ErrBatchEnded)) }
 
-// Read waits until there are lines, and returns them. It returns the error of end, so that the agent notices
-// that lines are missing.
+// Read waits for lines and returns them. If end was called with an error, Read returns that error,
+// so that the agent notices that the batch is incomplete.
 func (l *lines) Read(p []byte) (int, error) {
 	if l.buf.Len() == 0 {
 		select {
@@ -161,12 +170,14 @@ func (l *lines) Read(p []byte) (int, error) {
 	return l.buf.Read(p) // io.EOF if it is empty
 }
 
-// SetList stores the whole list of an open batch.
+// SetList is for scagent's own commands. It stores the complete list of tasks of an open batch, so
+// that a retry can run those that were never added.
 func (c *Client) SetList(ctx context.Context, run tasks.ID, list schema.ListRequest) error {
 	return c.call(ctx, http.MethodPost, "/v1/runs/"+run.String()+"/list", list)
 }
 
-// Reusable asks which tasks would get an earlier result, see tasks.Options.Reuse.
+// Reusable is for scagent's own commands. It asks which tasks would get an earlier result instead
+// of running (see tasks.Options.Reuse).
 func (c *Client) Reusable(ctx context.Context, r schema.ReusableRequest) (schema.Reusable, error) {
 	return ask[schema.Reusable](ctx, c, http.MethodPost, "/v1/reusable", nil, r)
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// Caches lists or clears what hosts keep on disk for later tasks. A host that does not answer has an Error.
+// Caches lists what hosts have cached on disk for later tasks, or clears those caches if r.Clear is
+// set. If a host doesn't answer, the Error field of its entry is set.
 func (c *Client) Caches(ctx context.Context, r schema.CacheRequest) ([]schema.HostCache, error) {
 	query := url.Values{}
 	if r.All {

@@ -9,9 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Change holds or releases a job or a schedule, or replaces its priority or a limit. It returns the job as it is then.
-// id is that of a run, or of its only task. The first id of a job stands for its open retries too. The error wraps
-// tasks.ErrEnded if the job has ended.
+// Change pauses or resumes a job or a schedule, or changes its priority or a limit, and returns the
+// job's new state. id is the ID of the job, or of its only task. A job's original ID also covers
+// its unfinished retries. The error wraps tasks.ErrEnded if the job has ended.
 func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
 	s, err := ask[schema.RunSummary](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/change", nil, change)
 
@@ -23,9 +23,9 @@ func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (
 	return s, err
 }
 
-// ChangeLimit gives a new number to all of the caller's unfinished jobs and schedules that have a
-// limit with the same name and duration, and returns how many there are. Use a client from Mine
-// to include the jobs that were submitted under an earlier name of this host.
+// ChangeLimit sets limit.N in all of the caller's unfinished jobs and schedules that have a limit
+// with the same Name and Per, and returns how many there are. Use a client from Mine to include the
+// jobs that were submitted under an earlier name of this host.
 func (c *Client) ChangeLimit(ctx context.Context, limit tasks.Limit) (schema.ChangedJobs, error) {
 	return ask[schema.ChangedJobs](ctx, c, http.MethodPost, "/v1/limits/change", c.listQuery(), schema.LimitChange{Limit: limit})
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Checkpoints returns the tasks of a job, or one task, if they have a saved checkpoint or a problem with it. GetFile
-// returns the blob of a checkpoint until a newer one replaces it. The code of the error is not_found if the agent is too
-// old for this request.
+// Checkpoints returns the tasks of a job that have a saved checkpoint, or a problem with saving
+// one. id may also be a single task. Download a checkpoint with GetFile, which works until a newer
+// checkpoint replaces it. Older agents return an error with the code not_found.
 func (c *Client) Checkpoints(ctx context.Context, id tasks.ID) ([]schema.TaskStatus, error) {
 	return ask[[]schema.TaskStatus](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/checkpoints", nil, nil)
 }

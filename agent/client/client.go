@@ -18,33 +18,38 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// Client sends requests to one agent. Its methods may be called from any goroutine.
+// Client sends requests to one agent. Create one with Find or New. Its methods may be called from
+// any goroutine.
 type Client struct {
-	addr                    string // as the user knows it; constant
-	base                    string // begins every URL; constant
+	addr                    string // the address as shown to the user; constant
+	base                    string // the prefix of every URL; constant
 	token                   token  // constant
 	http                    *http.Client
 	stop                    func()              // ends the server of ForHandler; may be nil
-	notices                 bool                // see Notify
-	byJob                   bool                // see ByJob
-	sources                 string              // see WithSources
-	packing                 string              // see WithPacking
-	syntax                  string              // see WithSyntax
-	headerName, headerValue string              // see withHeader
-	view                    string              // see WithView
-	owner                   *ownership.Identity // see OwnedBy; nil: all
+	notices                 bool                // set by Notify
+	byJob                   bool                // set by ByJob
+	sources                 string              // set by WithSources
+	packing                 string              // set by WithPacking
+	syntax                  string              // set by WithSyntax
+	headerName, headerValue string              // an extra header, set by withHeader
+	view                    string              // set by WithView
+	owner                   *ownership.Identity // set by OwnedBy and Mine; nil lists the jobs of all owners
 
-	incomplete *func() // see OnIncomplete; a pointer, so that a Client is comparable
+	incomplete *func() // set by OnIncomplete; a pointer, so that Client stays comparable
 }
 
-// Notify requests notices in the streams of submitted tasks: messages for the user. Call it before
-// the first request.
+// Notify makes the agent include notices, which are messages for the user, in the event streams of
+// submitted tasks. They are off by default. Call Notify before the first request.
 func (c *Client) Notify() { c.notices = true }
 
 var dialer = net.Dialer{Timeout: 5 * time.Second}
 
-// New returns the client of an address: unix:///path/of/socket, or http://127.0.0.1:PORT, to which
-// it sends the token of the agent there. It does not connect.
+// New returns a client for the agent at addr, which is unix:///path/of/socket or
+// http://127.0.0.1:PORT. It returns an error if addr is invalid or not on this host, but doesn't
+// connect yet.
+//
+// Over TCP, the client sends the agent's token. It reads the token from the file named by
+// $SCAGENT_TOKEN_FILE, or else from the token file of the agent at that address.
 func New(addr string) (*Client, error) {
 	if socket, ok := strings.CutPrefix(addr, "unix://"); ok {
 		if !filepath.IsAbs(socket) {
@@ -63,7 +68,7 @@ func New(addr string) (*Client, error) {
 		return nil, err
 	}
 
-	// It dials the address that was checked, because the name could resolve to another one later.
+	// Dial the address that was checked, because the name could resolve to another one later.
 	c := NewDial(addr, func(ctx context.Context) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", tcp.String()) })
 	c.base = "http://" + u.Host
 	c.token = t
@@ -96,9 +101,10 @@ func NewDial(addr string, dial func(ctx context.Context) (net.Conn, error)) *Cli
 	}
 }
 
-// Find returns the client of the address, or of SCAGENT_ADDR if the address is empty. If both are
-// empty, it returns the client of the agent that home.Find selects, or the error of home.Find.
-// That client connects only to an agent of this network namespace.
+// Find returns a client for the agent at addr (see New). If addr is empty, it uses $SCAGENT_ADDR.
+// If that is empty too, it looks for a running agent on this host, and returns the error of
+// home.Find if it can't select one. A client found that way connects only to an agent in this
+// network namespace.
 func Find(addr string) (*Client, error) {
 	if addr = cmp.Or(addr, os.Getenv("SCAGENT_ADDR")); addr != "" {
 		return New(addr)
@@ -122,7 +128,8 @@ func Find(addr string) (*Client, error) {
 // Addr returns the address of the agent.
 func (c *Client) Addr() string { return c.addr }
 
-// Close closes idle connections, and ends the server of ForHandler. It may be called twice.
+// Close closes idle connections. For a client from ForHandler, it also stops the in-memory server.
+// It may be called more than once.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 	if c.stop != nil {
@@ -130,12 +137,16 @@ func (c *Client) Close() {
 	}
 }
 
-// NoAnswerError is the error when no agent listens at an address.
+// NoAnswerError is returned if the client can't connect to the agent, usually because none is
+// running at the address.
 type NoAnswerError struct {
+	// Addr is the agent's address.
 	Addr string
-	Err  error
+	// Err is the error from connecting.
+	Err error
 }
 
+// Error describes the failure, with a hint for the user.
 func (e *NoAnswerError) Error() string {
 	if !errors.Is(e.Err, os.ErrNotExist) && !errno.Is(e.Err, syscall.ECONNREFUSED) {
 		return fmt.Sprintf("can't reach an agent at %s: %v; hint: check that it's running, or choose another with -addr", e.Addr, e.Err)
@@ -143,6 +154,7 @@ func (e *NoAnswerError) Error() string {
 	return fmt.Sprintf(`no agent is running at %s (%v); hint: start one with "scagent agent", or choose another with -addr`, e.Addr, e.Err)
 }
 
+// Unwrap returns e.Err.
 func (e *NoAnswerError) Unwrap() error { return e.Err }
 
 // notReached explains why a connection could not be opened.

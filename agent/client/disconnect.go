@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
-// probeEvery is how often a request without an answer checks its connection.
+// probeEvery is how often a request that is waiting for its response checks whether its connection
+// is still open.
 const probeEvery = 100 * time.Millisecond
 
-// whenDisconnected returns a context for a request. It calls broken if net/http closes the connection before stop is called.
-// net/http reports a broken connection only after the read of the request's body has returned.
+// whenDisconnected returns a context for a request, and calls broken if net/http closes the
+// request's connection before stop is called. This is needed because net/http reports a broken
+// connection only after its read of the request body has returned.
 func whenDisconnected(ctx context.Context, broken func()) (_ context.Context, stop func()) {
 	watching, stop := context.WithCancel(ctx)
 

@@ -1,12 +1,15 @@
-// Package client sends requests to an agent over its local HTTP API. All commands use it.
+// Package client controls an agent in another process through its local HTTP API, as the scagent
+// commands do. Use it if your program should submit jobs through a running `scagent agent` instead
+// of embedding its own (see package agent).
 //
-// Find returns the client of the agent at an address, or of the one that package home finds on this
-// host. New, NewDial and ForHandler return the client of an address, of a function that opens
-// connections, and of a handler in this process.
+// [Find] returns a [Client] for the agent on this host:
 //
 //	c, err := client.Find("")
 //	…
-//	st, err := c.SubmitFollow(ctx, api.SubmitRequest{Task: api.TaskSpec{Kind: tasks.Command, Argv: []string{"hostname"}}})
+//	defer c.Close()
+//
+//	task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"hostname"}}
+//	st, err := c.SubmitFollow(ctx, api.SubmitRequest{Task: task})
 //	…
 //	defer st.Close()
 //	for {
@@ -14,12 +17,27 @@
 //		…
 //	}
 //
+// Most programs need only a few of the methods:
+//
+//   - [Client.Submit] and [Client.SubmitFollow] submit a job, and [Client.OpenBatch] one with many
+//     tasks.
+//   - [Client.Run], [Client.FollowRun] and [Client.AwaitRun] report on a job, which the API calls a
+//     run.
+//   - [Client.Cancel] and [Client.Retry] stop a job or rerun its failed tasks.
+//   - [Client.PutBlob] uploads a file, and [Client.GetFile] downloads one.
+//   - [Client.Members], [Client.Info] and [Client.Events] describe the pool and the agent.
+//
+// [New] returns a client for a given address, [NewDial] for a function that opens connections, and
+// [ForHandler] for an agent in this process. The example of agent.Agent.APIHandler is a complete
+// program.
+//
+// Requests and responses are types of package agent/api/schema. Package agent/api has aliases for
+// the common ones, so api.Error and schema.Error are the same type.
+//
 // # Errors
 //
-// If the agent rejects a request, the error is an *api.Error, whose Code is a stable word. If no
-// agent listens at the address, it is a *NoAnswerError, and if this user may not connect, a
-// *home.NoAccessError. If a connection breaks, the error names the agent's address. It is then
-// unknown whether the agent has carried out the request.
-//
-// The example of agent.Agent.APIHandler submits a task, and follows it.
+// If the agent rejects a request, the error is a *schema.Error, whose Code is a stable word. If no
+// agent listens at the address, it is a [*NoAnswerError], and if this user may not connect, a
+// *home.NoAccessError. If the connection breaks during a request, the error wraps [ErrHungUp], and
+// it is unknown whether the agent has carried out the request.
 package client

@@ -33,7 +33,7 @@ func (r eventReader) read(e *schema.StreamEvent) error {
 		switch {
 		case len(line) > 0 && line[0] == schema.RawMark:
 			return cmp.Or(unexpected(err), r.readRaw(line[1:], e))
-		case err == io.EOF: // a Decoder tells an empty rest from an incomplete event
+		case err == io.EOF: // a Decoder returns io.EOF for no data, but another error for a partial event
 			return json.NewDecoder(bytes.NewReader(line)).Decode(e)
 		case err != nil:
 			return err
@@ -43,7 +43,8 @@ func (r eventReader) read(e *schema.StreamEvent) error {
 	}
 }
 
-// readRaw reads some bytes of output, and their event.
+// readRaw reads output that was sent as raw bytes, followed by the line with its event. count is
+// the number of bytes, in decimal.
 func (r eventReader) readRaw(count []byte, e *schema.StreamEvent) error {
 	const maxBytes = 64 << 20
 
@@ -84,16 +85,17 @@ func (r eventReader) readLine() ([]byte, error) {
 	return append(line, rest...), err
 }
 
-// decodeEvent is json.Unmarshal for an event. The output of a task bypasses package json, whose three passes over a string
-// take ten times as long as the decoding of base64.
+// decodeEvent decodes a line of JSON into e. It decodes a task's output itself, because the three
+// passes that package json makes over a string take ten times as long as decoding the base64.
 func decodeEvent(line []byte, e *schema.StreamEvent) error {
 	rest, output := cutOutput(line)
 	e.DataBase64 = output
 	return json.Unmarshal(rest, e)
 }
 
-// cutOutput returns an event without its field data_base64, and the decoded value. If the field is missing, or not written
-// as agents write it, rest is the whole line.
+// cutOutput removes the field data_base64 from the JSON of an event, and returns the remaining JSON
+// and the field's decoded value. If the field is missing, or isn't formatted as agents write it,
+// rest is the whole line.
 func cutOutput(line []byte) (rest, output []byte) {
 	// These bytes cannot be inside a string, where quotes are escaped.
 	before, value, found := bytes.Cut(line, []byte(`,"data_base64":"`))

@@ -21,8 +21,8 @@ import (
 // and the other fields of an event are far smaller.
 const maxEventBytes = 6*schema.MaxEventDataBytes + 2<<20
 
-// EventStream has the changes of members and tasks, and the events of the bus. Only one goroutine
-// may use it, except for Close.
+// EventStream delivers the events of Client.Events: changes of members and tasks, and messages that
+// members send. Only one goroutine may use it, except for Close.
 type EventStream struct {
 	c     *Client
 	ctx   context.Context
@@ -30,10 +30,13 @@ type EventStream struct {
 	lines *bufio.Scanner
 }
 
-// Events returns the events from now on or, if after is not 0, those after the event with that
-// number. With patterns, it returns only events whose name matches one. A slow reader loses the
-// oldest events, and reads an schema.EventMissed in their place. The agent hangs up on a client that
-// does not read at all: call Events again with the number of the last event that was read.
+// Events opens a stream of the agent's events, which the caller must close. If after is 0, the
+// stream starts with the next event, and otherwise after the event with that number. If patterns
+// are given, it includes only the events whose name matches one of them.
+//
+// A slow reader loses the oldest events, and gets a schema.EventMissed event in their place. The
+// agent disconnects a client that doesn't read at all. To continue, call Events again with the
+// number of the last event that was read.
 func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.Pattern) (*EventStream, error) {
 	q := url.Values{}
 	if len(patterns) > 0 {
@@ -53,14 +56,14 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.P
 	return s, nil
 }
 
-// Next waits for the next event. It returns io.EOF when the agent hangs up, because it ends or
-// because the client did not read.
+// Next waits for the next event. It returns io.EOF when the agent closes the stream, either because
+// it is shutting down or because the client didn't read.
 func (s *EventStream) Next() (schema.Event, error) {
 	e := schema.Event{Data: new(message.Data)}
 	for s.lines.Scan() {
 		data, ok := strings.CutPrefix(s.lines.Text(), "data:")
 		if !ok {
-			continue // a comment, or the number or name, which the data has too
+			continue // a comment, or the event's number or name, which the data line repeats
 		}
 
 		if err := json.Unmarshal([]byte(data), &e); err != nil {
@@ -80,16 +83,16 @@ func (s *EventStream) Next() (schema.Event, error) {
 // Close ends the stream.
 func (s *EventStream) Close() error { return s.body.Close() }
 
-// SendEvent sends an event on the bus. It returns how many nodes receive it, and which of the
-// named or matching nodes do not.
+// SendEvent sends an event to members of the pool, by default to all. It returns how many nodes
+// receive the event, and which of the named or matching nodes don't.
 func (c *Client) SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error) {
 	r.Request = false
 	return ask[schema.Sent](ctx, c, http.MethodPost, "/v1/events", nil, r)
 }
 
-// RequestEvent sends an event on the bus and yields the replies as they arrive. For each node
-// that did not reply, it yields a Reply with the reason. It ends after an error. The request ends
-// when the loop or ctx ends.
+// RequestEvent sends an event to members of the pool, and yields their replies as they come in. For
+// each node that doesn't reply, it yields a Reply with the reason. The sequence ends after an
+// error. Leaving the loop or ending ctx cancels the request.
 func (c *Client) RequestEvent(ctx context.Context, r schema.SendRequest) iter.Seq2[schema.Reply, error] {
 	r.Request = true
 	return askEach[schema.Reply](ctx, c, "/v1/events", r)

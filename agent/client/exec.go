@@ -12,11 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Execution is a command inside a task. Its fields Task and Worker say where it runs.
+// Execution is a command that Client.Exec has started inside a task. Its fields Task and Worker are
+// the ID of that task and the name of its worker.
 type Execution struct{ session }
 
-// Exec starts a command inside a running task, or in the kept directory of a failed one. The command is killed when ctx
-// ends. The caller must close the Execution.
+// Exec starts a command inside a running task, or in the directory of a failed task that
+// tasks.Options.KeepFailed has kept. Call Attach to connect its streams and wait for it. The
+// command is killed when ctx ends. The caller must close the Execution.
 func (c *Client) Exec(ctx context.Context, id tasks.ID, r schema.ExecRequest) (*Execution, error) {
 	s, err := c.openSession(ctx, id, "/exec", r)
 	if err != nil {
@@ -25,8 +27,9 @@ func (c *Client) Exec(ctx context.Context, id tasks.ID, r schema.ExecRequest) (*
 	return &Execution{s}, nil
 }
 
-// Attach copies the streams of the command until it has ended. An error of a stream kills the command. A read of stdin
-// may outlast the call, and after an error a write may too.
+// Attach connects the command to stdin, stdout and stderr, waits until it has ended, and returns
+// its result. An error from one of these streams kills the command. A read from stdin may still be
+// in progress when Attach returns, and after an error, so may a write.
 func (x *Execution) Attach(stdin io.Reader, stdout, stderr io.Writer) (schema.ExecResult, error) {
 	go func() {
 		if x.copy("input", x.conn.Standard, stdin) {
@@ -66,7 +69,8 @@ func (x *Execution) Resize(rows, columns uint16) {
 	x.control(schema.ExecControl{Size: &schema.TerminalSize{Rows: rows, Columns: columns}})
 }
 
-// Stop sends the command the signals of tasks.StopInterrupt, or for any other reason those of tasks.StopCancel.
+// Stop asks the command to end. With tasks.StopInterrupt, the first signal is SIGINT. Any other
+// reason is treated as tasks.StopCancel, which starts with SIGTERM.
 func (x *Execution) Stop(reason tasks.StopReason) {
 	x.control(schema.ExecControl{Stop: reason.String()})
 }

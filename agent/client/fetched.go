@@ -9,10 +9,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// DropFetched is DropOutputs, except that the files stay while a job that takes them has not succeeded. The files of a run
-// also stay until its own job has succeeded. keptFor is that job, or zero if the files were removed.
+// DropFetched is for scagent's own commands. Like DropOutputs, it deletes output files, but not
+// while a job that uses them as inputs has yet to succeed. If id is a job, its files are also kept
+// until that job itself has succeeded. keptFor is the job that the files are kept for, or zero if
+// they were deleted.
 //
-// An older agent cannot decide that. It removes the files if orDrop is set, and otherwise rejects the request.
+// Older agents can't check this. They delete the files if orDrop is set, and otherwise reject the
+// request.
 func (c *Client) DropFetched(ctx context.Context, id tasks.ID, orDrop bool) (keptFor tasks.ID, err error) {
 	query := url.Values{schema.FetchedParameter: {"1"}}
 	kept, err := askAboutJob[schema.KeptFiles](ctx, c, id, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", query, nil)
@@ -22,12 +25,14 @@ func (c *Client) DropFetched(ctx context.Context, id tasks.ID, orDrop bool) (kep
 	return kept.For, err
 }
 
-// SendReceipt says that the caller has all files of an ended task or run. They stay until their room is needed, unless
-// the job keptFor still needs them.
+// SendReceipt is for scagent's own commands. It tells the agent that the caller has downloaded all
+// files of an ended task or job, so that the agent may delete them when it needs the space. If
+// another job still needs the files, keptFor is that job.
 //
-// An agent of release 5 or earlier gets DropFetched instead, because its disk would fill up.
+// With older agents, whose disks would otherwise fill up, it calls DropFetched instead.
 func (c *Client) SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error) {
 	kept, err := askAboutJob[schema.KeptFiles](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/receipt", nil, r)
+	// Agents up to release 5 lack this route.
 	if err != nil && schema.ErrorOf(err).Status == http.StatusNotFound {
 		return c.DropFetched(ctx, id, orDrop)
 	}

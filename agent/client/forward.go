@@ -12,10 +12,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Forwarding carries connections to a port of a task. Its fields Task and Worker say where they lead.
+// Forwarding forwards connections to a port of a running task; see Client.Forward. Its fields Task
+// and Worker are the ID of that task and the name of its worker.
 type Forwarding struct{ session }
 
-// Forward prepares connections to a port on the loopback of a running task's worker. They end with ctx. The caller must
+// Forward opens a tunnel to a port on the loopback interface of a running task's worker. Pass each
+// local connection to Forwarding.Carry. The connections are closed when ctx ends. The caller must
 // close the Forwarding.
 func (c *Client) Forward(ctx context.Context, id tasks.ID, port int) (*Forwarding, error) {
 	s, err := c.openSession(ctx, id, "/forward", schema.ForwardRequest{Port: port})
@@ -25,9 +27,11 @@ func (c *Client) Forward(ctx context.Context, id tasks.ID, port int) (*Forwardin
 	return &Forwarding{s}, nil
 }
 
-// Carry joins local to a new connection to the port, and closes local when that has ended. If the worker could not connect,
-// or its bytes were cut short, Carry resets local and returns an error. A failure of local itself is not an error.
-// Calls may be concurrent.
+// Carry opens a new connection to the forwarded port, and copies data between it and local in both
+// directions. It closes local when the connection has ended. It may be called concurrently.
+//
+// If the worker couldn't connect, or its data was cut short, Carry resets local and returns an
+// error. A failure of local itself is not an error.
 func (f *Forwarding) Carry(local net.Conn) error {
 	err := f.conn.Open().Join(f.ctx, local)
 
@@ -47,8 +51,9 @@ func (f *Forwarding) isCut(err error) bool {
 	return f.ctx.Err() != nil || errors.Is(err, duplex.ErrLost) || errors.Is(err, io.ErrClosedPipe)
 }
 
-// Wait returns nil when the task has ended, or an error if the session ends earlier. Calls of Carry then deliver the
-// bytes that have arrived as long as these keep moving, and return.
+// Wait waits until the task has ended, and returns nil. If the tunnel breaks earlier, it returns an
+// error. Afterwards, calls of Carry that are in progress deliver the data already received, as long
+// as the local side keeps reading, and then return.
 func (f *Forwarding) Wait() error {
 	_, err := f.awaitEnd()
 

@@ -7,9 +7,10 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// ChangeData sets and removes keys in the node's data. The agent merges concurrent changes, so none of them is lost.
-// Agents up to release 9 answer with the code bad_method.
+// ChangeData sets and removes individual keys in the node's data. The agent merges concurrent
+// changes, so none of them is lost. Older agents return an error with the code bad_method.
 func (c *Client) ChangeData(ctx context.Context, change schema.DataChange) error {
+	// Agents up to release 9 don't support PATCH on this route.
 	return c.call(ctx, http.MethodPatch, "/v1/data", change)
 }
 

@@ -9,11 +9,12 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// ThisProcess is the Addr of a client of ForHandler.
+// ThisProcess is what Client.Addr returns for a client from ForHandler.
 const ThisProcess = "this process"
 
-// ForHandler returns the client of a handler in this process. An in-memory server runs the handler
-// until Close, which also ends open streams, and waits until the handler has returned.
+// ForHandler returns a client for a handler in this process, such as the one from
+// agent.Agent.APIHandler. An in-memory server runs the handler until Client.Close is called. Close
+// also ends open streams, and waits until the handler has returned.
 func ForHandler(h http.Handler) *Client {
 	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
 	srv := schema.NewServer(h)
@@ -23,7 +24,7 @@ func ForHandler(h http.Handler) *Client {
 		switch s {
 		case http.StateNew:
 			wg.Add(1)
-		case http.StateClosed, http.StateHijacked: // a session ends with its own Close
+		case http.StateClosed, http.StateHijacked: // a hijacked connection is a session, which its own Close ends
 			wg.Done()
 		}
 	}

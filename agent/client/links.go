@@ -13,12 +13,16 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// A client with the rights of its agent, on the same file system, can share a file with it. The client makes each hard link
-// itself, so it gains no access. It must not change such a file. After an error, it copies the content instead.
+// A client that has the same rights as its agent, and is on the same file system, can share a file
+// with it instead of copying the data. The client creates each hard link itself, so it gains no
+// extra access. It must not modify a shared file. If sharing fails, the caller copies the data
+// instead.
 
 var errNoLink = errors.New("the agent cannot share this file")
 
-// LinkBlob is GetBlob into a new file, without a copy.
+// LinkBlob creates a file at the path to, as a hard link to one of the agent's blobs, which avoids
+// copying the data. The caller must not modify the file. LinkBlob needs the agent's rights and file
+// system; if it fails, use GetBlob.
 func (c *Client) LinkBlob(ctx context.Context, hash, to string) error {
 	resp, err := c.do(ctx, http.MethodHead, "/v1/blobs/"+hash, nil, nil)
 	if err != nil {
@@ -39,7 +43,9 @@ func (c *Client) LinkBlob(ctx context.Context, hash, to string) error {
 	return os.Link(from, to)
 }
 
-// PutLinkedBlob is PutBlob for a file, without a copy.
+// PutLinkedBlob stores the file at path as a blob by creating a hard link, which avoids copying the
+// data. The caller must not modify the file afterwards. PutLinkedBlob needs the agent's rights and
+// file system; if it fails, use PutBlob.
 func (c *Client) PutLinkedBlob(ctx context.Context, path string) (hash string, size int64, err error) {
 	info, err := c.Info(ctx)
 	if err != nil || !filepath.IsAbs(info.StateDir) {
@@ -50,16 +56,18 @@ func (c *Client) PutLinkedBlob(ctx context.Context, path string) (hash string, s
 	if err := os.Link(path, link); err != nil {
 		return "", 0, err
 	}
-	defer os.Remove(link) // unless the agent has taken it
+	defer os.Remove(link) // fails harmlessly if the agent has taken the link
 
 	hash, size, err = c.withHeader(schema.LinkHeader, filepath.Base(link)).PutBlob(ctx, http.NoBody)
-	if err == nil && size == 0 { // an older agent has stored the body
+	if err == nil && size == 0 { // an older agent ignored the link, and stored the empty body
 		err = errNoLink
 	}
 	return hash, size, err
 }
 
-// KeepPack implements schema.PackStore. Its link is symbolic, because the file may be on another file system.
+// KeepPack is for scagent's own commands, and implements schema.PackStore. It reports whether the
+// agent has a pack, one part of an `-image mine` snapshot. If not, it tries to share the file at
+// path with the agent. It uses a symbolic link, because the file may be on another file system.
 func (c *Client) KeepPack(ctx context.Context, hash, path string) (bool, error) {
 	route := "/v1/packs/" + hash
 	if has, err := c.keepsBlob(ctx, route); has || err != nil || path == "" {
@@ -73,7 +81,7 @@ func (c *Client) KeepPack(ctx context.Context, hash, path string) (bool, error) 
 
 	link := filepath.Join(info.StateDir, "blobs", schema.LinkPrefix+rand.Text())
 	if err := os.Symlink(path, link); err != nil {
-		return false, nil // the agent is that of another user or host
+		return false, nil // the agent belongs to another user or host
 	}
 	defer os.Remove(link)
 

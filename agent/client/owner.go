@@ -7,16 +7,18 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// OwnedBy returns a client whose Runs and Tasks list only the jobs of an owner, such as the Owner of Info. Older agents
-// reject these requests. Both clients share their connections.
+// OwnedBy returns a client whose Runs and Tasks methods list only the jobs of one owner, written as
+// USER@HOST like the Owner field of Info. Older agents reject these requests. Both clients share
+// their connections.
 func (c *Client) OwnedBy(owner string) *Client {
 	own := *c
 	own.owner = &ownership.Identity{Owner: owner}
 	return &own
 }
 
-// Mine is OwnedBy for the user who has received info. The lists include the jobs from earlier names of this host, and omit
-// those of another host with its name.
+// Mine returns a client whose Runs and Tasks methods list only the calling user's jobs. info must
+// be the result of c.Info. Unlike with OwnedBy, the lists include jobs submitted under earlier
+// names of this host, and omit jobs from another host with the same name.
 func (c *Client) Mine(info *schema.Info) *Client {
 	who := schema.IdentityOf(info)
 
@@ -25,7 +27,8 @@ func (c *Client) Mine(info *schema.Info) *Client {
 	return &own
 }
 
-// listQuery returns the parameters that each list of runs or tasks has.
+// listQuery returns the query parameters that restrict a list of jobs or tasks to c.owner, if that
+// is set.
 func (c *Client) listQuery() url.Values {
 	if c.owner == nil {
 		return url.Values{}

@@ -13,15 +13,16 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// PageCode returns a code that the agent's web page exchanges for the token. Only the user with
-// that number may use it; nil: any user. Agents without a page over TCP reject the request.
+// PageCode is for scagent's own commands. It returns a login code, which the agent's web page
+// exchanges for the API token. If user isn't nil, only the OS user with that ID may use the code.
+// Agents that don't serve the page over TCP reject the request.
 func (c *Client) PageCode(ctx context.Context, user *int) (string, error) {
 	out, err := ask[schema.Code](ctx, c, http.MethodPost, "/v1/codes", nil, schema.CodeRequest{User: user})
 	return out.Code, err
 }
 
-// Proxy returns a handler that forwards requests to the agent as this client's own. The caller must
-// authenticate them first.
+// Proxy returns a handler that forwards requests to the agent with this client's credentials. The
+// handler has no authentication, so the caller must authenticate the requests first.
 func (c *Client) Proxy() http.Handler {
 	base, err := url.Parse(c.base)
 	if err != nil {
@@ -60,6 +61,6 @@ func (c *Client) Proxy() http.Handler {
 			noAgent := &schema.Error{Code: schema.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
 			json.NewEncoder(w).Encode(schema.ErrorBody{Error: noAgent})
 		},
-		ErrorLog: log.New(io.Discard, "", 0), // of streams that end with the agent
+		ErrorLog: log.New(io.Discard, "", 0), // would only report streams that break when the agent stops
 	}
 }

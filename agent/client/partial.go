@@ -11,18 +11,21 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// OnIncomplete returns a client that calls f when a list of runs or tasks lacks the jobs of the keepers, because they
-// have not answered. The call comes before the list is returned. Both clients share their connections.
+// OnIncomplete returns a client that calls f when a list of jobs or tasks is incomplete because the
+// keepers didn't answer. f is called before the list is returned. Both clients share their
+// connections.
 func (c *Client) OnIncomplete(f func()) *Client {
 	own := *c
 	own.incomplete = &f
 	return &own
 }
 
-// byteRange is the value of the header Range. As the body of Client.do, it stands for a request without a body.
+// byteRange is a value for the Range header. If it is passed as the body to Client.do, the request
+// gets that header and no body.
 type byteRange string
 
-// GetFileFrom is GetFile without the first bytes. The offset is at most the size of the file.
+// GetFileFrom is like GetFile, but skips the first offset bytes, for example to resume a download.
+// The offset must not exceed the file's size.
 func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, offset int64) (io.ReadCloser, error) {
 	if offset <= 0 {
 		return c.GetFile(ctx, task, hash)
@@ -36,7 +39,7 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 	}
 
 	skip := int64(1)
-	if resp.StatusCode != http.StatusPartialContent { // older agents forward no range
+	if resp.StatusCode != http.StatusPartialContent { // older agents ignore the range
 		skip = offset
 	}
 	if _, err := io.CopyN(io.Discard, resp.Body, skip); err != nil {
@@ -46,11 +49,13 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 	return &body{resp.Body, c, ctx}, nil
 }
 
-// projectFile is the value of schema.ProjectFileHeader. As the body of Client.do, it stands for a request without a body.
+// projectFile is a value for schema.ProjectFileHeader. If it is passed as the body to Client.do,
+// the request gets that header and no body.
 type projectFile string
 
-// GetProjectFile is GetFile for an output of a project, with the name of that output. If keepers have the job, the agent asks
-// them only for the bytes that it has not sent itself.
+// GetProjectFile is for scagent's own commands. It is like GetFile, but for an output of a task
+// with a project, and also takes that output's name. If the keepers store the job, the agent then
+// downloads only the bytes that it didn't upload itself.
 func (c *Client) GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error) {
 	resp, err := c.requestFile(ctx, task, hash, projectFile(name))
 	if err != nil {
@@ -77,8 +82,10 @@ func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, pa
 	return resp, nil
 }
 
-// GetSelection returns a tree that a task has made, with the contents of only some files. Agents up to release 5 reject the request.
+// GetSelection is for scagent's own commands. It downloads a task's output tree (see package
+// tasks/tree), with the contents of only the selected files. Older agents reject the request.
 func (c *Client) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
+	// Agents up to release 5 lack this route.
 	resp, err := c.do(ctx, http.MethodPost, "/v1/tasks/"+task.String()+"/selection", nil, r)
 	if err != nil {
 		return nil, err

@@ -18,13 +18,15 @@ import (
 )
 
 const (
-	// maxAnswerBytes limits an answer that is decoded as a whole. It has room for a result of tasks.MaxCalleeValueBytes.
+	// maxAnswerBytes limits a response that is decoded as a whole. It is large enough for a result
+	// of tasks.MaxCalleeValueBytes.
 	maxAnswerBytes = 512 << 20
 	// maxErrorBytes limits how much of an error is read.
 	maxErrorBytes = 64 << 10
 )
 
-// addresses are sent in a header, see Diagnose.
+// addresses is the argument of Diagnose. If it is passed as the body to Client.do, it is sent in a
+// header instead.
 type addresses []string
 
 // do sends a request and returns the answer if its status is a success. body is nil, addresses, an
@@ -50,7 +52,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	return resp, nil
 }
 
-// withHeader returns a client for one request with a further header.
+// withHeader returns a copy of c that adds one header to its requests.
 func (c *Client) withHeader(name, value string) *Client {
 	own := *c
 	own.headerName = name
@@ -101,7 +103,8 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	return req, nil
 }
 
-// encodeBody returns the bytes of a body of do, or nil, and sets the headers that belong to it.
+// encodeBody returns a reader for the body argument of do, or nil if the request has no body. It
+// also sets the headers that go with the body.
 func encodeBody(body any, header http.Header) (io.Reader, error) {
 	var r io.Reader
 	switch b := body.(type) {
@@ -141,7 +144,8 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 		header.Set("Content-Type", "application/json")
 	}
 
-	// Older agents reject unknown JSON fields, and ignore unknown headers.
+	// Send these fields as headers, because older agents reject unknown JSON fields but ignore
+	// unknown headers.
 	if s, ok := body.(schema.SubmitRequest); ok {
 		if s.Wait > 0 {
 			header.Set(schema.WaitHeader, s.Wait.String())
@@ -153,7 +157,8 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 	return r, nil
 }
 
-// failed returns the error of a request or an answer that was interrupted, in one line.
+// failed converts an error from sending a request or reading its response to the error that the
+// caller gets.
 func (c *Client) failed(ctx context.Context, err error) error {
 	var none *NoAnswerError
 	var denied *home.NoAccessError
@@ -174,12 +179,13 @@ func (c *Client) failed(ctx context.Context, err error) error {
 	return fmt.Errorf("the agent at %s %w: %w", c.addr, ErrHungUp, err)
 }
 
-// ErrHungUp is part of the error for a connection that broke during a request.
+// ErrHungUp is wrapped by the error for a connection that broke during a request. It is unknown
+// whether the agent has carried out the request.
 var ErrHungUp = errors.New("closed the connection")
 
-// refused returns the error that an answer contains.
+// refused returns the error contained in an unsuccessful response.
 func (c *Client) refused(resp *http.Response) error {
-	b, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // an incomplete error does not parse
+	b, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // a read error shows up below, as invalid JSON
 
 	var e schema.ErrorBody
 	err := json.Unmarshal(b, &e)

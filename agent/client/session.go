@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	// probeTimeout limits the questions to the agent after a session was lost.
+	// probeTimeout limits the requests with which whyLost checks the agent after a session was
+	// lost.
 	probeTimeout = 5 * time.Second
 	// stoppingTime is how long an agent that stops gracefully may still answer after its sessions have ended.
 	stoppingTime = 2 * time.Second
 )
 
-// session is a connection to the worker of a task.
+// session is a connection to the worker of a task, for Exec and Forward.
 type session struct {
 	Task   tasks.ID
-	Worker string // its name
+	Worker string // the worker's name
 
 	client *Client
 	conn   *duplex.Conn
@@ -78,7 +79,8 @@ func (s *session) awaitEnd() (schema.ExecResult, error) {
 	return end.Result, nil
 }
 
-// whyLost names the lost party. The connection ends in the same way for both, so it asks whether the agent still answers.
+// whyLost returns an error that says whether the local agent or the worker was lost. The connection
+// ends the same way in both cases, so it checks whether the agent still answers.
 func (s *session) whyLost() error {
 	ctx, cancel := context.WithTimeout(s.ctx, probeTimeout)
 	defer cancel()

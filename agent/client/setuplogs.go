@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SetupLogs returns the output so far of the setups of a job or a task, the oldest first. The code of the error is
-// not_found if the agent is too old for this request.
+// SetupLogs returns the output that the setup commands of a job or task have written so far, oldest
+// first. Older agents return an error with the code not_found.
 func (c *Client) SetupLogs(ctx context.Context, id tasks.ID) ([]tasks.SetupLog, error) {
 	return ask[[]tasks.SetupLog](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/setups", nil, nil)
 }

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// source is the caller's reader in an upload. It keeps the reader's error, which net/http reports like a broken connection.
+// source wraps the caller's reader during an upload, and records its error. net/http would report
+// that error as if the connection had broken.
 type source struct {
 	r   io.Reader
 	err atomic.Pointer[error] // net/http may still read after the request has ended
@@ -20,7 +21,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// blame returns the error of the reader in place of that of the request, if the reader has failed.
+// blame returns the reader's error if the reader made the request fail, and otherwise requestErr.
 func (s *source) blame(ctx context.Context, requestErr error) error {
 	if own := s.err.Load(); own != nil && requestErr != nil && ctx.Err() == nil {
 		return *own

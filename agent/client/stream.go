@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// Stream has the events of the tasks of a run, in order for each task. Only one goroutine may use
-// it, except for Close. If Next is not called, tasks that write much output wait.
+// Stream delivers the events of a job's tasks, such as their output and results. The events of each
+// task are in order. Keep calling Next, because tasks that write a lot of output wait for the
+// reader. Only one goroutine may use a Stream, except for Close.
 type Stream struct {
 	c         *Client
 	ctx       context.Context
@@ -44,11 +45,12 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 	return s, nil
 }
 
-// Submitted returns the run and its tasks.
+// Submitted returns the IDs of the job and its tasks, which the agent sends at the start of the
+// stream.
 func (s *Stream) Submitted() schema.Submitted { return s.submitted }
 
-// Next waits for the next event. After the last result it returns io.EOF. If the agent ends the
-// stream early, the error is an *schema.Error with the reason.
+// Next waits for the next event. After the last result, it returns io.EOF. If the agent ends the
+// stream early, the error is a *schema.Error with the reason.
 func (s *Stream) Next() (schema.StreamEvent, error) {
 	var e schema.StreamEvent
 	err := s.events.read(&e)
@@ -68,7 +70,8 @@ func (s *Stream) Next() (schema.StreamEvent, error) {
 // Close ends the stream. The tasks continue.
 func (s *Stream) Close() error { return s.body.Close() }
 
-// body is an answer that the caller reads as it arrives.
+// body is a response body that the caller reads as a stream. It converts read errors with
+// Client.failed.
 type body struct {
 	io.ReadCloser
 	c   *Client

@@ -15,29 +15,32 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Submit submits a task and returns the ids of its run. ctx limits the wait for workers; the tasks
-// continue when it ends.
+// Submit submits a job, and returns the IDs of the job and its tasks without waiting for them to
+// end. ctx limits only the wait for workers, so the tasks continue after it ends. If no worker
+// matches, the error has the code schema.CodeNoMatch.
 func (c *Client) Submit(ctx context.Context, s schema.SubmitRequest) (schema.Submitted, error) {
 	return ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
 }
 
-// SubmitFollow submits a task and returns all events of its run. The tasks continue when the stream
-// is closed or ctx ends.
+// SubmitFollow submits a job as Submit does, and returns a stream of its output and results. The
+// caller must close the stream. The tasks continue even if the stream is closed or ctx ends.
 func (c *Client) SubmitFollow(ctx context.Context, s schema.SubmitRequest) (*Stream, error) {
 	return c.stream(ctx, http.MethodPost, "/v1/tasks", url.Values{"follow": {"1"}}, s)
 }
 
-// DryRun returns the workers that would get the task, and why the others would not.
+// DryRun reports which workers would get the task, and why the others would not. It submits
+// nothing.
 func (c *Client) DryRun(ctx context.Context, s schema.SubmitRequest) (schema.DryRun, error) {
 	return ask[schema.DryRun](ctx, c, http.MethodPost, "/v1/tasks", url.Values{"dry_run": {"1"}}, s)
 }
 
-// Filter selects the tasks that Tasks lists. The zero Filter selects the first ones.
+// Filter selects the tasks that Client.Tasks lists. The zero Filter selects the oldest tasks in any
+// state.
 type Filter struct {
-	States []tasks.State // none: all
+	States []tasks.State // only tasks in these states; default: all states
 	After  tasks.ID      // only tasks submitted after this one
-	Limit  int           // maximum number of tasks; 0: that of the agent
-	Newest bool          // if there are more, the last ones instead of the first
+	Limit  int           // the maximum number of tasks; 0 uses the agent's default
+	Newest bool          // if more than Limit tasks match, list the newest instead of the oldest
 }
 
 // Tasks lists tasks that were submitted to the agent, the oldest first, without their output and
@@ -72,35 +75,38 @@ func join[S ~string](words []S) string {
 	return strings.Join(list, ",")
 }
 
-// Runs lists runs that were submitted to the agent, the oldest first. The last unfinished runs come
-// before ended ones if limit leaves no room for all.
+// Runs lists up to limit jobs that were submitted to the agent, oldest first. If there are more, it
+// selects the newest unfinished jobs first, and then the newest ended ones.
 func (c *Client) Runs(ctx context.Context, limit int) ([]schema.RunSummary, error) {
 	q := c.listQuery()
 	q.Set("limit", strconv.Itoa(limit))
 	return askAboutJob[[]schema.RunSummary](ctx, c, tasks.ID{}, http.MethodGet, "/v1/runs", q, nil)
 }
 
-// Run returns a run of any agent of the pool. For the id of a task, it returns that task as the
-// only one of its run. The code of the error is not_found if the agent is too old for this request.
+// Run returns the state of a job, which may belong to any agent in the pool. If id is a task, the
+// result describes a job with only that task. Older agents return an error with the code not_found.
 func (c *Client) Run(ctx context.Context, id tasks.ID) (schema.RunOverview, error) {
 	return askAboutJob[schema.RunOverview](ctx, c, id, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
-// FindID returns the id of the only task or run of the agent whose id has the ending.
+// FindID expands a short ID. It returns the ID of the agent's task or job that ends with the given
+// characters, or an error unless exactly one does.
 func (c *Client) FindID(ctx context.Context, ending string) (tasks.ID, error) {
 	out, err := ask[schema.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
 	return out.ID, err
 }
 
-// found is the answer to a request for an id: a task or, if its ID is zero, the tasks of a run.
+// found is the response to GET /v1/tasks/{id}. It describes one task or, if its ID field is zero,
+// all tasks of a job.
 type found struct {
 	schema.TaskStatus
 	Several bool                `json:"several"`
 	Tasks   []schema.TaskStatus `json:"tasks"`
 }
 
-// Task returns a task of any agent of the pool. The code of the error is unknown_task if no agent
-// knows it, and owner_away if the agent that it was submitted to is not in the pool.
+// Task returns the state of a task, which may belong to any agent in the pool. The error has the
+// code unknown_task if no agent knows the task or id is a job, and owner_away if the agent that
+// stores the task isn't in the pool.
 func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, error) {
 	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
@@ -117,8 +123,8 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, erro
 	return out.TaskStatus, nil
 }
 
-// RunTasks returns the tasks of a run, ordered by index. For the id of a task, it returns that task
-// alone.
+// RunTasks returns the tasks of a job, ordered by index. If id is a task, it returns only that
+// task.
 func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (schema.RunStatus, error) {
 	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
@@ -132,24 +138,27 @@ func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (schema.RunStatus, e
 	return schema.RunStatus{Run: out.Run, Tasks: []schema.TaskStatus{out.TaskStatus}}, nil
 }
 
-// FollowRun returns the events of the tasks of a run, or of one task: first the stored output, then
-// the new one.
+// FollowRun returns a stream of the events of a job or a single task. It starts with the stored
+// output, and continues with new output and results until the tasks have ended. The caller must
+// close the stream.
 func (c *Client) FollowRun(ctx context.Context, id tasks.ID) (*Stream, error) {
 	return c.runEvents(ctx, id, nil)
 }
 
-// PeekRun returns the past events of the tasks of a run, or of one task. The stream does not wait
-// for new ones.
+// PeekRun is like FollowRun, but the stream ends after the events so far, instead of waiting for
+// new ones.
 func (c *Client) PeekRun(ctx context.Context, id tasks.ID) (*Stream, error) {
 	return c.runEvents(ctx, id, url.Values{"follow": {"0"}})
 }
 
-// Results returns the results of the tasks of a run, or of one task, that have ended so far.
+// Results returns a stream of the results of the job's tasks that have already ended, without their
+// output. id may also be a single task. The caller must close the stream.
 func (c *Client) Results(ctx context.Context, id tasks.ID) (*Stream, error) {
 	return c.runEvents(ctx, id, url.Values{"follow": {"0"}, "output": {"0"}})
 }
 
-// AwaitRun is FollowRun without the output, so that a slow reader does not delay the tasks.
+// AwaitRun is like FollowRun, but leaves out the output, so that a slow reader doesn't delay the
+// tasks.
 func (c *Client) AwaitRun(ctx context.Context, id tasks.ID) (*Stream, error) {
 	return c.runEvents(ctx, id, url.Values{"output": {"0"}})
 }
@@ -160,9 +169,9 @@ func (c *Client) runEvents(ctx context.Context, id tasks.ID, q url.Values) (*Str
 	})
 }
 
-// Output returns the stored output of a task; stream is stdout or stderr. With follow, the output
-// that the task writes from then on comes after it, until the task ends. The task continues when
-// the reader is closed or ctx ends.
+// Output returns the stored output of a task. stream is "stdout" or "stderr". If follow is true,
+// the reader continues with new output until the task ends. The caller must close the reader.
+// Closing it or ending ctx doesn't stop the task.
 func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow bool) (io.ReadCloser, error) {
 	q := url.Values{"stream": {stream}}
 	if follow {
@@ -174,8 +183,8 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 	})
 }
 
-// Retry runs the tasks of a job that did not succeed once more, and returns the run of this round. What the request sets
-// replaces that of the job.
+// Retry reruns the tasks of a job that didn't succeed, and returns the IDs of the new run and its
+// tasks. Fields that are set in r replace the job's settings.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 
@@ -191,7 +200,8 @@ func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) 
 	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, body)
 }
 
-// DryRetry is DryRun for a retry.
+// DryRetry reports which workers would get the tasks of a Retry, and why the others would not. It
+// runs nothing.
 func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.DryRun, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 	query := url.Values{"dry_run": {"1"}}
@@ -202,24 +212,27 @@ func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r schema.RetryReques
 	return ask[schema.DryRun](ctx, c, http.MethodPost, path, query, r)
 }
 
-// Drop stops the queued tasks of a run, and returns their number.
+// Drop cancels the tasks of a job that haven't started, and returns how many. Running tasks
+// continue.
 func (c *Client) Drop(ctx context.Context, run tasks.ID) (int, error) {
 	return c.cancel(ctx, run, schema.CancelRequest{Queued: true})
 }
 
-// Cancel stops a task, or all tasks of a run, and returns how many had not ended. The reason is one
-// of tasks.StopCancel, StopInterrupt and StopKill.
+// Cancel stops a task, or all tasks of a job, and returns how many had not ended yet. The reason
+// must be tasks.StopCancel, tasks.StopInterrupt or tasks.StopKill.
 func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReason) (int, error) {
 	return c.cancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
 }
 
-// CancelAndReport is Cancel, and also returns the workers that the cancellation has not reached.
+// CancelAndReport is like Cancel, but also returns the workers that the cancellation has not
+// reached.
 func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.StopReason) (schema.Stopped, error) {
 	return c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
 }
 
-// CancelUnlessDetached is Cancel for the client that has submitted a job. It reports whether a change has detached the job,
-// which then goes on.
+// CancelUnlessDetached is like Cancel, but leaves the job running if someone has detached it with
+// tasks.Change.Detach, and reports whether that is the case. It is for the client that submitted
+// the job.
 func (c *Client) CancelUnlessDetached(ctx context.Context, id tasks.ID, reason tasks.StopReason) (detached bool, _ error) {
 	out, err := c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String(), UnlessDetached: true})
 
