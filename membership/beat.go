@@ -2,8 +2,12 @@ package membership
 
 import "time"
 
-// UntilBeat returns the time until the next multiple of d since Start. memberlist probes at whole seconds since then,
-// so periodic work that waits this long shares its wake-up. The beats of two nodes differ as their starts do.
+// UntilBeat is for scagent's own use. It returns the time until the next multiple of d since Start,
+// or d if the Pool hasn't started.
+//
+// memberlist sends its probes at whole seconds after Start, so periodic work that sleeps this long
+// wakes up together with a probe, and an idle process wakes less often. Nodes that started at
+// different times don't wake in step.
 func (p *Pool) UntilBeat(d time.Duration) time.Duration {
 	started := p.started.Load()
 	if started == nil {

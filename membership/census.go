@@ -12,20 +12,27 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// A census summarizes the live processes that a node knows, itself included, and the versions of their metadata. Each
-// ack carries the census of its sender, so a ping shows whether a push/pull would bring news to either node. Integers
-// are big-endian.
+// A census is a checksum of the live processes that a node knows, including itself, and of their
+// metadata. Each ack carries its sender's census, so a ping reveals whether a push/pull (a full
+// exchange of state) would teach either node anything.
+//
+// The payload of an ack is either empty or has this layout. Integers are big-endian, and varints
+// are unsigned.
 //
 //	size  field
-//	8     tag of the sender
+//	8     sender's tag, see TagOf
 //	4     number of processes
-//	8     XOR of the tags of their names in gossip
-//	...   the figures of the sender, see figures.go; may be missing with all that follows
+//	8     XOR of the tags of their memberlist names
+//	...   sender's figures, see figures.go; the payload may end before this field
 //	4     XOR of the versions of their metadata, see versionOf; may be missing
-//	...   the busy GPUs of the sender, see figures.go; may be missing
+//	...   sender's busy GPUs, see figures.go; may be missing
+//
+// In a pool of up to eight members, the figures are always 1, 0, 0, 0, 0. If the XOR of the
+// versions is 0 or missing, only the names are compared. Releases up to 4 don't compare versions,
+// so they get missed metadata only with the next periodic push/pull.
 type census struct {
 	names    nameSum
-	versions uint32 // 0: unknown
+	versions uint32 // XOR of the metadata checksums, or 0 if unknown
 }
 
 // nameSum summarizes a set of processes.
@@ -37,7 +44,8 @@ type nameSum struct {
 // censusBytes is the size of the fields before the figures.
 const censusBytes = 20
 
-// mayExceed reports whether a node with this census may have news for a node with the other one.
+// mayExceed reports whether the node with census c may know something that the node with census
+// other doesn't.
 func (c census) mayExceed(other census) bool {
 	if c.names != other.names {
 		return c.names.count >= other.names.count
@@ -45,31 +53,37 @@ func (c census) mayExceed(other census) bool {
 	return c.hasOtherVersions(other)
 }
 
-// hasOtherVersions reports whether the versions of both are known, and differ.
+// hasOtherVersions reports whether both censuses include a checksum of the metadata, and the
+// checksums differ.
 func (c census) hasOtherVersions(other census) bool {
 	return c.versions != 0 && other.versions != 0 && c.versions != other.versions
 }
 
-// versionOf returns a checksum of the metadata of a process. All releases must compute the same one, so it must not
-// cover fields that are added later. It omits the figures, which change too often for two nodes to agree.
+// versionOf returns a checksum of a process's metadata: the first 4 bytes of the SHA-256 of its
+// memberlist name and its encoded metadata. For this hash, the metadata ends after the relays, and
+// the busy slots and the three load values are 0, because they change too often for two nodes to
+// agree.
+//
+// All releases must compute the same checksum, so it must not cover fields that are added later.
 func versionOf(name string, m meta) uint32 {
 	m.busy = 0
 	m.busyGPUs = 0
 	m.load = Load{}
 	m.figuresVersion = 0
-	m.packed = nil // the digest stands for it
+	m.packed = nil // the digest already covers the document
 
 	sum := sha256.Sum256(append([]byte(name), m.encode()...))
 	return binary.BigEndian.Uint32(sum[:])
 }
 
-// tally maintains the census of this node, and has the recent ones of other members.
+// tally keeps this node's census up to date, and stores the censuses that other members sent
+// recently.
 type tally struct {
 	others Recent[[8]byte, census] // by tag
 
 	mu       sync.Mutex // guards the fields below
 	own      census
-	versions map[uint64]uint32 // of the processes in own, by the tags of their names
+	versions map[uint64]uint32 // versionOf each process counted in own, by the tag of its name
 	changed  time.Time         // last change of own.names
 }
 
@@ -114,7 +128,8 @@ func censusKey(name string) uint64 {
 	return binary.BigEndian.Uint64(tag[:])
 }
 
-// current returns the census of this node, and the time of the last change of its names.
+// current returns this node's census, and the time when a process was last added to it or removed
+// from it.
 func (t *tally) current() (census, time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -130,7 +145,8 @@ func (c census) encode(sender [8]byte, f figures) []byte {
 	return appendBusyGPUs(b, f.busyGPUs)
 }
 
-// decodeCensus is the reverse of encode. Older releases send no versions, or no payload at all.
+// decodeCensus decodes the payload of an ack. Older releases send no versions, or no payload at
+// all.
 func decodeCensus(b []byte) (c census, sender [8]byte, ok bool) {
 	if len(b) < censusBytes {
 		return c, sender, false
@@ -170,7 +186,7 @@ func (p *Pool) askCensus(m *Member) (c census, ok bool) {
 	answered := make(chan struct{})
 	go func() { // like memberlist's probes, a ping cannot be cancelled
 		defer close(answered)
-		p.list.Ping(guard.Name(m.ID, m.Boot), net.UDPAddrFromAddrPort(addrOfTag(tag))) // after an error there is no census
+		p.list.Ping(guard.Name(m.ID, m.Boot), net.UDPAddrFromAddrPort(addrOfTag(tag))) // on an error, the lookup below finds nothing
 	}()
 
 	select {
@@ -180,7 +196,8 @@ func (p *Pool) askCensus(m *Member) (c census, ok bool) {
 	return p.tally.others.Get(tag, Forever)
 }
 
-// StableFor returns the time since a member last joined, left or failed.
+// StableFor is for scagent's own use. It returns the time since a member last joined, left or
+// failed.
 func (p *Pool) StableFor() time.Duration {
 	_, changed := p.tally.current()
 	return time.Since(changed)

@@ -24,132 +24,144 @@ import (
 	"github.com/scagent/scagent/membership/seal"
 )
 
-// DefaultPort is the port of seeds without a port number.
+// DefaultPort is the port that is assumed when an address to join has no port number.
 const DefaultPort = 44201
 
-// Limits on messages and on the pool.
+// These limits on messages and on the pool are for scagent's own use.
 const (
-	MaxSendBytes      = 1200  // for Send: fits one datagram
-	MaxBroadcastBytes = 1000  // for Broadcast: piggybacks on gossip packets
-	MaxMembers        = 10000 // further nodes are rejected
+	MaxSendBytes      = 1200  // largest message for Pool.Send, so that it fits into one datagram
+	MaxBroadcastBytes = 1000  // largest message for Pool.Broadcast, which shares gossip packets
+	MaxMembers        = 10000 // largest pool; further nodes are rejected
 
-	// MaxVersionBytes bounds Config.Version. Nodes reject a member with a longer one.
+	// MaxVersionBytes is the maximum length of Config.Version. Nodes reject a member that announces
+	// a longer version.
 	MaxVersionBytes = 32
 
 	maxClusterBytes = 64
-	maxNameBytes    = 64 // of Config.Name
+	maxNameBytes    = 64 // maximum length of Config.Name
 )
 
-// Profiles for Config.Profile.
+// A profile tunes failure detection to the network between the hosts. Set one in
+// agent.Config.Profile. The default is ProfileLAN.
 const (
 	ProfileLAN   = "lan"   // one network; detects a silent node in about 7 s, a killed process in 2 s
 	ProfileWAN   = "wan"   // slow, lossy paths; detects a silent node in about 45 s
 	ProfileLocal = "local" // all nodes on one host
 )
 
-// Config configures a Pool. Start from DefaultConfig; New copies it, so later
-// changes to the caller's value have no effect. Callbacks must not call Leave or
-// Close, which wait for them to return.
+// Config is for scagent's own use; programs configure an agent with agent.Config instead. It holds
+// the settings of a [Pool]. Start from [DefaultConfig]. [New] copies the Config, so later changes
+// have no effect.
+//
+// The caller supplies the network: a stream listener, a packet socket and dial functions. Package
+// agent/port provides sockets for a real network, and test/memnet for tests. Callbacks must not
+// call Leave or Close, because these wait for the callbacks to return.
 type Config struct {
-	// ID is the node's id: 26 characters of lower-case base32. It is unique to the
-	// node and survives restarts.
+	// ID is the node's id, which must be unique and survive restarts. It is required, and consists
+	// of 26 characters of lower-case base32. An agent uses the first 26 characters of the SHA-256
+	// of its Ed25519 key.
 	ID string
-	// Boot identifies one start of the node: up to 10 digits and lower-case letters.
-	// Read as a base-36 number, it must grow with each start.
+	// Boot identifies this start of the node. It is required, and consists of up to 10 digits and
+	// lower-case letters. Read as a base-36 number, it must grow with each start.
 	Boot string
-	// Name is the display name: 1 to 64 bytes, printable.
+	// Name is the display name, 1 to 64 bytes of printable text. It is required.
 	Name string
-	// Cluster separates pools that could reach each other, at most 64 bytes. It is
-	// not a secret. Default: "default".
+	// Cluster is the pool's name, at most 64 bytes. Nodes join only nodes with the same Cluster,
+	// which keeps separate pools on one network apart. It is not a secret. Default: "default".
 	Cluster string
 
-	Roles     []Role   // at least one
-	Slots     int      // at most about a million; 0 for a node that runs no tasks
-	Version   string   // of scagent, at most MaxVersionBytes
-	Traits    Traits   // see Pool.SetTrait
-	Available bool     // whether a worker accepts tasks
-	Document  Document // see SetDocument
+	Roles     []Role   // what the node does; at least one role is required
+	Slots     int      // how many tasks it runs at once, from 0 to about a million
+	Version   string   // scagent's version, at most MaxVersionBytes long
+	Traits    Traits   // the initial flags; Pool.SetTrait changes them
+	Available bool     // whether a worker initially accepts tasks
+	Document  Document // the initial data and facts; Pool.SetDocument changes them
 
-	// Listener and Packets receive the streams and packets of gossip. New takes
-	// ownership of them; Close closes them.
+	// Listener accepts gossip's TCP streams, and Packets is its UDP socket. Both are required. New
+	// takes ownership of them, and Close closes them.
 	Listener net.Listener
 	Packets  net.PacketConn
-	// Dial opens a stream for gossip to an address of the form "ip:port". node is
-	// the id of the node that must answer; empty accepts any node.
+	// Dial opens a gossip stream to addr, which has the form "ip:port". node is the id of the node
+	// that must answer there, or empty to accept any node. It is required.
 	Dial func(ctx context.Context, node, addr string) (net.Conn, error)
-	// DialNode connects to a member by any route, including relays. It is used for
-	// gossip with members that accept no connections.
+	// DialNode connects to the member with the given id by any route, including relays. It is
+	// required, and is used for gossip with members that accept no connections.
 	DialNode func(ctx context.Context, node string) (net.Conn, error)
-	// HTTP fetches documents. The host of a URL is the id of a member. It must not decompress answers.
+	// HTTP fetches the documents of other members. The host in each URL is a member's id. It is
+	// required, and must not decompress responses.
 	HTTP http.RoundTripper
-	// Relays carry packets to members that cannot receive them directly. They are required
-	// with GossipKeys, and not used without.
+	// Relays forwards packets to members that can't receive them directly. It is required if
+	// GossipKeys is set, and unused otherwise.
 	Relays Relays
-	// GossipKeys returns the keys of a pool with a secret. Packets are sealed with the
-	// first key; packets that no key opens are dropped. The function is called for each
-	// packet and must return at least one key. Streams are not sealed: Dial and Listener
-	// must secure them. nil: packets are not sealed.
+	// GossipKeys returns the encryption keys of a pool with a secret. Outgoing packets are
+	// encrypted with the first key, and incoming packets are dropped unless one of the keys
+	// decrypts them. The function is called for each packet, and must return at least one key. It
+	// doesn't apply to streams, which Dial and Listener must secure. Default: packets aren't
+	// encrypted.
 	GossipKeys func() []seal.Key
-	// Advertise is the address at which others reach this node. Endpoints lists all such
-	// addresses, the best first, at most MaxEndpoints; see SetEndpoints. Default: Advertise
-	// alone.
+	// Advertise is the address at which others reach this node. If there are several, list up to
+	// MaxEndpoints of them in Endpoints instead, best first. One of the two fields is required.
+	// Pool.SetEndpoints changes the addresses later.
 	Advertise netip.AddrPort
 	Endpoints []netip.AddrPort
-	// Rank rates how well an address can be reached from here. Endpoints with a
-	// lower rank are tried first. Endpoints with a negative rank are used only if the member
-	// has no others. It must return quickly. Default: all addresses are equal.
+	// Rank rates how easily this node can reach an address. A member's addresses with a lower rank
+	// are tried first, but addresses with a negative rank are used only if the member has no
+	// others. Rank must return quickly. Default: all addresses are equal.
 	Rank func(netip.Addr) int
-	// Allow reports whether members may announce an address; a non-nil error rejects
-	// it. It is called for every announcement and must not block. Default: every valid
-	// host address is allowed.
+	// Allow returns an error if members must not announce an address. It is called for every
+	// announcement, and must not block. Default: every valid host address is allowed.
 	Allow func(netip.Addr) error
 
-	// Seeds are addresses to join: host, host:port, [v6]:port, names with several
-	// addresses, srv:NAME, http://tracker:port. Each is retried until it answers,
-	// without a time limit, and again when the node is alone in its pool.
+	// Seeds lists the addresses through which to join the pool. Each has the form host, host:port,
+	// [v6]:port, srv:NAME or http://tracker:port, and a host name may resolve to several addresses.
+	// Each seed is retried until it answers, without a time limit, and again whenever the node is
+	// alone in its pool.
 	Seeds []string
 	// Hosts asks the tracker at url for addresses of the form "host:port". It is
 	// required if a seed is a URL.
 	Hosts func(ctx context.Context, url string) ([]string, error)
-	// Resolver resolves host names and SRV records. Default: that of the system, see systemResolver.
+	// Resolver resolves the host names and SRV records in Seeds. Default: the system's resolver,
+	// which falls back on the getent program for names from sources such as multicast DNS.
 	Resolver Resolver
-	// PeersFile stores known members across restarts, so that the node can rejoin its
-	// pool without a seed. Default: empty, which stores nothing.
+	// PeersFile is the path of a file that stores the known members across restarts, so that the
+	// node can rejoin its pool without a seed. By default, nothing is stored.
 	PeersFile string
-	// WriteFile replaces PeersFile. Default: os.WriteFile, which can leave half a file after a crash.
+	// WriteFile is used to write PeersFile. Default: os.WriteFile, which can leave a partial file
+	// after a crash.
 	WriteFile func(name string, content []byte, mode fs.FileMode) error
 
 	// OnEvent receives membership changes in order, from one goroutine. While a call
 	// runs, further changes to the same member are merged. The first events are about
 	// this node itself. Default: events are ignored.
 	OnEvent func(Event)
-	// OnMessage receives messages of Send and Broadcast, from one goroutine of its own.
-	// While a call runs, up to 1024 messages are queued; further messages are dropped
-	// and counted. from is the sender's node id as claimed by the message, not
-	// authenticated. Default: messages are ignored.
+	// OnMessage receives the messages that other members send with Send and Broadcast. It is called
+	// from a single goroutine. While a call runs, up to 1024 messages are queued, and further
+	// messages are dropped and counted. from is the sender's id as the message claims it, and is
+	// not authenticated. Default: messages are ignored.
 	OnMessage func(from string, msg []byte)
 
-	// Profile is one of the Profile constants. Default: ProfileLAN.
+	// Profile is ProfileLAN, ProfileWAN or ProfileLocal. Default: ProfileLAN.
 	Profile string
 	// LeftTTL is how long a member that left stays listed. Default: 1 minute.
 	LeftTTL time.Duration
 	// FailedTTL is how long a member that failed stays listed. Default: 1 hour.
 	FailedTTL time.Duration
-	// RejoinTTL is how long this node tries to reach a failed member, whether listed or
-	// not. Default: 72 hours.
+	// RejoinTTL is how long this node keeps trying to reach a failed member, even after the member
+	// is no longer listed. Default: 72 hours.
 	RejoinTTL time.Duration
 	// Logger receives the log. Default: no log.
 	Logger *log.Logger
 }
 
-// Resolver is the part of net.Resolver that resolving seeds needs.
+// Resolver is for scagent's own use. It contains the methods of net.Resolver that are needed to
+// resolve Config.Seeds.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// DefaultConfig returns a Config with the defaults filled in. The caller adds the node's
-// identity and network.
+// DefaultConfig is for scagent's own use. It returns a Config with the defaults filled in, to which
+// the caller must add the node's identity and network.
 func DefaultConfig() Config {
 	return Config{
 		Cluster:   "default",
@@ -187,9 +199,9 @@ func (c Config) complete() (Config, error) {
 	return c, c.check()
 }
 
-// Validate checks the fields that are known before a port is open: Name if it is not
-// empty, Cluster, Version, Roles, Slots, Document, Seeds and Profile. New checks all
-// fields.
+// Validate is for scagent's own use. It returns an error if a field that is known before the port
+// is opened is invalid. These fields are Name (unless it is empty), Cluster, Version, Roles, Slots,
+// Document, Seeds and Profile. [New] checks all fields.
 func (c *Config) Validate() error {
 	err := errors.Join(
 		checkText("Name", c.Name, maxNameBytes),
@@ -249,12 +261,16 @@ func (c *Config) check() error {
 	return c.Validate()
 }
 
-// label returns the memberlist label, which separates clusters and incompatible versions of
-// gossip. Its prefix avoids collisions with other programs that use memberlist.
+// label returns the memberlist label, which separates clusters and incompatible versions of gossip.
+// It is "scagent/2/" followed by the cluster's name. The prefix avoids collisions with other
+// programs that use memberlist.
 func (c *Config) label() string { return "scagent/2/" + c.Cluster }
 
-// memberlist returns memberlist's configuration for the profile, without the
-// fields that depend on a running Pool.
+// memberlist returns memberlist's configuration for the profile, without the fields that depend on
+// a running Pool.
+//
+// A node speaks version 2 of memberlist's protocol, but announces that it understands versions 1 to
+// 5. memberlist therefore also uses TCP pings, nacks and checksums.
 func (c *Config) memberlist() (*memberlist.Config, error) {
 	var m *memberlist.Config
 	switch c.Profile {

@@ -11,13 +11,15 @@ import (
 // processes have the same node id. The pool lists the oldest of them as the member. The others are
 // copies until they generate ids of their own.
 
-// copyAge is how long a process must have been alive before it counts as a copy. A host that
-// restarted with another address looks like a copy until gossip declares its old process dead.
+// copyAge is how long a process must have been alive before it is reported as a copy. The delay is
+// needed because a host that restarted with another address looks like a copy until gossip declares
+// its old process dead.
 const copyAge = 2 * time.Second
 
-// Copies returns the live processes that share the id of a member, without that member. Each is
-// returned as a Member with the shared id. For the id of this node, Copies returns all other
-// processes, even if this node is the copy.
+// Copies is for scagent's own use. It returns the live processes that use the same id as a listed
+// member, which happens when a state directory is copied to another host. Each is returned as a
+// Member with that id, and the listed member itself is left out. For this node's own id, Copies
+// returns all other processes, even if this node is the copy.
 func (p *Pool) Copies() []Member {
 	now := time.Now()
 	ownEndpoints := p.ownEndpoints()
@@ -26,7 +28,7 @@ func (p *Pool) Copies() []Member {
 	p.mu.Lock()
 	for id := range p.roster.unsettled {
 		own := id == p.config.ID
-		endpoints := ownEndpoints // of the member
+		endpoints := ownEndpoints // the listed member's endpoints
 		if !own {
 			endpoints = p.roster.current(id, now).meta.endpoints
 		}
@@ -49,5 +51,6 @@ func (p *Pool) Copies() []Member {
 	return list
 }
 
-// OlderBoot reports whether boot a of a node identifies an earlier start than boot b.
+// OlderBoot is for scagent's own use. It reports whether a is an earlier start of a node than b,
+// where both are values of Member.Boot.
 func OlderBoot(a, b string) bool { return guard.CompareBoots(a, b) < 0 }

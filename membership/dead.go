@@ -22,8 +22,9 @@ import (
 // gone, for example after kill -9: its host answers, but no process listens at the address. memberlist's
 // TCP probe ignores this. The suspecting node therefore reports the process dead at once.
 
-// refusedDialTTL is the maximum time between a refused connection and the suspicion. It covers
-// memberlist's probe interval, which grows up to 8 times while the node's own host is slow.
+// refusedDialTTL is how long a refused connection is remembered as evidence for a later suspicion.
+// It covers memberlist's probe interval, which grows up to 8 times while this node's own host is
+// slow.
 const refusedDialTTL = 10 * time.Second
 
 // noteRefusal records whether a process refused a connection.
@@ -36,8 +37,9 @@ func (t *transport) noteRefusal(name string, err error) {
 	}
 }
 
-// checkSuspect reports a process dead if it is under suspicion already, and fails one more check. memberlist does not
-// always gossip a further suspicion of such a process, so this node would not see its own.
+// checkSuspect reports a process dead if it is already under suspicion and fails one more check.
+// This is needed because memberlist doesn't always gossip a second suspicion of the same process,
+// and this node learns of its own suspicions only by seeing them gossiped.
 func (p *Pool) checkSuspect(name string) {
 	proc, known := p.processOf(name)
 	if !known || proc.status() != Suspect {
@@ -76,10 +78,12 @@ func (p *Pool) reportDead(name string, incarnation uint32) {
 	})
 }
 
-// staleReportTime is how long a process that has returned may still gossip what it concluded while it was cut off.
+// staleReportTime is how long a process that is reachable again may still be gossiping the false
+// deaths that it detected while it was cut off.
 const staleReportTime = 30 * time.Second
 
-// wasCutOff reports whether a process is suspect or failed, or has just returned. The guard turns its death reports into
+// wasCutOff reports whether a process is suspect or failed, or has just returned. While it was cut
+// off, it will have found healthy members dead. The guard therefore turns its death reports into
 // suspicions, which healthy members refute before anybody lists them as failed.
 func (p *Pool) wasCutOff(name string) bool {
 	proc, known := p.processOf(name)

@@ -25,8 +25,9 @@ func (d *delegate) NodeMeta(int) []byte {
 // NotifyMsg receives a user message.
 func (d *delegate) NotifyMsg(b []byte) { d.pool.mail.receive(b) }
 
-// GetBroadcasts returns user messages that fit into a gossip packet. It blocks a round of gossip that has nothing
-// to send, see lull.go. memberlist holds no lock during this call.
+// GetBroadcasts returns the user messages that fit into a gossip packet. If a round of gossip has
+// nothing to send, it blocks until there may be news (see lull.go). memberlist holds no lock during
+// this call.
 func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	msgs := d.pool.mail.queue.GetBroadcasts(overhead, limit)
 	for _, m := range msgs {
@@ -34,7 +35,7 @@ func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	}
 	msgs = append(msgs, d.pool.mail.latest.GetBroadcasts(overhead, limit)...)
 
-	isEmptyRound := len(msgs) == 0 && limit == d.pool.lull.emptyBytes // a probe or an ack would take some of the room
+	isEmptyRound := len(msgs) == 0 && limit == d.pool.lull.emptyBytes // the limit is lower when called for a probe or an ack
 	if isEmptyRound {
 		d.pool.lull.awaitNews(d.pool.ctx)
 	}
@@ -162,8 +163,10 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	}
 }
 
-// observe receives state changes from the guard: suspicions that memberlist has accepted and
-// announcements of live processes that it is about to read. from is the suspecting process.
+// observe records a state change that the guard has seen in gossip traffic, because memberlist has
+// no callbacks for suspicions. k is either a suspicion that memberlist has accepted, or an
+// announcement of a live process that it is about to read. For a suspicion, from is the suspecting
+// process.
 func (p *Pool) observe(k guard.MessageType, name, from string, incarnation uint32) {
 	if k == guard.MsgSuspect && from == p.roster.self {
 		if refused := p.transport.takeRefusal(name); refused {

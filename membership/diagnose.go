@@ -15,10 +15,13 @@ import (
 
 // The methods in this file help to find out why a member is missing.
 
-// ErrCluster is returned if the node at an address belongs to another cluster.
+// ErrCluster is for scagent's own use. [Pool.CheckCluster] returns it if the node at an address
+// belongs to another cluster.
 var ErrCluster = errors.New("that agent belongs to another cluster")
 
-// Ping pings a member over UDP, or through its relays, and waits for the ack. It tries twice.
+// Ping is for scagent's own use. It pings the member with the given id over UDP or through its
+// relays, and returns an error if two attempts get no answer. The error wraps [ErrUnknownMember] if
+// there is no such member, or [ErrNotRunning] if the Pool isn't running.
 func (p *Pool) Ping(node string) error {
 	m := p.view.get(node)
 	if m == nil {
@@ -38,8 +41,8 @@ func (p *Pool) Ping(node string) error {
 	return err
 }
 
-// Resolve returns the addresses of a seed, which has one of the forms of Config.Seeds. It may ask a
-// tracker.
+// Resolve is for scagent's own use. It returns the addresses that a seed stands for, and may query
+// DNS or a tracker to find them. text must have one of the forms listed at Config.Seeds.
 func (p *Pool) Resolve(ctx context.Context, text string) ([]netip.AddrPort, error) {
 	sd, err := parseSeed(text)
 	if err != nil {
@@ -48,14 +51,17 @@ func (p *Pool) Resolve(ctx context.Context, text string) ([]netip.AddrPort, erro
 	return p.resolve(ctx, sd)
 }
 
-// CheckSeed returns an error if text has none of the forms of Config.Seeds.
+// CheckSeed is for scagent's own use. It returns an error unless text is a valid address to join,
+// in one of the forms listed at Config.Seeds.
 func CheckSeed(text string) error {
 	_, err := parseSeed(text)
 	return err
 }
 
-// CheckCluster checks whether the node at an address belongs to this cluster, without joining it. It
-// returns ErrCluster if the node closes the connection, as nodes of other clusters do, or ErrVersion.
+// CheckCluster is for scagent's own use. It checks whether the node at an address belongs to this
+// cluster, without joining it. It returns [ErrCluster] if the node closes the connection, as nodes
+// of other clusters do, or an error that wraps [ErrVersion] if the node runs an incompatible
+// version.
 func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
 	if err, found := p.incompatible.Get(at, versionRetryDelay); found {
 		return err
@@ -100,7 +106,8 @@ func (p *Pool) ask(ctx context.Context, at netip.AddrPort, request []byte, limit
 	return answer, cmp.Or(ctx.Err(), err)
 }
 
-// answersPushPull reports whether the node at an address answers a push/pull without members, after a label.
+// answersPushPull sends an empty push/pull with the given label to the node at an address, and
+// reports whether the node answers it.
 func (p *Pool) answersPushPull(ctx context.Context, at netip.AddrPort, label []byte) (bool, error) {
 	answer, err := p.ask(ctx, at, guard.EmptyPushPull(label), 1)
 	return bytes.Equal(answer, []byte{byte(guard.MsgPushPull)}), err

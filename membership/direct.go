@@ -11,8 +11,10 @@ import (
 // then misses a member, even if no packet is lost. In larger pools memberlist repeats it at least eight times.
 const maxDirectPool = 9
 
-// announceDirectly sends a packet to all other members of a small pool, if it announces this process or its
-// leave. The census cannot replace this: it needs seconds, and a push/pull turns a missed death into a mere suspicion.
+// announceDirectly sends a packet straight to every other member of a small pool, if the packet is
+// this process's own announcement or the death report for its leave. Comparing censuses can't
+// replace this, because that takes seconds, and a push/pull turns a missed death into a mere
+// suspicion.
 func (p *Pool) announceDirectly(name string, packet []byte) {
 	if name != p.roster.self || p.view.numPresent.Load() > maxDirectPool {
 		return
@@ -20,6 +22,6 @@ func (p *Pool) announceDirectly(name string, packet []byte) {
 
 	for _, m := range p.Others() {
 		to := memberlist.Address{Name: guard.Name(m.ID, m.Boot), Addr: GossipAddr(m.ID).String()}
-		p.transport.WriteToAddress(packet, to) // after an error, gossip remains
+		p.transport.WriteToAddress(packet, to) // errors are ignored, because gossip carries it too
 	}
 }

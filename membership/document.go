@@ -17,36 +17,59 @@ import (
 	"github.com/scagent/scagent/membership/poolerr"
 )
 
-// MaxDocumentBytes is the maximum size of a node's document as JSON.
+// MaxDocumentBytes is the maximum size of a member's [Document] as JSON, including the user's data.
 const MaxDocumentBytes = 256 << 10
 
 // documentPath is the URL path of a node's document without the digest at its end.
 const documentPath = "/scagent/v1/document/"
 
-// ErrDocumentTooLarge is returned for documents above MaxDocumentBytes.
+// ErrDocumentTooLarge is the error for setting a member's data, for example with Agent.SetData, if
+// the data would make its [Document] larger than [MaxDocumentBytes] or is nested too deeply. Test
+// for it with errors.Is.
 var ErrDocumentTooLarge = poolerr.ErrDocumentTooLarge
 
-// Document describes a node beyond its metadata. The metadata contains its digest, and the document
-// itself if it is small. Other members fetch larger documents from their owner.
+// Document contains the user's data about a member, facts about its host, and the kinds of work
+// that it can run. The member's agent sets every field but Data itself.
+//
+// A small document arrives with the member, by gossip. A larger one is fetched from the member
+// afterwards, and Member.DocumentKnown is false until then.
 type Document struct {
-	Data         json.RawMessage  `json:"data,omitempty"`  // set by the user; any JSON value
-	Facts        json.RawMessage  `json:"facts,omitempty"` // collected by the agent
-	Kinds        []string         `json:"kinds,omitempty"` // kinds of tasks that the node runs
-	Functions    []string         `json:"functions,omitempty"`
-	Interpreters []string         `json:"interpreters,omitempty"`
-	Ships        string           `json:"ships,omitempty"`     // system and processor of the programs that the node runs for others
-	Resources    map[string]int64 `json:"resources,omitempty"` // amounts that tasks can reserve
+	// Data is any JSON value that the user has attached to the host, with the -data flag,
+	// agent.Config.Data or Agent.SetData.
+	Data json.RawMessage `json:"data,omitempty"`
+	// Facts is a JSON object that describes the host, with fields such as "os", "arch" and "cpus".
+	Facts json.RawMessage `json:"facts,omitempty"`
+	// Kinds lists the kinds of tasks that the member runs, such as "command" and "function".
+	Kinds []string `json:"kinds,omitempty"`
+	// Functions lists the names of the member's registered Go functions.
+	Functions []string `json:"functions,omitempty"`
+	// Interpreters lists the script interpreters in the member's PATH, such as "bash".
+	Interpreters []string `json:"interpreters,omitempty"`
+	// Ships is the operating system and architecture for which the member runs uploaded Go binaries
+	// (see tasks.Task.Ship). It is empty if the member runs none.
+	Ships string `json:"ships,omitempty"`
+	// Resources gives the amount of each resource that tasks can reserve on the member.
+	Resources map[string]int64 `json:"resources,omitempty"`
 
-	// These fields are as in tasks.Worker.
-	Setups     bool   `json:"setups,omitempty"`
-	Images     string `json:"images,omitempty"`
-	NoImages   string `json:"no_images,omitempty"`
-	OnlyImages bool   `json:"only_images,omitempty"`
+	// Setups is true if the member runs tasks that have a setup command.
+	Setups bool `json:"setups,omitempty"`
+	// Images is the platform of the container images that the member runs, or empty if it runs
+	// none.
+	Images string `json:"images,omitempty"`
+	// NoImages says in a few words why Images is empty. Older agents leave it empty too.
+	NoImages string `json:"no_images,omitempty"`
+	// OnlyImages is true if the member's policy lets no program run outside a container image.
+	OnlyImages bool `json:"only_images,omitempty"`
 
-	Checkpoints bool     `json:"checkpoints,omitempty"`
-	Pythons     []string `json:"pythons,omitempty"`
+	// Checkpoints is true if the member runs tasks that save checkpoints.
+	Checkpoints bool `json:"checkpoints,omitempty"`
+	// Pythons lists the versions of Python in the member's PATH, such as "3.12". It is empty if
+	// they aren't known.
+	Pythons []string `json:"pythons,omitempty"`
 
-	Release uint8 `json:"release,omitempty"` // the number of its release of scagent; 0 before release 6
+	// Release is for scagent's own use. It is the number of the scagent release that the member
+	// runs, or 0 for older agents, which don't announce it.
+	Release uint8 `json:"release,omitempty"`
 }
 
 // digest identifies an encoded document: the first half of its SHA-256.
@@ -101,7 +124,8 @@ func (d Document) encode() ([]byte, error) {
 	return b, nil
 }
 
-// decodeDocument is the reverse of encode.
+// decodeDocument decodes a document from JSON. Agents before release 6 don't send Document.Release,
+// so it is 0 for them.
 func decodeDocument(encoded []byte) (*Document, error) {
 	d := &Document{}
 	if err := json.Unmarshal(encoded, d); err != nil {
@@ -118,11 +142,11 @@ func deflate(b []byte) []byte {
 	return out.Bytes()
 }
 
-// inflater returns the reverse of deflate.
+// inflater returns a reader that decompresses a document that deflate has compressed.
 func inflater(b []byte) io.Reader { return flate.NewReaderDict(bytes.NewReader(b), []byte(dictionary)) }
 
-// readDocument reads the encoded document with a digest. It stops after MaxDocumentBytes, because the
-// input may be a decompression bomb.
+// readDocument reads an encoded document, and checks that its digest is key. It stops after
+// MaxDocumentBytes, because the input may be a decompression bomb.
 func readDocument(r io.Reader, key digest) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, MaxDocumentBytes+1))
 	switch {
@@ -136,8 +160,9 @@ func readDocument(r io.Reader, key digest) ([]byte, error) {
 	return b, nil
 }
 
-// DocumentHandler serves this node's document at /scagent/v1/document/{digest}. The caller mounts it
-// on the node's port. The handler works from New on.
+// DocumentHandler is for scagent's own use. It returns the handler from which other members fetch
+// this node's document, at /scagent/v1/document/{digest}. The caller must mount it on the node's
+// port. The handler works even before Start.
 func (p *Pool) DocumentHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {

@@ -12,17 +12,20 @@ import (
 	"github.com/scagent/scagent/membership/packet"
 )
 
-// A node's identity is its key, not its address. Its address in memberlist derives from its id and never
-// changes: fd5c:a600:: with the first 8 bytes of SHA-256(id), port 44201. The addresses at which it can be
-// reached, its endpoints, are part of its metadata and may change while it runs.
+// A node is identified by its key, not by its address. The address by which memberlist knows it is
+// therefore made up, and never changes: the prefix fd5c:a600:: followed by the first 8 bytes of
+// SHA-256(id), with port 44201. The real addresses at which the node can be reached are called its
+// endpoints. They are part of its metadata and may change while it runs, and route.go chooses among
+// them.
 
-// MaxEndpoints is the maximum number of endpoints of a node.
+// MaxEndpoints is the maximum number of addresses that a member announces in Member.Endpoints.
 const MaxEndpoints = 4
 
-// gossipPrefix is the common prefix of the nodes' addresses in gossip.
+// gossipPrefix is the common prefix of the made-up addresses that GossipAddr returns.
 var gossipPrefix = [16]byte{0xfd, 0x5c, 0xa6, 0}
 
-// GossipAddr returns the address of a node in gossip. It is only an identifier, not reachable.
+// GossipAddr is for scagent's own use. It returns the made-up address by which memberlist knows the
+// node with the given id. The address is only an identifier, and can't be dialled.
 func GossipAddr(id string) netip.AddrPort { return addrOfTag(TagOf(id)) }
 
 // isGossipAddr reports whether a is the result of GossipAddr.
@@ -31,7 +34,8 @@ func isGossipAddr(a netip.AddrPort) bool {
 	return [8]byte(ip[:8]) == [8]byte(gossipPrefix[:8])
 }
 
-// tagOfAddr returns the tag of the node with an address in gossip. Sealed packets carry the sender's tag.
+// tagOfAddr extracts a node's tag (see TagOf) from its GossipAddr. Encrypted packets identify their
+// sender by this tag.
 func tagOfAddr(a netip.AddrPort) [8]byte {
 	ip := a.Addr().As16()
 	return [8]byte(ip[8:])
@@ -80,8 +84,9 @@ func checkEndpoints(list []netip.AddrPort) error {
 	return nil
 }
 
-// SetEndpoints replaces the addresses at which others reach this node, the best first. Others learn of
-// the change within about a second.
+// SetEndpoints is for scagent's own use. It replaces the addresses at which others reach this node,
+// best first. Other members learn of the change within about a second. It returns an error unless
+// list contains 1 to [MaxEndpoints] valid host addresses.
 func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 	list = normalizeEndpoints(list)
 	if err := checkEndpoints(list); err != nil {
@@ -102,11 +107,13 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 	return nil
 }
 
-// SetClosed announces whether this node is closed, which means that others cannot connect to it. It
-// returns whether that changed.
+// SetClosed is for scagent's own use. It announces whether other members are unable to connect to
+// this node (see Member.Closed), and reports whether the value changed.
 func (p *Pool) SetClosed(closed bool) bool { return p.changeMeta(func(m *meta) { m.closed = closed }) }
 
-// Endpoints returns the addresses at which this node tries to reach a member, the best first.
+// Endpoints is for scagent's own use. It returns the addresses at which this node tries to reach
+// the member with the given id, best first. It returns an error if there is no such member, or if
+// none of its addresses is usable from this host.
 func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	m, ok := p.Member(id)
 	if !ok {
@@ -124,7 +131,8 @@ func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	return list, err
 }
 
-// Normalize returns an address in the form that can be compared with ==: without zone, and IPv4 not mapped to IPv6.
+// Normalize is for scagent's own use. It returns a in a form that can be compared with ==, by
+// removing any zone and converting an IPv4-mapped IPv6 address to IPv4.
 func Normalize(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
@@ -144,10 +152,10 @@ func (p *Pool) ownEndpoints() []netip.AddrPort { return p.local.about.Load().end
 // treat it like a dial without an answer.
 var errUnreachable error = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("none of its addresses is reachable from this host")}
 
-// usableEndpoints returns the endpoints of another node that this node may use, the best first, or an
-// error if it may use none. The list omits addresses that this node has too, because they belong to
-// another private network. If the node announces only such addresses, the list is empty and the error
-// nil.
+// usableEndpoints returns the endpoints of another node that this node may use, best first, or an
+// error if it may use none. It omits addresses that this node has too, because the other node must
+// have them on a different private network. If that removes all endpoints, the list is empty and
+// the error is nil.
 func (p *Pool) usableEndpoints(endpoints []netip.AddrPort) ([]netip.AddrPort, error) {
 	var list []netip.AddrPort
 	err := errUnreachable
@@ -175,7 +183,8 @@ func (p *Pool) usableEndpoints(endpoints []netip.AddrPort) ([]netip.AddrPort, er
 	return list, nil
 }
 
-// processOf returns a copy of the process with a name in gossip, or an empty one if it is unknown.
+// processOf returns a copy of the process with the given memberlist name. If the name is unknown,
+// it returns an empty process and false.
 func (p *Pool) processOf(name string) (process, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,9 +202,10 @@ func (p *Pool) addrOf(name string) (netip.AddrPort, bool) {
 	return netip.AddrPort{}, false
 }
 
-// endpointsOf returns the usable endpoints of a process, the best first. The endpoints from its
-// first announcement follow, because any member can forge a later announcement. The last ones are
-// those at which it answered when this node joined.
+// endpointsOf returns the addresses at which to try a process, best first. It begins with the
+// usable endpoints from the process's latest announcement. The endpoints from its first
+// announcement follow, because any member can forge a later one. Last come the addresses at which
+// the node answered when this node joined.
 func (p *Pool) endpointsOf(name string) []netip.AddrPort {
 	proc, _ := p.processOf(name)
 	latest, first := proc.meta.endpoints, proc.firstEndpoints

@@ -7,9 +7,12 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// EventType is the type of a membership change.
+// EventType says what kind of change an [Event] reports.
 type EventType string
 
+// The types of an [Event]. A member is available in a role while it is present in the pool and has
+// that role. A worker must also be accepting tasks, so it becomes unavailable when Member.Available
+// turns false.
 const (
 	WorkerAvailable    EventType = "workerAvailable"
 	WorkerUnavailable  EventType = "workerUnavailable"
@@ -17,7 +20,7 @@ const (
 	MasterUnavailable  EventType = "masterUnavailable"
 	TrackerAvailable   EventType = "trackerAvailable"
 	TrackerUnavailable EventType = "trackerUnavailable"
-	MemberUpdate       EventType = "update" // any other change of a Member field
+	MemberUpdate       EventType = "update" // any other change to a Member's fields
 )
 
 // roleEvents holds the events for a role becoming available and unavailable, by index into roles.
@@ -27,9 +30,13 @@ var roleEvents = [...]struct{ available, unavailable EventType }{
 	{TrackerAvailable, TrackerUnavailable},
 }
 
-// Event is a change of a member. Member is its state after the change.
+// Event reports that a member became available or unavailable in a role, or changed in some other
+// way. Programs receive events through agent.Config.OnEvent. To keep a list of the present members,
+// it is easier to use [Change].
 type Event struct {
-	Type   EventType
+	// Type says what happened.
+	Type EventType
+	// Member is the member's state after the change.
 	Member Member
 }
 
@@ -41,7 +48,7 @@ type notifier struct {
 	onEvent func(Event)
 	wake    wake.Signal
 
-	waiters chan chan struct{} // see Pool.AwaitEvents; unbuffered
+	waiters chan chan struct{} // requests from Pool.AwaitEvents; unbuffered
 
 	mu     sync.Mutex
 	queue  []string        // ids of changed members, oldest first, without duplicates
@@ -104,8 +111,9 @@ func (n *notifier) run(ctx context.Context) {
 	}
 }
 
-// AwaitEvents waits until Config.OnEvent has handled all changes that Members shows now, or until ctx ends. ctx must
-// have a deadline, because the wait does not end within OnEvent or after Close.
+// AwaitEvents is for scagent's own use. It waits until Config.OnEvent has handled every change that
+// Members already reflects, or until ctx ends. ctx must have a deadline, because a call from within
+// OnEvent or after Close would otherwise wait forever.
 func (p *Pool) AwaitEvents(ctx context.Context) {
 	reported := make(chan struct{})
 	wake.Put(ctx, p.notifier.waiters, reported)
@@ -144,7 +152,8 @@ func (n *notifier) compare(id string) []Event {
 	return events
 }
 
-// afterEnd returns the member without its process.
+// afterEnd returns a copy of the member as it is once its process has ended. If it was present, its
+// status becomes Failed.
 func (m Member) afterEnd() *Member {
 	if m.Status.Present() {
 		m.Status = Failed

@@ -10,12 +10,15 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// expelMargin is added to the last incarnation that the roster has seen. memberlist may know a later one from a
-// push/pull, and ignores the death of an earlier one.
+// expelMargin is added to the last incarnation that the roster has seen when Expel declares a
+// process dead. memberlist may know a later incarnation from a push/pull, and it ignores a death
+// report for an earlier one.
 const expelMargin = 16
 
-// Expel removes a node from the list without waiting for the failure detector. It is for a node that has lost its
-// access to the pool, and so cannot refute its death. A later start of the node is listed again.
+// Expel is for scagent's own use. It removes a node from the member list without waiting for the
+// failure detector. It is meant for a node that has lost its access to the pool, and so can't
+// refute the report of its death. If the node starts again later, it is listed again. Expel does
+// nothing unless the Pool is running.
 func (p *Pool) Expel(id string) {
 	if !p.running() {
 		return

@@ -16,23 +16,24 @@ import (
 )
 
 const (
-	maxFetches   = 8 // concurrent
+	maxFetches   = 8 // maximum number of concurrent fetches
 	fetchTimeout = 5 * time.Second
 
-	// maxCacheBytes bounds the cached documents in total. Further documents stay unknown. A
-	// thousand documents of maximum size reach the limit.
+	// maxCacheBytes limits the total size of the cached documents, and is enough for a thousand
+	// documents of maximum size. Documents beyond the limit stay unknown.
 	maxCacheBytes = 256 << 20
 	trimInterval  = time.Minute
 )
 
-// fetchPauses follow failed requests for a document.
+// fetchPauses is the backoff after a failed request for a document.
 var fetchPauses = backoff.Pauses{First: 250 * time.Millisecond, Max: 30 * time.Second}
 
-// documents caches the documents of members by digest, and fetches those that are not in the
-// metadata.
+// documents caches the members' documents by digest. A small document is part of its owner's
+// metadata. For a larger one, the metadata contains only the digest, and documents fetches it over
+// HTTP (see Pool.DocumentHandler), a few at a time and after a random delay.
 type documents struct {
 	pool  *Pool
-	slots chan struct{} // a token per running fetch; cap is maxFetches
+	slots chan struct{} // semaphore for the running fetches, of size maxFetches
 
 	fetched, errors atomic.Uint64
 
@@ -68,11 +69,11 @@ func (d *documents) get(m *meta) *Document {
 		return have.document
 	}
 
-	doc, _ := d.load(m.digest, inflater(m.packed)) // after an error it is fetched
+	doc, _ := d.load(m.digest, inflater(m.packed)) // on an error, doc is nil and the document gets fetched
 	return doc
 }
 
-// load reads the document with a digest into the cache.
+// load reads a document from r, checks it against the digest key, and caches it.
 func (d *documents) load(key digest, r io.Reader) (*Document, error) {
 	encoded, err := readDocument(r, key)
 	if err != nil {
@@ -170,7 +171,7 @@ func (d *documents) fetch(key digest, owner string) error {
 	if err != nil {
 		return err
 	}
-	req.Close = true                               // each member is asked rarely
+	req.Close = true                               // don't keep the connection, because each member is asked rarely
 	resp, err := d.pool.config.HTTP.RoundTrip(req) // unlike http.Client, follows no redirects
 	if err != nil {
 		return err

@@ -9,42 +9,51 @@ import (
 	"github.com/scagent/scagent/membership/packet"
 )
 
-// The figures of a node are its busy slots and GPUs, and its load. They change by the second, so gossip about them would cost
-// each member traffic in proportion to the size of the pool. They travel in three ways:
+// figures are a node's busy slots, busy GPUs and load. They change by the second, so gossiping
+// every change would cost each member traffic in proportion to the size of the pool. Instead, they
+// are sent in three ways:
 //
-//   - in the answer to a member that asks for them, see survey.go
+//   - in the answer to a member that asks for them, at most about once a second (see survey.go)
 //   - in the ack of each probe
-//   - in the metadata. A change of the figures alone is announced only in a small pool, and to members of versions
-//     that cannot ask.
+//   - in the metadata, although a change to the figures alone is announced only in a pool of up to
+//     eight members
 //
-// A version orders the figures that arrive in these ways. They have this form in an answer and within a census:
+// The figures with the highest version win, whichever way they arrived, even against the metadata.
+//
+// Older agents have no version for their figures, and can't ask for them. While one of them is
+// present, a pool of more than eight announces changes too, and each of its n members waits n/16
+// seconds between two announcements. This continues for 10 minutes after the last older agent has
+// gone (see olderMemory).
+//
+// In an answer and within a census, the figures have this layout. Varints are unsigned.
 //
 //	size    field
 //	varint  version, from 1
 //	varint  busy slots
-//	varint  load average of the host, in hundredths
-//	varint  free memory of the host, in MiB
+//	varint  host's load average, in hundredths
+//	varint  host's free memory, in MiB
 //	varint  CPU use by work other than tasks, in hundredths of all CPUs
-//	4       in a census: its versions; in an answer: 0, or missing with all that follows
-//	varint  busy GPUs; missing: 0
+//	4       in a census, its versions; in an answer, 0, or the answer ends before this field
+//	varint  busy GPUs; 0 if missing
 //	...     fields of later versions; ignored
 type figures struct {
-	version  uint64 // grows with each change; 0: the node neither asks nor answers
+	version  uint64 // grows with each change; 0 for older agents, which neither ask nor answer
 	busy     int
 	busyGPUs int
 	load     Load
 }
 
-// smallPool is the largest number of members that gossip their figures. At this size gossip costs a member about
-// 2 KB a second, and nobody waits for answers.
+// smallPool is the size of the largest pool whose members gossip every change to their figures. At
+// this size, gossip costs a member about 2 KB a second, and nobody has to wait for answers.
 const smallPool = 8
 
-// announcementsPerSecond bounds the announcements of figures by all members together, in a large pool with members that
-// cannot ask.
+// announcementsPerSecond limits how often all members together announce their figures. It applies
+// in a large pool that includes older agents, which can't ask for figures.
 const announcementsPerSecond = 16
 
-// olderMemory is how long the announcements continue after the last such member has gone. A command on a host without
-// an agent is a member for a second, and sees only the figures that were announced before it joined.
+// olderMemory is how long a large pool keeps announcing figures after the last older agent, which
+// can't ask for them, has gone. This serves older scagent commands on hosts without an agent: each
+// is a member for only a second, and sees only the figures that were announced before it joined.
 const olderMemory = 10 * time.Minute
 
 // censusVersionsBytes is the size of the census's versions, which lie between the load and the busy GPUs.
@@ -125,8 +134,8 @@ func (p *process) figures() figures {
 	return p.meta.figures()
 }
 
-// acceptFigures records figures that a process sent directly. Like acceptLatest, it accepts any version after
-// latestTTL, so that a forged version does not block later figures for good.
+// acceptFigures records figures that a process sent directly, unless newer ones are known. After
+// latestTTL it accepts any version, so that a forged version can't block later figures for good.
 func (r *roster) acceptFigures(name string, f figures, now time.Time) {
 	p := r.find(name)
 	if p == nil || !p.alive {
@@ -143,8 +152,8 @@ func (r *roster) acceptFigures(name string, f figures, now time.Time) {
 	p.reportedAt = now
 }
 
-// receiveFigures handles an answer or the payload of an ack. A small pool ignores them: no later ack would correct
-// forged ones there.
+// receiveFigures records the figures in a survey answer or an ack. A small pool ignores them,
+// because its acks carry no real figures that would correct forged ones.
 func (p *Pool) receiveFigures(name string, b []byte) {
 	f, ok := decodeFigures(b)
 	switch {
@@ -165,16 +174,19 @@ func (p *Pool) reportFigures() figures {
 // isSmall reports whether the pool has at most smallPool members.
 func (p *Pool) isSmall() bool { return p.view.numPresent.Load() <= smallPool }
 
-// SetLoad sets the load of the host. A small pool gossips each change, so callers should omit small ones.
+// SetLoad is for scagent's own use. It sets the host's load, which others see in Member.Load. A
+// small pool gossips each change, so callers should skip minor ones.
 func (p *Pool) SetLoad(l Load) { p.changeFigures(func(m *meta) { m.load = l }) }
 
-// SetBusy sets how many of this node's slots are in use. It may be called for every change: gossip
-// carries only values that last half a second, at most about once a second.
+// SetBusy is for scagent's own use. It sets how many of this node's slots are in use. It is cheap
+// enough to call for every change, because gossip carries only values that last half a second, and
+// at most about one a second.
 func (p *Pool) SetBusy(slots int) {
 	p.changeFigures(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
 }
 
-// SetBusyGPUs sets how many of this node's GPUs are in use. Like SetBusy, it may be called for every change.
+// SetBusyGPUs is for scagent's own use. It sets how many of this node's GPUs are in use. Like
+// SetBusy, it is cheap enough to call for every change.
 func (p *Pool) SetBusyGPUs(n int) {
 	p.changeFigures(func(m *meta) { m.busyGPUs = max(0, min(n, maxSlots)) })
 }
@@ -193,8 +205,9 @@ func (p *Pool) changeFigures(edit func(*meta)) {
 	}
 }
 
-// gossipFigures has this node's figures announced, if gossip must carry them and has older ones. It is also called
-// each second, because the pool may have shrunk or gained a member that cannot ask.
+// gossipFigures triggers an announcement of this node's figures if one is due. Besides being called
+// for each change, it is called once a second, because the pool may have shrunk or gained an older
+// agent that can't ask for figures.
 func (p *Pool) gossipFigures() {
 	if p.figuresAreDue() {
 		p.local.figuresChanged.Send()
@@ -206,7 +219,8 @@ func (p *Pool) figuresAreDue() bool {
 	last := p.local.announced.Load()
 	now := p.local.about.Load().figures()
 	changed := now.busy != last.busy || now.busyGPUs != last.busyGPUs || now.load != last.load
-	// The figures may have returned to the announced ones, after a member got others directly.
+	// The figures may be back at the announced values, but a member has been sent different ones
+	// directly in the meantime.
 	superseded := p.local.reportedVersion.Load() > last.version
 
 	switch {

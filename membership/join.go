@@ -18,9 +18,10 @@ import (
 // maxJoins is the number of concurrent push/pulls in one call of join.
 const maxJoins = 8
 
-// Join contacts the given addresses, which have the forms of Config.Seeds. It returns the number of
-// nodes that answered, or an error if there were none. Joining a node of another pool with the same
-// cluster name merges the two pools.
+// Join is for scagent's own use; programs call Agent.Join. It contacts the given addresses, which
+// have the forms listed at Config.Seeds, and returns the number of nodes that answered. It returns
+// an error if none answered, or [ErrNotRunning] if the Pool isn't running. Joining a node of
+// another pool with the same cluster name merges the two pools.
 func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if !p.running() {
 		return 0, fmt.Errorf("can't join: %w", ErrNotRunning)
@@ -105,8 +106,8 @@ const (
 	joinStagger = 300 * time.Millisecond
 )
 
-// joinGradually is join for addresses that probably belong to one pool. It contacts a few at a time, and skips
-// those whose members the earlier ones have named.
+// joinGradually joins addresses that probably all belong to one pool. It contacts a few at a time,
+// and skips the addresses of members that it has learnt about from earlier answers.
 func (p *Pool) joinGradually(ctx context.Context, targets []netip.AddrPort) (answered int, errs error) {
 	type result struct {
 		answered int
@@ -144,7 +145,9 @@ func (p *Pool) joinGradually(ctx context.Context, targets []netip.AddrPort) (ans
 // known yet.
 const unknownName = "unknown"
 
-// NotAllowedError is the error for an address that Config.Allow rejects. It has the text of that error, and so its remedy.
+// NotAllowedError is for scagent's own use. It is the error for a failed join of an address that
+// Config.Allow rejects. Err is the error from Allow, whose message, including any hint, is passed
+// on unchanged.
 type NotAllowedError struct{ Err error }
 
 func (e *NotAllowedError) Error() string { return e.Err.Error() }
@@ -153,8 +156,8 @@ func (e *NotAllowedError) Unwrap() error { return e.Err }
 // errNeedsSecret is the error of a node without a secret that tries to join a pool with one.
 var errNeedsSecret = errors.New("its pool requires a secret")
 
-// pushPull exchanges the full state with a node. name is the node's name in gossip, or unknownName if
-// only its address is known.
+// pushPull exchanges the full state with a node. name is the node's memberlist name, or unknownName
+// if only its address is known.
 func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 	_, err := p.list.Join([]string{name + "/" + at.String()})
 	if err != nil {
@@ -184,7 +187,7 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 func joinFailure(err error) string {
 	text := err.Error()
 	if _, one, ok := strings.Cut(text, "* failed to join "); ok {
-		_, text, _ = strings.Cut(one, ": ") // the address
+		_, text, _ = strings.Cut(one, ": ") // drop the address
 	}
 	return strings.Join(strings.Fields(text), " ")
 }

@@ -15,8 +15,8 @@ import (
 // gossip that a busy node causes.
 const updateInterval = time.Second
 
-// busyDelay is how long changed figures must last before they are announced. Without
-// it, a short task on all nodes would make every node gossip to every other.
+// busyDelay is how long a change to the figures (busy slots and load) must last before it is
+// announced. Without it, a short task on all nodes would make every node gossip to every other.
 const busyDelay = updateInterval / 2
 
 // local is the metadata and document of this node.
@@ -25,13 +25,13 @@ type local struct {
 	figuresChanged wake.Signal // the figures may have to be announced
 
 	announced       atomic.Pointer[announcedFigures]
-	reportedVersion atomic.Uint64 // of the last figures that a member got directly
+	reportedVersion atomic.Uint64 // version of the last figures that were sent to a member directly
 
 	mu    sync.Mutex // serializes changes of about
 	about atomic.Pointer[localMeta]
 }
 
-// localMeta is constant.
+// localMeta is an immutable snapshot of this node's metadata and document.
 type localMeta struct {
 	meta
 	document Document
@@ -61,7 +61,7 @@ func (l *local) setDocument(d Document) error {
 		return err
 	}
 
-	// Decode it again, so that this node's own Member equals the one that other members have.
+	// Decode it again, so that this node's own Member equals the Member that others see.
 	own, err := decodeDocument(encoded)
 	if err != nil {
 		return err
@@ -102,8 +102,10 @@ func (l *local) update(edit func(*meta)) bool {
 		!slices.Equal(m.endpoints, was.endpoints)
 }
 
-// SetDocument replaces this node's document. Other members see it within about two seconds. It
-// returns ErrDocumentTooLarge above MaxDocumentBytes, and an error for data that is not JSON.
+// SetDocument is for scagent's own use; programs call Agent.SetData. It replaces this node's
+// document, which other members see within about two seconds. It returns [ErrDocumentTooLarge] if
+// the document exceeds [MaxDocumentBytes], and another error if its data or facts aren't valid
+// JSON.
 func (p *Pool) SetDocument(d Document) error {
 	if err := p.local.setDocument(d); err != nil {
 		return err
@@ -112,8 +114,9 @@ func (p *Pool) SetDocument(d Document) error {
 	return nil
 }
 
-// SetAvailable sets whether this node accepts tasks. If it cannot run any, reason says why in one word of
-// lower-case letters and hyphens.
+// SetAvailable is for scagent's own use; programs call Agent.SetAvailable. It announces whether
+// this node accepts tasks. If the node can't run any, reason says why, in one word of at most 32
+// lower-case letters and hyphens. An invalid reason is dropped.
 func (p *Pool) SetAvailable(available bool, reason string) {
 	if !validReason(reason) {
 		reason = ""
@@ -124,7 +127,8 @@ func (p *Pool) SetAvailable(available bool, reason string) {
 	})
 }
 
-// SetSlots changes the number of slots.
+// SetSlots is for scagent's own use. It announces how many tasks this node can run at once. It
+// returns an error if slots is negative or above about a million.
 func (p *Pool) SetSlots(slots int) error {
 	if slots < 0 || slots > maxSlots {
 		return fmt.Errorf("invalid slots %d: expected 0 to %d", slots, maxSlots)
@@ -133,7 +137,8 @@ func (p *Pool) SetSlots(slots int) error {
 	return nil
 }
 
-// changeMeta edits the metadata. It announces a change, and reports whether there is one.
+// changeMeta applies edit to this node's metadata. If that changes anything, it announces the
+// change and returns true.
 func (p *Pool) changeMeta(edit func(*meta)) bool {
 	changed := p.local.update(edit)
 	if changed {
@@ -148,7 +153,7 @@ func (p *Pool) announce() {
 	p.local.changed.Send()
 }
 
-// showSelf publishes changed metadata on this node.
+// showSelf updates this node's entry in its own member list after its metadata has changed.
 func (p *Pool) showSelf() {
 	p.changeRoster(func(r *roster) { r.dirty[p.config.ID] = struct{}{} })
 }
@@ -186,6 +191,6 @@ func (p *Pool) announceLoop() {
 	}
 }
 
-// ErrNotRunning is returned by methods that need the network, before Start and after Leave or
-// Close.
+// ErrNotRunning is returned by operations that need the network if the agent hasn't started yet, or
+// has already left the pool. For a [Pool], that means before Start, and after Leave or Close.
 var ErrNotRunning = poolerr.ErrNotRunning

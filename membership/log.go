@@ -54,8 +54,8 @@ func cutGossipLevel(line string) (slog.Level, string) {
 func (g *gossipLog) Write(line []byte) (int, error) {
 	level, text := cutGossipLevel(strings.TrimSpace(string(line)))
 
-	// The first text concerns other clusters and versions, which are counted and reported elsewhere.
-	// The second one is logged once per member, see udp.go.
+	// Demote two kinds of line. A wrong label means another cluster or version, which is counted
+	// and reported elsewhere. Blocked UDP is logged once per member in udp.go.
 	if strings.Contains(text, guard.ReasonLabel.Error()) || strings.Contains(text, "over TCP but UDP probes failed") {
 		level = slog.LevelDebug
 	}
@@ -79,10 +79,11 @@ const maxQuoted = 500
 // quote quotes the beginning of s, and escapes the characters that could disturb a terminal or forge a log line.
 func quote(s string) string { return fmt.Sprintf("%.*q", maxQuoted, s) }
 
-// quoted is quote for a field of the log.
+// quoted returns a log attribute with the beginning of s, quoted and escaped for safe display.
 func quoted(key, s string) slog.Attr { return logs.Quoted(key, fmt.Sprintf("%.*s", maxQuoted, s)) }
 
-// logFailure logs one line if a member has failed, and the view still lists it as present.
+// logFailure logs a member's failure. It logs only once, while the view still lists the member as
+// present.
 func (p *Pool) logFailure(m *Member) {
 	if m.Status != Failed {
 		return

@@ -47,7 +47,8 @@ func newMail(p *Pool) *mail {
 	}
 }
 
-// placeholder is a message that fits into no packet.
+// placeholder is a message that is too large for any packet. It keeps a broadcast queue from ever
+// becoming empty (see newBroadcastQueue).
 var placeholder [1 << 16]byte
 
 // newBroadcastQueue returns a queue that is never empty.
@@ -75,7 +76,7 @@ func (m *mail) markSeen(id messageID) bool {
 func (m *mail) broadcast(encoded []byte) (sent <-chan struct{}) {
 	b := newBroadcast(encoded)
 	m.queue.QueueBroadcast(b)
-	m.queue.Prune(maxOutbox + 1) // and the placeholder
+	m.queue.Prune(maxOutbox + 1) // plus one for the placeholder
 	m.pool.lull.end()
 	return b.sent
 }
@@ -119,7 +120,8 @@ func (m *mail) receive(b []byte) {
 		return
 	}
 
-	// Gossip passes on a broadcast the first time that it arrives.
+	// Handle the message by type. A broadcast is passed on by gossip only the first time that it
+	// arrives.
 	switch msg.typ {
 	case mailDirect:
 	case mailAskFigures:
@@ -172,7 +174,7 @@ func (m *mail) deliver() {
 	}
 }
 
-// newMessage returns a message of this node with a new id.
+// newMessage returns a user message from this node. A broadcast gets a new random id.
 func (p *Pool) newMessage(typ mailType, payload []byte) *userMessage {
 	msg := &userMessage{typ: typ, from: p.roster.self, payload: payload}
 	if !typ.isDirect() {
@@ -182,8 +184,10 @@ func (p *Pool) newMessage(typ mailType, payload []byte) *userMessage {
 	return msg
 }
 
-// Send sends msg, at most MaxSendBytes, to the member with the given id: as one UDP packet, or over
-// TCP if UDP is blocked. Messages may be lost or reordered without an error.
+// Send is for scagent's own use. It sends msg to the member with the given id in one UDP packet, or
+// over TCP if UDP is blocked. Messages may be lost or reordered without an error. The error wraps
+// [ErrMessageTooLarge] if msg exceeds [MaxSendBytes], [ErrUnknownMember] if there is no such
+// member, or [ErrNotRunning] if the Pool isn't running.
 func (p *Pool) Send(node string, msg []byte) error {
 	if len(msg) > MaxSendBytes {
 		return fmt.Errorf("%w: %d bytes, and the limit is %d", ErrMessageTooLarge, len(msg), MaxSendBytes)
@@ -215,9 +219,10 @@ func (p *Pool) sendMessage(m *Member, msg *userMessage) error {
 	return p.list.SendBestEffort(to, msg.encode())
 }
 
-// Broadcast sends msg, at most MaxBroadcastBytes, to all members by gossip. A member receives it at
-// most once; nearly all receive it, usually within a second or two. All members together can send
-// about a hundred broadcasts a second.
+// Broadcast is for scagent's own use. It sends msg to all members by gossip. Nearly all of them
+// receive it, usually within a second or two, and none receives it twice. The whole pool can send
+// about a hundred broadcasts a second. The error wraps [ErrMessageTooLarge] if msg exceeds
+// [MaxBroadcastBytes], or [ErrNotRunning] if the Pool isn't running.
 func (p *Pool) Broadcast(msg []byte) error {
 	if err := p.checkBroadcast(msg); err != nil {
 		return err
@@ -251,7 +256,7 @@ func (p *Pool) sendLeave() error {
 		return fmt.Errorf("membership: leave: %w", err)
 	}
 	if len(others) > 0 {
-		wake.Wait(ctx, sent) // after the timeout, several members have still received it directly
+		wake.Wait(ctx, sent) // even if this times out, several members have been told directly
 	}
 	return nil
 }
@@ -259,9 +264,10 @@ func (p *Pool) sendLeave() error {
 // version returns the version of a mailLatest message.
 func (m *userMessage) version() uint64 { return binary.BigEndian.Uint64(m.id[:]) }
 
-// BroadcastLatest is like Broadcast, but a message replaces the sender's earlier ones. Gossip therefore
-// carries at most one message per member, however many are sent. A member that receives a later message
-// first ignores the earlier one.
+// BroadcastLatest is for scagent's own use. It sends msg to all members by gossip, replacing this
+// node's earlier BroadcastLatest messages. Gossip therefore carries at most one such message per
+// member, however many are sent, and a member ignores a message that arrives after a newer one. The
+// size limit and the errors are the same as for [Pool.Broadcast].
 func (p *Pool) BroadcastLatest(msg []byte) error {
 	if err := p.checkBroadcast(msg); err != nil {
 		return err

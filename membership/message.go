@@ -8,18 +8,26 @@ import (
 	"github.com/scagent/scagent/membership/poolerr"
 )
 
-// This file lists the numbers of this package's messages in gossip, and those that mark relayed packets.
-// Package guard lists the numbers of memberlist's messages.
+// This file defines scagent's own messages inside gossip, which memberlist calls user messages, and
+// the prefixes of relayed packets. Package guard lists the types of memberlist's messages.
 
-// mailType is the first byte of a user message:
+// mailType is the first byte of a user message, which has this layout:
 //
 //	size  field
 //	1     type, a mailType
-//	1+n   name in gossip of the sender, after its length
-//	8     random id, which detects duplicates; mailLatest: version, big-endian, from 1;
+//	1+n   sender's memberlist name, preceded by its length
+//	8     random id, which detects duplicates; for mailLatest, a big-endian version from 1;
 //	      missing in messages to one member
-//	...   payload; mailLeave: name in gossip of the process that left, which is the sender or
-//	      was removed by it; mailFigures: see figures.go
+//	...   payload
+//
+// The payload of mailLeave is the memberlist name of the process that left, which is either the
+// sender or a process that the sender removed. The payload of mailFigures is described in
+// figures.go. For mailDirect, mailBroadcast and mailLatest, the payload's first byte says what it
+// is: 1 announces a run, 2 signals a new secret (and is the whole payload), 3 is the head of an
+// event log, 4 a call, and 5 a meeting.
+//
+// User messages are sent in packets. They are sent in streams instead to a node that has answered
+// three probes in a row only over TCP (see udp.go).
 type mailType byte
 
 const (
@@ -29,25 +37,27 @@ const (
 	mailLatest    mailType = 4 // Pool.BroadcastLatest
 
 	mailAskFigures mailType = 5 // Pool.AskFigures
-	mailFigures    mailType = 6 // the answer
+	mailFigures    mailType = 6 // the answer to mailAskFigures
 )
 
 // isDirect reports whether messages of this type go to one member. They have no id.
 func (t mailType) isDirect() bool { return t == mailDirect || t == mailAskFigures || t == mailFigures }
 
-// sectionRemoved is a type of section in the user state of a push/pull, see removed.go.
+// sectionRemoved is the type of the section that lists removed processes in a push/pull's user
+// state (see removed.go).
 const sectionRemoved = 1
 
-// The first byte of a packet that a relay forwards. The sealed packet, whose first byte is 1, follows the
-// header.
+// A relayed packet begins with one of these prefixes, followed by the sealed packet, whose own
+// first byte is 1.
 const (
-	packetForClient = 0x52 // to a relay: then 8 bytes, the tag of the receiving node
-	packetForwarded = 0x53 // from a relay to the receiving node
+	packetForClient = 0x52 // sent to a relay; followed by the receiver's 8-byte tag
+	packetForwarded = 0x53 // passed on by a relay to the receiver
 
-	relayHeaderBytes = 9 // of packetForClient
+	relayHeaderBytes = 9 // size of packetForClient and the tag
 )
 
-// ErrMessageTooLarge is returned by Send, Broadcast and BroadcastLatest.
+// ErrMessageTooLarge is for scagent's own use. [Pool.Send], [Pool.Broadcast] and
+// [Pool.BroadcastLatest] return it for a message that exceeds their size limit.
 var ErrMessageTooLarge = errors.New("message too large for gossip")
 
 // ErrUnknownMember is returned if no member has the given id or name.
@@ -58,7 +68,7 @@ type messageID [8]byte
 // userMessage is a decoded user message. payload shares memory with the encoded form.
 type userMessage struct {
 	typ     mailType
-	from    string // name in gossip
+	from    string // the sender's memberlist name
 	id      messageID
 	payload []byte
 }

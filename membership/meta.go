@@ -14,30 +14,33 @@ import (
 	"github.com/scagent/scagent/membership/packet"
 )
 
-// Metadata describes a node in gossip, in at most 512 bytes.
+// A node's metadata describes it in gossip, in at most 512 bytes. It has this layout, in which
+// varints are unsigned:
 //
 //	size     field
-//	1        format, now 2; a reader rejects other formats
-//	1        flags: 1 available, 2 others cannot connect to the node; 4 to 64: see Traits
+//	1        format, currently 2; a reader rejects other formats
+//	1        flags: 1 available, 2 others can't connect to the node, and these Traits:
+//	         4 Replicated, 8 Keeper, 16 KnowsKeepers, 32 KnowsRemovals, 64 Transient
 //	1        roles: 1 worker, 2 master, 4 tracker
 //	varint   slots
 //	varint   busy slots
-//	1+n      name, after its length
-//	1+n      version of scagent, after its length
+//	1+n      name, preceded by its length
+//	1+n      scagent's version, preceded by its length
 //	1        document encoding, always 2
 //	16       the first half of the document's SHA-256
-//	1+n      reason why the worker is not available, after its length
-//	varint   load average of the host, in hundredths
-//	varint   free memory of the host, in MiB
+//	1+n      reason why the worker is not available, preceded by its length
+//	varint   host's load average, in hundredths
+//	varint   host's free memory, in MiB
 //	varint   CPU use by work other than tasks, in hundredths of all CPUs
-//	1        number of endpoints, 1 to 4, the best first
-//	1+n+2    each endpoint: address after its length, then port, big-endian
+//	1        number of endpoints, 1 to 4, best first
+//	1+n+2    each endpoint: address, preceded by its length, then port, big-endian
 //	1        number of relays, 0 to 2
 //	8 each   tag of a relay through which others reach the node
-//	varint+n the document if it is small enough, after its length: deflated with the dictionary in
-//	         dictionary.go; 0 or missing: fetch the document by its digest
-//	varint   version of the busy slots and the load, see figures.go; missing: the node cannot ask or answer
-//	varint   busy GPUs, under the same version; missing: 0
+//	varint+n the document if it is small enough, preceded by its length, and deflated with the
+//	         dictionary in dictionary.go; if 0 or missing, fetch the document by its digest
+//	varint   version of the busy slots and the load, see figures.go; missing for older agents,
+//	         which neither ask for figures nor answer
+//	varint   busy GPUs, under the same version; 0 if missing
 //	...      fields of later versions; ignored
 const (
 	metaFormat = 2
@@ -67,16 +70,16 @@ type meta struct {
 	version   string
 
 	packed []byte // the deflated document; nil if it must be fetched
-	digest digest // of the document
+	digest digest // identifies the document
 
 	reason string // see Member.Reason
 	load   Load
 
 	busyGPUs       int
-	figuresVersion uint64 // of busy, busyGPUs and load
+	figuresVersion uint64 // version of busy, busyGPUs and load
 
-	endpoints []netip.AddrPort // replaced, never changed
-	relays    [][8]byte        // tags of nodes; replaced, never changed
+	endpoints []netip.AddrPort // never modified in place
+	relays    [][8]byte        // the relays' tags; never modified in place
 }
 
 // encode returns the metadata of m, at most 512 bytes: the document is omitted if it does not fit.

@@ -7,20 +7,25 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// A host without free processors reads acks late, so it would suspect healthy members. Each suspicion and its
-// refutation then reach the whole pool, which adds to the load. In a large pool an overloaded node therefore probes
-// seldom, compares its census seldom, and treats each join as part of a surge. The other members still probe at the
-// normal rate, so they notice a failed host in time. All hosts may be overloaded, though, so the pause is short in a
-// pool that has too few members for a storm of suspicions.
+// A host without free CPUs reads acks late, so it would suspect healthy members. Each suspicion and
+// its refutation then reach the whole pool, which adds to the load. In a large pool, an overloaded
+// node therefore probes less often, compares its census less often, and limits its gossip about new
+// members as in a surge (see surge.go).
+//
+// The other members still probe at the normal rate, so they notice a failed host in time. However,
+// all hosts may be overloaded at once, so the pause is kept short in a pool that is too small for a
+// storm of suspicions.
 
 const (
 	// overloadDelay is how late a timer must fire to show that the host is overloaded.
 	overloadDelay = 50 * time.Millisecond
 	// overloadMemory is how long the host counts as overloaded after such a timer.
 	overloadMemory = 8 * time.Second
-	// overloadPause is the longest pause of an overloaded node after an answered probe, and before it compares its census.
+	// overloadPause is the longest time that an overloaded node pauses after an answered probe, or
+	// before it compares its census.
 	overloadPause = 5 * time.Second
-	// overloadPausePerMember is what each member beyond smallPool adds to that pause.
+	// overloadPausePerMember is how much an overloaded node's pause grows for each member beyond
+	// smallPool.
 	overloadPausePerMember = 125 * time.Millisecond
 )
 
@@ -30,7 +35,8 @@ type overload struct {
 	lateAt time.Time
 }
 
-// noteTimer records that a timer fires now, and was due at the given time.
+// noteTimer is called when a timer fires that was due at the given time. If the timer is late, the
+// host is marked as overloaded.
 func (o *overload) noteTimer(due time.Time) {
 	if time.Since(due) < overloadDelay {
 		return
@@ -47,7 +53,8 @@ func (o *overload) recent() bool {
 	return time.Since(o.lateAt) < overloadMemory
 }
 
-// pauseIfOverloaded delays its caller on an overloaded host. A small pool has too few other members to probe instead.
+// pauseIfOverloaded sleeps for a while if the host is overloaded. It never sleeps in a small pool,
+// which has too few other members to take over the probing.
 func (p *Pool) pauseIfOverloaded() {
 	extraMembers := time.Duration(p.view.numPresent.Load() - smallPool)
 	if extraMembers > 0 && p.overload.recent() {

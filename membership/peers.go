@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// rejoinInterval is the time between attempts to reach absent peers. Each round tries at
-	// least one, even if all of them back off, so that the parts of a partitioned pool reunite.
+	// rejoinInterval is the time between attempts to reach absent peers. Each attempt tries at
+	// least one peer, even if all of them are backing off, so that the parts of a partitioned pool
+	// reunite at most half a minute after the partition heals.
 	rejoinInterval = 10 * time.Second
 	rejoinPeers    = 3 // tried per round
 	startPeers     = 8 // tried at the start, when all peers are absent
@@ -28,12 +29,12 @@ const (
 	saveDelay = 2 * time.Second // between a change and saving it
 )
 
-// rejoinPauses separate the tries to reach one absent member.
+// rejoinPauses is the backoff between attempts to reach one absent member.
 var rejoinPauses = backoff.Pauses{First: 10 * time.Second, Max: 5 * time.Minute}
 
 // peer is a known member.
 type peer struct {
-	addrs   []netip.AddrPort // its last endpoints; replaced, never changed
+	addrs   []netip.AddrPort // its last endpoints; never modified in place
 	seen    time.Time        // when it was last present
 	present bool
 
@@ -145,7 +146,7 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 
 // peersFile is the content of Config.PeersFile.
 type peersFile struct {
-	Version int         `json:"version"` // 1
+	Version int         `json:"version"` // always 1
 	Peers   []savedPeer `json:"peers"`
 }
 
@@ -157,9 +158,9 @@ type savedPeer struct {
 	Also []netip.AddrPort `json:"also,omitempty"` // further endpoints
 }
 
-// load reads the file. A missing file is not an error, and invalid entries are skipped. The age of a
-// peer is the time between its entry and the newest entry. The time since the newest entry does not
-// count, because this node may have been off since then.
+// load reads the peers file. A missing file is not an error, and invalid entries are skipped. A
+// peer's age is measured from the newest entry in the file rather than from the present, because
+// this node may have been off since then.
 func (ps *peers) load() error {
 	b, err := os.ReadFile(ps.config.PeersFile)
 	if ps.config.PeersFile == "" || errors.Is(err, fs.ErrNotExist) {
@@ -199,7 +200,7 @@ func (ps *peers) load() error {
 	return nil
 }
 
-// save replaces the file atomically.
+// save writes the peers to Config.PeersFile, if one is set.
 func (ps *peers) save() error {
 	if ps.config.PeersFile == "" {
 		return nil
@@ -271,8 +272,8 @@ func (p *Pool) rejoin(n int) {
 	}
 }
 
-// HasContacts reports whether this node has seeds, or remembers other members, also from an earlier
-// start. Without contacts it can find a pool only by multicast.
+// HasContacts is for scagent's own use. It reports whether this node has any seeds or remembers
+// other members, possibly from before a restart. If not, it can find a pool only by multicast.
 func (p *Pool) HasContacts() bool {
 	p.peers.mu.Lock()
 	defer p.peers.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// The phases of a Pool. It only advances through them.
+// The phases of a Pool's life cycle, in order. A Pool never returns to an earlier phase.
 const (
 	phaseNew = iota
 	phaseRunning
@@ -28,8 +28,15 @@ const (
 	phaseClosed
 )
 
-// Pool is this node's membership of a pool. Its methods may be called from any
-// goroutine.
+// Pool is for scagent's own use; programs use an agent, which has its own Pool. It represents this
+// node's membership in a pool: it gossips with the other nodes, and reports them as [Member]
+// values. Its methods may be called from any goroutine.
+//
+//	p, err := membership.New(config) // validates the config, but opens nothing
+//	err = p.Start(ctx)               // joins the pool in the background
+//	for _, m := range p.Members() { ... }
+//	err = p.Leave(ctx)               // tells the other nodes that this one is leaving
+//	err = p.Close()
 type Pool struct {
 	config    Config // constant after New
 	log       *slog.Logger
@@ -44,7 +51,7 @@ type Pool struct {
 	lull      *lull
 	overload  overload
 	tally     tally
-	seeds     atomic.Pointer[[]seed] // see SetSeeds
+	seeds     atomic.Pointer[[]seed] // replaced by SetSeeds
 	seedTries seedTries
 	search    firstSearch
 	started   atomic.Pointer[time.Time] // when memberlist began to probe; nil before that
@@ -52,12 +59,12 @@ type Pool struct {
 	counters  guard.Counters
 
 	joins, joinErrors atomic.Uint64
-	twin              atomic.Bool                   // see Stats.Twin
-	incompatible      Recent[netip.AddrPort, error] // nodes of other versions
-	tcpOnly           Recent[string, tcpOnly]       // processes that do not answer over UDP, by name in gossip
-	tcpSlots          chan struct{}                 // a token per message being sent over TCP; cap is maxTCPMessages
-	// answers has the tags of the nodes that answered at an address when this node joined. A node may not know
-	// such an address itself, because a cloud or a VPN translates it.
+	twin              atomic.Bool                   // another process has run with this node's id
+	incompatible      Recent[netip.AddrPort, error] // addresses of nodes with incompatible versions
+	tcpOnly           Recent[string, tcpOnly]       // processes that don't answer over UDP, by memberlist name
+	tcpSlots          chan struct{}                 // semaphore for messages being sent over TCP, of size maxTCPMessages
+	// answers maps each address that this node has joined to the tag of the node that answered
+	// there. That node may not know the address itself, because a cloud or a VPN translates it.
 	answers Recent[netip.AddrPort, [8]byte]
 	probing atomic.Bool // probeOthers is running
 	trips   roundTrips
@@ -66,25 +73,41 @@ type Pool struct {
 	memberJoined  wake.Signal // a member joined
 	trySeeds      wake.Signal // the seeds have changed, or no other member is alive
 
-	viewWaiters chan chan struct{} // see awaitView; unbuffered
-	memberAhead chan census        // see receiveCensus; unbuffered
+	viewWaiters chan chan struct{} // requests from awaitView; unbuffered
+	memberAhead chan census        // wakes syncLoop with a census that may contain news; unbuffered
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup         // every goroutine the Pool started
+	// wg tracks every goroutine that the Pool starts, and Close waits for them. Close can't wait
+	// for memberlist's own goroutines, the last of which ends some seconds later.
+	//
+	//	viewLoop       applies changes of the roster, and expiry, to the view
+	//	notifier.run   calls OnEvent
+	//	mail.deliver   calls OnMessage
+	//	announceLoop   gossips changed metadata
+	//	seedLoop       tries seeds
+	//	rejoinLoop     tries absent members; saves the peers file
+	//	syncLoop       repairs the members and metadata that gossip has missed
+	//	documents      one goroutine for each document being fetched
+	//	survey         asks the workers for their figures, on demand
+	//
+	// The transport has two more, which read packets and accept streams. Close waits for these too.
+	wg     sync.WaitGroup
 	gossip *memberlist.Config     // constant after New
 	list   *memberlist.Memberlist // set by Start before any goroutine that reads it
 
-	lifecycle chan struct{} // has a value while Start, Leave or Close runs; cap 1
+	lifecycle chan struct{} // a lock that is held while Start, Leave or Close runs; cap 1
 	phase     atomic.Int32  // changes only while lifecycle is held
 
-	// mu guards the fields below. memberlist's callbacks acquire it while they hold
-	// memberlist's lock, so its holder must not call memberlist, or block.
+	// mu guards the roster. memberlist's callbacks (delegate.go) acquire it, mostly while they hold
+	// memberlist's own lock, so its holder must not call memberlist or block. Readers use the view
+	// instead, which has a separate lock, so that they can't delay gossip.
 	mu     sync.Mutex
 	roster *roster
 }
 
-// New checks c and returns a Pool. The Pool is inactive until Start.
+// New is for scagent's own use. It returns a Pool, or an error if c is invalid. The Pool is
+// inactive until Start.
 func New(c Config) (*Pool, error) {
 	c, err := c.complete()
 	if err != nil {
@@ -158,8 +181,9 @@ func (p *Pool) newGuard() *guard.Guard {
 	}
 }
 
-// Start starts gossip and the search for other members. It does not wait for the first
-// member. ctx bounds only Start itself.
+// Start is for scagent's own use. It starts gossiping and searching for other members, and returns
+// without waiting to find one. ctx applies only to Start itself. It returns an error if the Pool
+// was already started or closed.
 func (p *Pool) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("membership: start: %w", err)
@@ -212,9 +236,10 @@ func (p *Pool) Start(ctx context.Context) error {
 // running reports whether this node is in the pool. If it is, Pool.list is set.
 func (p *Pool) running() bool { return p.phase.Load() == phaseRunning }
 
-// Leave announces that this node leaves, so that others list it as left rather than failed.
-// It returns once the message has been gossiped, after at most two seconds, or when ctx
-// ends. The caller must still call Close.
+// Leave is for scagent's own use. It announces that this node is leaving, so that others list it as
+// [Left] rather than [Failed]. It returns once the message has been gossiped, after at most two
+// seconds, or when ctx ends. The caller must still call Close. Before Start, the error wraps
+// [ErrNotRunning].
 func (p *Pool) Leave(ctx context.Context) error {
 	p.lifecycle <- struct{}{}
 	done := make(chan error, 1)
@@ -246,8 +271,9 @@ func (p *Pool) leave() error {
 	return err
 }
 
-// Close stops the Pool and closes Listener and Packets. Without a preceding Leave, others see
-// this node fail. Close may be called more than once, and before Start.
+// Close is for scagent's own use. It stops the Pool, and closes Config.Listener and Config.Packets.
+// Unless Leave was called first, others see this node fail. Close may be called more than once, and
+// before Start.
 func (p *Pool) Close() error {
 	p.lifecycle <- struct{}{}
 	defer func() { <-p.lifecycle }()
@@ -282,7 +308,7 @@ func shuffle[T any](s []T) {
 	rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
 }
 
-// isAlive reports whether name is the name in gossip of this process or of another live one.
+// isAlive reports whether name is the memberlist name of this process or of another live one.
 func (p *Pool) isAlive(name string) bool {
 	proc, _ := p.processOf(name)
 	return name == p.roster.self || proc.alive

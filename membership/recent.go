@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// Forever is an age for Recent.Get that nothing reaches.
+// Forever is for scagent's own use. Pass it as the age to [Recent.Get] to accept an entry of any
+// age.
 const Forever time.Duration = math.MaxInt64
 
-// Recent maps nodes, processes or addresses to what was last learnt about them. It is safe for concurrent
-// use. The zero value is empty.
+// Recent is for scagent's own use. It is a map that remembers when each value was stored, and holds
+// what was last learnt about nodes, processes or addresses. It is safe for concurrent use, and the
+// zero value is an empty map.
 type Recent[K comparable, V any] struct {
 	mu      sync.Mutex
 	entries map[K]recentEntry[V]
@@ -21,10 +23,12 @@ type recentEntry[V any] struct {
 	at    time.Time
 }
 
-// Put replaces the value of a key. If there are far more keys than members, it forgets all others.
+// Put is for scagent's own use. It stores value under key. To bound memory, it first discards all
+// entries if there are more than twice [MaxMembers].
 func (r *Recent[K, V]) Put(key K, value V) { r.PutOnce(key, value, 0) }
 
-// PutOnce is Put, unless the key was put within age. It reports whether it has put the value.
+// PutOnce is for scagent's own use. It stores value under key, unless the key was stored less than
+// age ago, and reports whether it stored the value.
 func (r *Recent[K, V]) PutOnce(key K, value V, age time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +44,7 @@ func (r *Recent[K, V]) PutOnce(key K, value V, age time.Duration) bool {
 	return true
 }
 
-// Get returns the value of a key if it was put within age.
+// Get is for scagent's own use. It returns the value for key if it was stored less than age ago.
 func (r *Recent[K, V]) Get(key K, age time.Duration) (value V, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +56,7 @@ func (r *Recent[K, V]) Get(key K, age time.Duration) (value V, ok bool) {
 	return e.value, true
 }
 
-// Forget removes a key.
+// Forget is for scagent's own use. It removes a key.
 func (r *Recent[K, V]) Forget(key K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,25 +10,32 @@ import (
 	"github.com/scagent/scagent/membership/seal"
 )
 
-// A node that cannot receive packets from others is connected to relays, and its metadata names them.
-// Packets for it go to all its relays, with a header in front of the sealed packet, see packetForClient.
-// The node accepts the first copy, see package seal. Pools without a secret have no relays: they
-// authorize packets by source address, which a relay would hide.
+// A node that can't receive packets from others stays connected to up to two relays, and lists them
+// in its metadata. If nothing has come directly from that node for 30 s, packets for it also go to
+// all its relays, with a prefix in front of the sealed packet (see packetForClient). The node
+// accepts the first copy, and drops the others as replays (see package seal).
+//
+// Pools without a secret have no relays, because they authorize packets by source address, which a
+// relay would hide.
 
-// MaxRelays is the maximum number of relays of a node.
+// MaxRelays is for scagent's own use. It is the maximum number of relays that forward traffic for
+// one node.
 const MaxRelays = 2
 
-// Relays are the relay connections of this node: to its own relays, and from the nodes that it serves as
-// a relay. The methods do not block or retain the packet.
+// Relays is for scagent's own use. It gives a Pool access to this node's relay connections, both to
+// its own relays and from the nodes that use it as a relay. The methods must not block or retain
+// the packet.
 type Relays interface {
-	// Deliver sends a packet to a node that uses this one as a relay. It returns false if there is no
-	// such node.
+	// Deliver sends a packet to the node whose tag is given, if that node uses this one as a relay.
+	// Otherwise it returns false.
 	Deliver(to [8]byte, packet []byte) bool
-	// Send sends a packet for a node to all relays of this node. It returns false if there are none.
+	// Send passes a packet to all of this node's own relays, which forward it to the node whose tag
+	// is given. It returns false if this node has no relays.
 	Send(to [8]byte, packet []byte) bool
 }
 
-// TagOf returns the tag of a node: the first 8 bytes of the SHA-256 of its id.
+// TagOf is for scagent's own use. It returns a node's tag, the short form of its id that is used in
+// packets. The tag is the first 8 bytes of the SHA-256 of the id.
 func TagOf(id string) [8]byte {
 	sum := sha256.Sum256([]byte(id))
 	return [8]byte(sum[:])
@@ -41,7 +48,8 @@ func addrOfTag(tag [8]byte) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom16(ip), DefaultPort)
 }
 
-// SetRelays sets the relays through which others reach this node, by id.
+// SetRelays is for scagent's own use. It announces the ids of the relays through which others can
+// reach this node. Only the first [MaxRelays] are used.
 func (p *Pool) SetRelays(nodes []string) {
 	tags := make([][8]byte, 0, MaxRelays)
 	for _, id := range nodes[:min(len(nodes), MaxRelays)] {
@@ -50,7 +58,8 @@ func (p *Pool) SetRelays(nodes []string) {
 	p.changeMeta(func(m *meta) { m.relays = tags })
 }
 
-// NodeOf returns the id of the node with a tag.
+// NodeOf is for scagent's own use. It returns the id of the node with the given tag (see [TagOf]),
+// or false if no known node has that tag.
 func (p *Pool) NodeOf(tag [8]byte) (string, bool) {
 	if tag == tagOfAddr(p.transport.self) {
 		return p.config.ID, true
@@ -62,7 +71,7 @@ func (p *Pool) NodeOf(tag [8]byte) (string, bool) {
 	return id, ok
 }
 
-// relaysOf returns the relays of a node, and whether others cannot connect to the node.
+// relaysOf returns the tags of a node's relays. closed is true if others can't connect to the node.
 func (p *Pool) relaysOf(to [8]byte) (relays [][8]byte, closed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +115,9 @@ func (p *Pool) sendPacket(to [8]byte, packet []byte) {
 	}
 }
 
-// PassOn forwards a packet from a node that uses this one as a relay.
+// PassOn is for scagent's own use. It forwards a packet from a node that uses this node as a relay.
+// to is the tag of the receiver (see [TagOf]). Packets that weren't encrypted by a member of the
+// pool are dropped.
 func (p *Pool) PassOn(to [8]byte, packet []byte) {
 	if to == tagOfAddr(p.transport.self) {
 		p.TakeRelayed(packet)
@@ -127,7 +138,8 @@ func (p *Pool) PassOn(to [8]byte, packet []byte) {
 	p.sendPacket(to, append([]byte{packetForwarded}, packet...))
 }
 
-// TakeRelayed handles a packet that arrived over the connection to a relay.
+// TakeRelayed is for scagent's own use. It handles a gossip packet for this node that arrived over
+// the connection to a relay.
 func (p *Pool) TakeRelayed(packet []byte) {
 	p.transport.receive(packet, netip.AddrPort{})
 }
@@ -145,7 +157,8 @@ func (t *transport) mayForward(to [8]byte, packet []byte) bool {
 	return err == nil
 }
 
-// RelaysOf returns the ids of the relays of a member or of this node.
+// RelaysOf is for scagent's own use. It returns the ids of the relays that forward traffic for the
+// given node, which may be this node.
 func (p *Pool) RelaysOf(node string) (ids []string) {
 	tags := p.local.about.Load().relays
 	if node != p.config.ID {

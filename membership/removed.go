@@ -16,12 +16,12 @@ import (
 // The user state of a push/pull is empty or a sequence of sections:
 //
 //	size  field
-//	1     type, see sectionRemoved; a reader skips unknown types
+//	1     type; a reader skips unknown types
 //	2     n, length of the rest, big-endian
-//	n     sectionRemoved: names in gossip, each after its length in one byte
+//	n     for sectionRemoved (type 1), up to 256 memberlist names, each preceded by a length byte
 //
-// sectionRemoved lists the processes that ForceLeave removed. It informs members that were partitioned
-// when the message about the removal was gossiped.
+// sectionRemoved lists the processes that ForceLeave removed. It informs members that were
+// partitioned when the removal was gossiped.
 
 // maxRemoved bounds the names in a push/pull. The newest removals take precedence.
 const maxRemoved = 256
@@ -63,7 +63,7 @@ func decodeRemoved(b []byte) (names []string, ok bool) {
 	return names, true
 }
 
-// removed returns the names in gossip of removed processes, the newest removal first.
+// removed returns the memberlist names of the removed processes, most recently removed first.
 func (r *roster) removed() []string {
 	removedAt := make(map[string]time.Time)
 	for id, list := range r.nodes {
@@ -89,15 +89,19 @@ func (p *Pool) mergeRemoved(names []string) {
 	})
 }
 
-// ErrPresent is returned by ForceLeave for a member that is alive.
+// ErrPresent is returned by ForceLeave, which removes failed members, if the member is still alive.
 var ErrPresent = poolerr.ErrPresent
 
-// ErrAmbiguous is returned by ForceLeave if several failed members have the given name.
+// ErrAmbiguous is returned by ForceLeave if several failed members have the given name. Use the
+// member's id instead.
 var ErrAmbiguous = poolerr.ErrAmbiguous
 
-// ForceLeave removes a failed member from the lists of all members and stops their attempts to reach
-// it. It returns the member's last state. node is an id, or the name of exactly one failed member. A
-// member that comes back is listed again.
+// ForceLeave is for scagent's own use; programs call Client.ForceLeave in package agent/client. It
+// removes a failed member from every member's list, stops their attempts to reach it, and returns
+// its last state. node is an id, or the name of exactly one failed member. A member that comes back
+// is listed again.
+//
+// The error wraps [ErrUnknownMember], [ErrPresent], [ErrAmbiguous] or [ErrNotRunning].
 func (p *Pool) ForceLeave(node string) (Member, error) {
 	if !p.running() {
 		return Member{}, fmt.Errorf("can't remove %q: %w", node, ErrNotRunning)

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// systemResolver also finds the names of multicast DNS and of other sources in nsswitch.conf. A static
-// binary reads only /etc/hosts and DNS, so it runs the program getent for the rest.
+// systemResolver resolves names like net.Resolver, and also finds names from multicast DNS and
+// other sources in nsswitch.conf. A static binary reads only /etc/hosts and DNS, so it runs the
+// getent program for the rest.
 type systemResolver struct{ *net.Resolver }
 
 func (r systemResolver) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
@@ -24,7 +25,7 @@ func (r systemResolver) LookupNetIP(ctx context.Context, network, host string) (
 		return nil, err
 	}
 
-	for line := range strings.Lines(string(out)) { // an address, a kind of socket, and perhaps the name
+	for line := range strings.Lines(string(out)) { // each line has an address, a socket type, and perhaps the name
 		text, _, _ := strings.Cut(line, " ")
 		ip, parseErr := netip.ParseAddr(text)
 		if parseErr == nil && ip.Zone() == "" && !slices.Contains(ips, ip) {

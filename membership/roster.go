@@ -10,29 +10,34 @@ import (
 	"github.com/scagent/scagent/membership/internal/guard"
 )
 
-// leaveWindow is the longest time between a node's leave message and memberlist's report
-// that the node is dead. Only both together mean that the node left: a leave message alone
-// can be forged, and a crash also produces a death report.
+// leaveWindow is the longest time between a node's leave message and memberlist's report that the
+// node is dead. A node is marked as Left only if both arrive. The leave message alone can be
+// forged, and the death report alone doesn't reliably distinguish a leave from a crash.
 const leaveWindow = 30 * time.Second
 
-// olderBootDelay is how long the newest boot of a node must have been dead before an older
-// live one represents the node. By then gossip has detected dead processes, so an older boot
-// that is still alive was started after the host's clock had been set back.
+// olderBootDelay is how long a node's newest process must have been dead before an older, live
+// process is listed in its place. By then, gossip has detected any dead processes. A live process
+// with an older boot must therefore have started later, after the host's clock was set back.
 const olderBootDelay = 30 * time.Second
 
-// process is one start of a node, which is a node of its own in memberlist.
+// process is one start of a node. memberlist treats each process as a separate node, with the name
+// "<id>.<boot>", so restarts cause no conflicts.
+//
+// If several processes on one host have the same id, the pool lists the one with the newest boot.
+// If they run on different hosts, the state directory was copied. The pool then lists the oldest,
+// and Pool.Copies returns the others.
 type process struct {
 	id, boot       string
-	meta           *meta            // replaced, never changed
+	meta           *meta            // never modified in place
 	firstEndpoints []netip.AddrPort // from its first announcement
 	alive          bool
 	since          time.Time // last change of alive
 	left           bool      // it is dead, and has left or was removed
 
-	returnedAt time.Time // when it was last found alive after it had failed; zero: never
+	returnedAt time.Time // when it last came back after failing; zero if never
 
-	leaveAt   time.Time // arrival of its leave message; zero: none
-	removedAt time.Time // when ForceLeave removed it; zero: never
+	leaveAt   time.Time // when its leave message arrived; zero if none has
+	removedAt time.Time // when ForceLeave removed it; zero if never
 
 	latestVersion uint64 // version of its newest BroadcastLatest message
 	latestAt      time.Time
@@ -62,21 +67,23 @@ func (p *process) status() Status {
 // when it is alive.
 func (p *process) listed() bool { return p.alive || p.removedAt.IsZero() }
 
-// roster holds the processes known from gossip, by node id. It has no lock and reads no clock;
-// Pool.mu guards it. It excludes this process but includes others that run with its id.
+// roster holds the processes known from gossip, by node id. It has no lock of its own and reads no
+// clock; Pool.mu guards it. It excludes this process, but includes other processes that use this
+// node's id.
 type roster struct {
-	nodes map[string][]*process // by id; the processes with the newest boot last
-	self  string                // this process's name in gossip
+	nodes map[string][]*process // by id, sorted by boot with the newest last
+	self  string                // this process's memberlist name
 
 	numAlive int                 // live processes
 	dirty    map[string]struct{} // ids whose member may have changed
 	tags     map[[8]byte]string  // ids by TagOf
 
-	// unsettled has the ids that periodic checks must visit. It omits other nodes that have a single process, which is
-	// alive. expire removes ids from it.
+	// unsettled contains the ids that periodic checks must visit. In the usual case, another node
+	// with a single live process, there is nothing to check, and expire removes the id from this
+	// set.
 	unsettled map[string]struct{}
 
-	earlyLeaves map[string]time.Time // leave messages of unknown processes, by name in gossip
+	earlyLeaves map[string]time.Time // leave messages that arrived before their process was known, by memberlist name
 }
 
 // maxEarlyLeaves bounds roster.earlyLeaves; further leave messages of unknown processes are dropped.
@@ -113,7 +120,7 @@ func (r *roster) acceptLatest(name string, version uint64, now time.Time) bool {
 
 const latestTTL = 10 * time.Second
 
-// find returns the process with the given name in gossip, or nil.
+// find returns the process with the given memberlist name, or nil.
 func (r *roster) find(name string) *process {
 	id, boot, ok := guard.SplitName(name)
 	if !ok {
@@ -185,8 +192,9 @@ func (r *roster) markDead(name string, now time.Time) {
 
 	r.numAlive--
 	if now.Sub(p.removedAt) > leaveWindow && now.Sub(p.since) > leaveWindow {
-		// It had come back after its removal. A shorter life was stale gossip from a member that
-		// did not know of its death.
+		// The process had really come back after its removal, so forget the removal. If it had been
+		// alive only briefly, that would have been stale gossip from a member that didn't know of
+		// its death.
 		p.removedAt = time.Time{}
 	}
 
@@ -201,9 +209,9 @@ func (r *roster) markDead(name string, now time.Time) {
 	r.markDirty(name)
 }
 
-// markLeaving records the leave message of a process. A process that failed before counts as left
-// from now on. Gossip is unordered, so the message of a short-lived process may arrive before its
-// join.
+// markLeaving records a process's leave message. If the process has already failed, its status
+// changes to Left. Gossip is unordered, so a short-lived process's leave message may arrive before
+// its join, and is then kept for later.
 func (r *roster) markLeaving(name string, now time.Time) {
 	p := r.find(name)
 	if p == nil {
@@ -266,9 +274,10 @@ func (r *roster) clearSuspicion(name string, incarnation uint32) {
 
 func (r *roster) markDirty(name string) { r.dirty[name[:guard.IDChars]] = struct{}{} }
 
-// current returns the process that represents a node: usually its newest boot. An older boot that
-// is alive on another host takes precedence: either the newer one runs with a copy of the state
-// directory, or the older one is about to be declared dead.
+// current returns the process that is listed for a node, which is usually the one with the newest
+// boot. However, an older process that is alive on another host takes precedence, because either
+// the newer one runs with a copy of the state directory, or the older one is about to be declared
+// dead.
 func (r *roster) current(id string, now time.Time) *process {
 	list := r.nodes[id]
 	if len(list) == 0 {
@@ -368,7 +377,8 @@ func (r *roster) forget(id string) {
 // without a bound forged members that come and go would accumulate.
 const maxAbsent = MaxMembers
 
-// excessAbsent returns the ids beyond maxAbsent, the longest absent first.
+// excessAbsent returns the ids to forget so that at most maxAbsent remain. It picks the nodes that
+// have been absent longest.
 func excessAbsent(absent map[string]time.Time) []string {
 	if len(absent) <= maxAbsent {
 		return nil
@@ -377,8 +387,8 @@ func excessAbsent(absent map[string]time.Time) []string {
 	return ids[:len(ids)-maxAbsent]
 }
 
-// hasTwin reports whether another process has run with this node's id for longer than a restart
-// explains.
+// hasTwin reports whether another process has been using this node's id for too long to be
+// explained by a restart.
 func (r *roster) hasTwin(now time.Time) bool {
 	twin := func(p *process) bool { return p.alive && now.Sub(p.since) > olderBootDelay }
 	return slices.ContainsFunc(r.nodes[r.self[:guard.IDChars]], twin)

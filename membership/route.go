@@ -19,12 +19,15 @@ import (
 // sourceTTL is how long a node's last source address remains valid for packets to it.
 const sourceTTL = 30 * time.Second
 
-// sources has the address from which the last packet of each node came, by tag. In a pool with a secret,
-// packets name their sender, so replies reach nodes behind NAT and nodes that changed their address. Without
-// a secret, the addresses serve only to answer nodes that are not known yet.
+// sources maps each node's tag to the address from which its last packet came.
+//
+// Packets normally go to a node's first endpoint. In a pool with a secret, packets identify their
+// sender, so they go to this source address instead if it is less than sourceTTL old. That way they
+// reach nodes behind NAT, and nodes whose address has changed. Without a secret, the source
+// addresses serve only to answer nodes that aren't known yet.
 type sources = Recent[[8]byte, netip.AddrPort]
 
-// anyNode is the key of the last packet of any node in sources.
+// anyNode is the key under which sources records the last packet from any node.
 var anyNode [8]byte
 
 // recordSource records the source of a packet of a node.
@@ -33,15 +36,17 @@ func (t *transport) recordSource(tag [8]byte, from netip.AddrPort) {
 	t.sources.Put(anyNode, from)
 }
 
-// Answered records that a node, which has proved its id, answered at an address. The address counts for
-// no other node from now on.
+// Answered is for scagent's own use. It records that a node answered at an address and proved its
+// id, so that the address is tried as a fallback for that node. It replaces any earlier record for
+// the same address. Loopback addresses are ignored.
 func (p *Pool) Answered(node string, at netip.AddrPort) {
 	if at = Normalize(at); !at.Addr().IsLoopback() { // on another host, loopback would lead to that host
 		p.answers.Put(at, TagOf(node))
 	}
 }
 
-// AnsweredAt returns the addresses at which a node answered when this node joined.
+// AnsweredAt is for scagent's own use. It returns the addresses at which a node answered when this
+// node joined, as recorded by [Pool.Answered].
 func (p *Pool) AnsweredAt(node string) []netip.AddrPort { return p.answersOf(TagOf(node)) }
 
 func (p *Pool) answersOf(tag [8]byte) (list []netip.AddrPort) {
@@ -69,7 +74,9 @@ func (t *transport) route(name string, to netip.AddrPort) (at netip.AddrPort, he
 	return from, fresh, fresh
 }
 
-// dialAddress opens a stream to a memberlist address.
+// dialAddress opens a stream to a memberlist address. For a member, it dials the member's
+// endpoints, each 150 ms after the previous one, or uses Config.DialNode if the member accepts no
+// connections.
 func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (net.Conn, error) {
 	node, _, _ := guard.SplitName(addr.Name) // empty when joining by address
 	p := t.pool
@@ -97,14 +104,18 @@ func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (n
 // dialStagger is how long DialAny waits for an endpoint before it also tries the next one.
 const dialStagger = 150 * time.Millisecond
 
-// DialAny dials the endpoints of a node and returns the first connection. It tries the next endpoint when
-// one fails or takes more than 150 ms. The error is syscall.ECONNREFUSED only if all endpoints refused.
+// DialAny is for scagent's own use. It dials a node's addresses in order, and returns the first
+// connection that succeeds. It starts on the next address as soon as a dial fails or has taken 150
+// ms. The error is syscall.ECONNREFUSED only if all addresses refused the connection.
 func DialAny(ctx context.Context, endpoints []netip.AddrPort, dial func(ctx context.Context, addr string) (net.Conn, error)) (net.Conn, error) {
 	dialEndpoint := func(ctx context.Context, at netip.AddrPort) (net.Conn, error) { return dial(ctx, at.String()) }
 	return DialFirst(ctx, endpoints, dialStagger, dialEndpoint)
 }
 
-// DialFirst is DialAny for any kind of endpoint. It tries the next one after wait.
+// DialFirst is for scagent's own use. It calls dial for the elements of list in order, and returns
+// the first connection that succeeds. It starts on the next element as soon as a dial fails or has
+// taken longer than wait. The error is syscall.ECONNREFUSED only if all of them refused the
+// connection.
 func DialFirst[T any](ctx context.Context, list []T, wait time.Duration, dial func(context.Context, T) (net.Conn, error)) (net.Conn, error) {
 	if len(list) == 1 {
 		return dial(ctx, list[0])

@@ -5,19 +5,21 @@ import (
 	"time"
 )
 
-// Search describes how far a node has got with finding its pool through seeds and remembered peers, since its start.
-// The members that an answer has named are already in the member list.
+// Search is for scagent's own use. It reports a node's progress in finding its pool since it
+// started, through its seeds (the addresses to join) and the members that it remembers. By the time
+// that Search reports an answer, the members learnt from that answer are in the member list.
 type Search struct {
-	Elapsed time.Duration // since Start
+	Elapsed time.Duration // time since Start
 
-	UntriedSeeds int  // seeds whose first try hasn't ended
-	TriesPeers   bool // the first try of the peers from an earlier start hasn't ended
+	UntriedSeeds int  // number of seeds whose first attempt hasn't finished
+	TriesPeers   bool // the first attempt to reach the remembered members hasn't finished
 
-	SeedAnswered bool // another node has answered at a seed
-	SeedIsSelf   bool // a seed has one of this node's own addresses
+	SeedAnswered bool // another node has answered at a seed's address
+	SeedIsSelf   bool // a seed resolves to one of this node's own addresses
 }
 
-// Search returns the progress of the first search for the pool. It is zero before Start.
+// Search is for scagent's own use. It returns the progress of this node's first search for its
+// pool, or the zero value before Start.
 func (p *Pool) Search() Search {
 	p.search.mu.Lock()
 	defer p.search.mu.Unlock()
@@ -35,7 +37,8 @@ type firstSearch struct {
 	Search
 }
 
-// noteSearch changes the Search, after the member list has caught up with the answers so far.
+// noteSearch applies change to the Pool's Search. It first waits until the member list reflects all
+// answers so far.
 func (p *Pool) noteSearch(change func(*Search)) {
 	p.awaitView()
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	resolveTimeout = 5 * time.Second
-	maxSeedAddrs   = 16 // tried per seed and attempt, chosen at random
+	maxSeedAddrs   = 16 // addresses tried per seed and attempt, chosen at random
 )
 
 type seedKind byte

@@ -6,15 +6,19 @@ import (
 	"sync"
 )
 
-// SeedFailure says why the last try of a seed has failed.
+// SeedFailure is for scagent's own use; programs call Agent.JoinError. It says why the last attempt
+// to join through a seed address failed.
 type SeedFailure struct {
-	Seed string // as in Config.Seeds
+	Seed string // the address, as written in Config.Seeds
 	Err  error
 }
 
-// SeedFailures returns the seeds that were tried in vain. It returns none once any seed has answered, until the seeds
-// change or this node has lost all other members.
-// While this node is alone, a seed counts from the start of its first try.
+// SeedFailures is for scagent's own use; programs call Agent.JoinError. It returns the seeds (the
+// addresses to join) that have failed to answer. While this node is alone, that includes seeds
+// whose first attempt is still in progress.
+//
+// Once any seed has answered, the result is empty until the seeds change or this node loses all
+// other members.
 func (p *Pool) SeedFailures() (list []SeedFailure) {
 	errs, succeeded := p.seedTries.results()
 	if succeeded {
@@ -35,7 +39,8 @@ func (p *Pool) SeedFailures() (list []SeedFailure) {
 
 var errNoAnswerYet = errors.New("it hasn't answered yet")
 
-// SettleSeeds ends the reports of SeedFailures as the answer of a seed does. It is for a user who has named another address.
+// SettleSeeds is for scagent's own use. It stops [Pool.SeedFailures] from reporting failures, as if
+// a seed had answered. Call it when the user has joined the pool through another address.
 func (p *Pool) SettleSeeds() {
 	p.seedTries.succeed()
 	if p.running() {
@@ -43,7 +48,7 @@ func (p *Pool) SettleSeeds() {
 	}
 }
 
-// seedTries has the results of one round of seedLoop.
+// seedTries records the results of trying the seeds, since seedLoop last started over.
 type seedTries struct {
 	mu        sync.Mutex
 	succeeded bool
@@ -63,7 +68,7 @@ func (t *seedTries) succeed() {
 	t.succeeded = true
 }
 
-// record notes a try without an answer. err is nil if the seed is this node.
+// record notes an attempt that no other node answered. err is nil if the seed is this node itself.
 func (t *seedTries) record(seed string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	maxSeedDelay = 10 * time.Second // before the first try of a seed in a long list
+	maxSeedDelay = 10 * time.Second // longest delay before the first attempt at a seed in a long list
 	// seedRecheckInterval is the time between tries of a seed that has answered.
 	seedRecheckInterval = time.Minute
 )
 
-// seedPauses separate the tries of a seed that does not answer.
+// seedPauses is the backoff between attempts at a seed that doesn't answer.
 var seedPauses = backoff.Pauses{First: time.Second, Max: 30 * time.Second}
 
-// SetSeeds replaces Config.Seeds. New seeds are tried at once.
+// SetSeeds is for scagent's own use. It replaces Config.Seeds, and tries the new seeds at once. It
+// returns an error if an address is invalid, or [ErrNotRunning] if the Pool isn't running.
 func (p *Pool) SetSeeds(addrs []string) error {
 	seeds, err := parseSeeds(addrs)
 	if err != nil {
@@ -46,7 +47,7 @@ func (p *Pool) seedLoop() {
 		seeds := slices.Clone(*p.seeds.Load())
 		shuffle(seeds)
 		for i, sd := range seeds {
-			// The first seeds usually name the others as members.
+			// Stagger the seeds, because the first answers usually list the other seeds as members.
 			delay := min(time.Duration(i/joinBatch)*joinStagger, maxSeedDelay)
 			wg.Go(func() { p.followSeed(round, sd, delay) })
 		}
@@ -70,7 +71,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
 		if errors.Is(err, errNeedsSecret) {
-			err = errNeedsSecret // without the address, because each message names the seed
+			err = errNeedsSecret // drop the address, because each message already includes the seed
 		}
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
@@ -103,11 +104,11 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 	}
 }
 
-// noteSeedTry records the end of a try in the Search.
+// noteSeedTry updates the Pool's Search when an attempt at a seed has finished.
 func (p *Pool) noteSeedTry(isFirst, answered bool) {
 	p.noteSearch(func(s *Search) {
 		s.SeedAnswered = s.SeedAnswered || answered
-		if isFirst { // a later round has first tries too
+		if isFirst { // stops at 0, because seedLoop makes first attempts again when it starts over
 			s.UntriedSeeds = max(0, s.UntriedSeeds-1)
 		}
 	})
@@ -124,8 +125,8 @@ func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 		quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 }
 
-// trySeed joins the addresses of a seed that belong to no present member. It reports whether the seed has
-// answered, or has an address of a present member.
+// trySeed joins through a seed's addresses, and skips any that belong to a present member. It
+// returns true if one of them answered, or if it skipped one.
 func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) {
 	addrs, err := p.resolve(ctx, sd)
 	if own := p.ownEndpoints(); slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return slices.Contains(own, a) }) {

@@ -2,19 +2,20 @@ package membership
 
 import "github.com/scagent/scagent/membership/internal/guard"
 
-// RefusalReasons returns the keys that Stats.Refused can have.
+// RefusalReasons is for scagent's own use. It returns all keys that can occur in Stats.Refused.
 func RefusalReasons() []string { return guard.Reasons() }
 
-// RefusedUnknownKey is the reason in Stats.Refused for packets sealed with an unknown key: that of another
-// pool, or a newer one.
+// RefusedUnknownKey is for scagent's own use. It is the key in Stats.Refused that counts packets
+// encrypted with an unknown key, which means that they come from another pool or use a newer
+// secret.
 const RefusedUnknownKey = string(guard.ReasonUnknownKey)
 
-// Stats are statistics of a Pool since its start.
+// Stats is for scagent's own use. It contains a Pool's statistics since it started.
 type Stats struct {
-	Members map[Status]int // by status, this node included
+	Members map[Status]int // number of members with each status, including this node
 
-	// HealthScore is memberlist's health score of this node: 0 is healthy. From about 3 on, its
-	// reports of failed members are unreliable.
+	// HealthScore is memberlist's score for this node's own health, where 0 is healthy. From about
+	// 3 upwards, this node's reports of failed members are unreliable.
 	HealthScore int
 
 	// Refused counts rejected and dropped input by reason.
@@ -26,7 +27,7 @@ type Stats struct {
 	DocumentsFetched    uint64
 	DocumentFetchErrors uint64
 
-	Joins      uint64 // successful push/pulls with seeds, absent peers and members
+	Joins      uint64 // successful state exchanges with seeds, absent peers and members
 	JoinErrors uint64
 
 	// Twin is true if another process has run with this node's id, which indicates a copied state
@@ -34,7 +35,7 @@ type Stats struct {
 	Twin bool
 }
 
-// Stats returns current statistics.
+// Stats is for scagent's own use. It returns the Pool's current statistics.
 func (p *Pool) Stats() Stats {
 	s := Stats{
 		Members:             p.view.countByStatus(),

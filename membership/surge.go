@@ -7,13 +7,16 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// memberlist repeats the announcement of each new member so often that gossip alone reaches everybody: 12 times in
-// a pool of 200. It does so also for members that it has learnt from a push/pull. When many nodes start together,
-// these repeats would fill all packets for minutes. During such a surge a node therefore repeats each new member
-// only a few times, which reaches about 95 % of the pool. syncLoop completes the lists.
+// memberlist repeats the announcement of each new member often enough for gossip alone to reach
+// everybody, which is 12 times in a pool of 200. It does this even for members that it learnt about
+// from a push/pull. However, gossip carries only some dozens of announcements a second, so when
+// many nodes start together, these repeats would fill all packets for minutes.
+//
+// During such a "surge", a node therefore announces each new member only three times, which reaches
+// about 95 % of the pool. syncLoop fills the remaining gaps.
 
 const (
-	// A surge begins when new members exceed these limits.
+	// A surge begins when members join faster than surgeRate, after an initial burst of surgeBurst.
 	surgeBurst = 16
 	surgeRate  = 1 // per second
 
@@ -40,7 +43,7 @@ type surge struct {
 // repeats counts the announcements of a process.
 type repeats struct {
 	sent        int
-	incarnation uint32 // of the first one
+	incarnation uint32 // incarnation in the first announcement
 }
 
 func newSurge() *surge {
@@ -65,7 +68,8 @@ func (s *surge) add(name string, overloaded bool) {
 	}
 }
 
-// release ends the limit for a process, because there is further news of it.
+// release stops limiting the announcements about a process, because its metadata has changed or it
+// has died.
 func (s *surge) release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// In a survey a node asks each worker for its figures, with one small packet each way. Only a node that needs the
-// figures surveys, so the others pay one packet for each survey, whatever the size of the pool.
+// In a survey, a node asks each worker for its figures (busy slots and load), with one small packet
+// each way. Only a node that needs the figures runs a survey, so it costs each of the others one
+// packet, whatever the size of the pool.
 const (
 	// surveyGap is the shortest time between the starts of two surveys. It is less than a second, so that a caller
 	// that asks once a second gets a survey each time.
 	surveyGap = 900 * time.Millisecond
-	// surveyGapPerMember lengthens that time in very large pools.
+	// surveyGapPerMember lengthens the time between surveys in very large pools.
 	surveyGapPerMember = time.Millisecond
 
 	// A survey pauses after each batch of questions. Otherwise the answers would overflow the buffer of the socket, and
@@ -29,20 +30,21 @@ const (
 	surveyTries    = 2
 	surveyPatience = 150 * time.Millisecond
 
-	// newcomerTime is how long a survey continues to ask a worker after this node has learnt of it. In a pool without
-	// a secret, a worker can answer only when gossip has brought it the address of this node.
+	// newcomerTime is how long a survey keeps asking a worker that this node has only just learnt
+	// about. In a pool without a secret, the worker can't answer until gossip has told it this
+	// node's address.
 	newcomerTime = 1500 * time.Millisecond
 )
 
 // surveys has the state of the last survey.
 type surveys struct {
-	answered wake.Signal // awaited is empty
+	answered wake.Signal // signalled when awaited becomes empty
 
 	mu      sync.Mutex          // guards the fields below
-	started time.Time           // of the last survey
-	asOf    time.Time           // start of the last survey that has ended
+	started time.Time           // when the last survey started
+	asOf    time.Time           // when the last completed survey started
 	done    chan struct{}       // closed when the last survey has ended
-	awaited map[string]*Member  // the workers for which the running survey waits, by name in gossip
+	awaited map[string]*Member  // the workers that the running survey is waiting for, by memberlist name
 	silent  map[string]struct{} // workers that missed a survey and have not answered since; they are not awaited
 }
 
@@ -52,8 +54,9 @@ func newSurveys() *surveys {
 	return s
 }
 
-// FiguresAge returns the time since this node last asked for Member.Busy and Member.Load. It is 0 in a small pool,
-// where gossip keeps them current.
+// FiguresAge is for scagent's own use. It returns the time since this node last asked the workers
+// for Member.Busy and Member.Load. It returns 0 in a pool of up to eight members, where gossip
+// keeps these fields current.
 func (p *Pool) FiguresAge() time.Duration {
 	if p.isSmall() {
 		return 0
@@ -64,9 +67,12 @@ func (p *Pool) FiguresAge() time.Duration {
 	return time.Since(p.surveys.asOf)
 }
 
-// AskFigures updates Member.Busy and Member.Load of all workers, unless they are less than a second old. It does not
-// block. The channel is closed when the members have the answers. On a LAN that takes some milliseconds, or a third of
-// a second if a worker has ceased to answer. Just after a join it may take up to two seconds.
+// AskFigures is for scagent's own use. It starts refreshing Member.Busy and Member.Load for all
+// workers, unless the values are less than a second old. It doesn't block, and returns a channel
+// that is closed once the member list contains the answers.
+//
+// On a LAN, that takes some milliseconds, or a third of a second if a worker has stopped answering.
+// Just after a join, it may take up to two seconds.
 func (p *Pool) AskFigures() <-chan struct{} {
 	s := p.surveys
 	s.mu.Lock()
@@ -85,7 +91,8 @@ func (p *Pool) AskFigures() <-chan struct{} {
 	return s.done
 }
 
-// AwaitFigures calls AskFigures and waits for the answers, or until ctx ends.
+// AwaitFigures is for scagent's own use. It refreshes Member.Busy and Member.Load for all workers
+// with [Pool.AskFigures], and waits until the answers have arrived or ctx ends.
 func (p *Pool) AwaitFigures(ctx context.Context) { wake.Wait(ctx, p.AskFigures()) }
 
 // survey asks all workers, and returns when the view has their answers.
@@ -120,7 +127,7 @@ func (p *Pool) askEach(workers []*Member) {
 		if i > 0 && i%surveyBatch == 0 {
 			p.sleep(surveyPause)
 		}
-		p.sendMessage(m, question) // an error counts like a lost packet
+		p.sendMessage(m, question) // an error is treated like a lost packet
 	}
 }
 
@@ -141,8 +148,9 @@ func (p *Pool) awaitAnswers() {
 	wake.Wait(ctx, p.surveys.answered)
 }
 
-// answerSurvey sends this node's figures to the process that asked. With a secret it need not be a member yet: a
-// node that has just joined knows the workers before they know it.
+// answerSurvey sends this node's figures to the process that asked for them. In a pool with a
+// secret, that process need not be a known member yet, because a node that has just joined knows
+// the workers before they know it.
 func (p *Pool) answerSurvey(name string) {
 	id, boot, _ := guard.SplitName(name) // decodeUserMessage has checked it
 	p.sendMessage(&Member{ID: id, Boot: boot}, p.newMessage(mailFigures, p.reportFigures().encode()))

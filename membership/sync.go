@@ -8,25 +8,29 @@ import (
 )
 
 const (
-	// syncAgreements is how many members in a row must have this node's census before its list counts as complete.
+	// syncAgreements is how many members in a row must report the same census as this node before
+	// its member list is considered complete.
 	syncAgreements = 3
-	// syncDisagreements is how many members in a row must have another census before a push/pull. A single one
-	// may just have received news that is still on its way.
+	// syncDisagreements is how many members in a row must report a different census before this
+	// node starts a push/pull. A single member may just have received news that is still on its way
+	// here.
 	syncDisagreements = 2
-	// futileSyncs is how many push/pulls without news end a run of the syncer. The lists of two nodes can differ
-	// for good, because one rejects an address.
+	// futileSyncs is how many push/pulls in a row may bring no news before the syncer gives up. Two
+	// nodes' lists can differ permanently, because one of them rejects an address.
 	futileSyncs = 3
 
-	// gossipIntervals is the time that gossip gets to close a gap that an ack shows, in units of syncInterval.
+	// gossipIntervals is how long gossip is given to close a gap that an ack has revealed, in units
+	// of syncInterval.
 	gossipIntervals = 4
 	// maxCalm bounds syncer.calm.
 	maxCalm = 4 * time.Second
-	// restFactor is the ratio between the pause after a push/pull and its duration. It slows down overloaded hosts.
+	// restFactor is how many times its own duration the syncer pauses after a push/pull. This slows
+	// down the syncing on overloaded hosts.
 	restFactor = 4
 	maxRest    = 10 * time.Second
 )
 
-// futilePauses separate the runs of the syncer while its push/pulls bring no news.
+// futilePauses is the backoff between the syncer's runs while its push/pulls bring no news.
 var futilePauses = backoff.Pauses{First: time.Second, Max: time.Minute}
 
 // syncLoop repairs what gossip has missed. Gossip carries only some dozens of announcements a second, so the syncer
@@ -53,19 +57,20 @@ func (p *Pool) syncLoop() {
 // if this node lacks many members, or if a difference remains after gossip has calmed down.
 type syncer struct {
 	pool   *Pool
-	before int // other members at the end of the last run
+	before int // number of other members at the end of the last run
 
-	round []*Member // the next ones to ask
+	round []*Member // the members to ask next
 
-	agreed, disagreed int // members in a row
-	syncs, futile     int // push/pulls; those in a row without news
+	agreed, disagreed int // how many members in a row had the same census, or a different one
+	syncs, futile     int // push/pulls in this run, and how many in a row brought no news
 
-	seen      nameSum   // of the own census after the last step
-	calmSince time.Time // the last change of it that was not caused by an own push/pull
-	restUntil time.Time // see futilePauses
+	seen      nameSum   // the names in this node's census after the last step
+	calmSince time.Time // when seen last changed, other than by this node's own push/pull
+	restUntil time.Time // end of the backoff after futile push/pulls
 
-	// doubted is the own census in which an ack has shown a gap. Versions are compared only while this node still has
-	// it, so that a pool whose metadata keeps changing does not keep the syncer running.
+	// doubted is this node's census at the time when an ack revealed a gap. Metadata versions are
+	// compared only while the census is still the same, so that a pool whose metadata keeps
+	// changing doesn't keep the syncer running.
 	doubted census
 }
 
@@ -118,8 +123,9 @@ func (s *syncer) run() {
 	}
 }
 
-// nextMember returns a random member, or nil if this node is alone. Members do not repeat within a round: each ping
-// and ack uses up one transmission of pending gossip, so several to one member could keep a join from all others.
+// nextMember returns a random member to compare with, or nil if this node is alone. It avoids
+// repeating a member within a round. Each ping and ack uses up one transmission of pending gossip,
+// so pinging one member several times could keep the news of a join from all the others.
 func (s *syncer) nextMember() *Member {
 	if len(s.round) == 0 {
 		others := s.pool.Others()
@@ -173,7 +179,7 @@ func (s *syncer) compare(m *Member) bool {
 
 // agrees reports whether a comparison shows no gap. known is false if the member has sent no census.
 func (s *syncer) agrees(own, theirs census, known bool) bool {
-	if !known { // only the growth of the pool suggests that members are missing
+	if !known { // without a census, assume a gap only if the pool has grown
 		grown := s.before == 0 || own.names.count-1-s.before >= 2+s.before/16
 		return !grown
 	}

@@ -23,13 +23,13 @@ import (
 // transport is the memberlist.Transport of a Pool. The guard checks everything that it receives.
 type transport struct {
 	pool    *Pool
-	sources sources        // the addresses from which the packets of each node have lately come
-	self    netip.AddrPort // GossipAddr of this node
-	timeout time.Duration  // for a whole stream
+	sources sources        // the address from which each node's packets have recently come
+	self    netip.AddrPort // this node's GossipAddr
+	timeout time.Duration  // time limit for a whole stream
 	guard   *guard.Guard
 
-	sealer *seal.Sealer   // nil: packets are not sealed
-	limits *guard.Limiter // of received packets
+	sealer *seal.Sealer   // nil if packets aren't encrypted
+	limits *guard.Limiter // limits the rate of received packets
 
 	// A separate sealer and limiter check the packets that this node forwards as a relay, see mayForward.
 	forwardSealer *seal.Sealer
@@ -38,7 +38,7 @@ type transport struct {
 	packetCh chan *memberlist.Packet // unbuffered: the kernel queues packets
 	streamCh chan net.Conn           // unbuffered
 	streams  *guard.StreamLimiter
-	refused  Recent[string, struct{}] // processes, by name in gossip, that refused a connection
+	refused  Recent[string, struct{}] // processes that refused a connection, by memberlist name
 
 	packetsIn, packetsOut atomic.Uint64
 
@@ -65,7 +65,8 @@ func newTransport(p *Pool, timeout time.Duration, g *guard.Guard) *transport {
 		t.sealer = seal.New(c.ID, session(c.Boot), c.GossipKeys)
 		t.forwardSealer = seal.New(c.ID, 0, c.GossipKeys)
 	} else {
-		// Without a seal to name the sender of a packet, the name in a ping shows whose address the source is.
+		// Unencrypted packets don't identify their sender, so use the name in each ping to learn
+		// which node a source address belongs to.
 		g.OnPing = func(name string, source netip.AddrPort) {
 			t.recordSource(TagOf(name[:guard.IDChars]), source)
 		}
@@ -161,12 +162,12 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 		b, err = t.guard.CheckPacket(b, source)
 	}
 	if err != nil {
-		why, _ := err.(guard.Reason) // each of these errors is one
+		why, _ := err.(guard.Reason) // all of the errors above are of this type
 		t.pool.counters.Add(why)
 		return
 	}
 	if len(b) == 0 {
-		return // only echoes
+		return // the packet only repeated what this node is gossiping itself
 	}
 
 	t.noteNews(b)

@@ -24,7 +24,7 @@ const (
 // may be.
 const maxTCPMessages = 32
 
-// tcpOnly is a series of probes that a process answered only over TCP.
+// tcpOnly tracks consecutive probes that a process answered over TCP, but not over UDP.
 type tcpOnly struct {
 	probes  int
 	since   time.Time
@@ -81,8 +81,9 @@ func (d *delegate) AckPayload() []byte {
 	own, _ := p.tally.current()
 	tag := tagOfAddr(p.transport.self)
 
-	// A small pool ignores the figures, but release 4 counts other bytes in their place as bad input. These are
-	// short, and never newer than those in the metadata.
+	// A small pool ignores the figures in an ack, but release 4 counts anything else in their place
+	// as bad input. So send dummy figures, which are short and never newer than the figures in the
+	// metadata.
 	if p.isSmall() {
 		return own.encode(tag, figures{version: 1})
 	}
@@ -92,7 +93,7 @@ func (d *delegate) AckPayload() []byte {
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
 func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, payload []byte) {
 	d.pool.tcpOnly.Forget(n.Name)
-	if len(payload) > censusBytes { // the guard has passed on the census
+	if len(payload) > censusBytes { // the census before the figures was handled by the guard's OnAck
 		d.pool.receiveFigures(n.Name, payload[censusBytes:])
 	}
 

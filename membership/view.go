@@ -11,22 +11,22 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// view is the member list that readers see. Only Pool.viewLoop changes it. It has its own
-// lock, so a slow reader cannot delay gossip. Members are replaced, never changed.
+// view is the member list that readers see. Only Pool.viewLoop changes it. It has its own lock, so
+// a slow reader can't delay gossip. Its Member values are never modified in place, only replaced.
 type view struct {
 	mu     sync.Mutex
-	byID   map[string]*Member // includes those that ForceLeave removed, which only find returns
+	byID   map[string]*Member // includes members that ForceLeave removed, which only find returns
 	sorted []*Member          // by name, then id; nil if it must be rebuilt
 
-	replaced []*Member      // newer than their entries in sorted, and in the same places
-	byStatus map[Status]int // numbers of the members in sorted
+	replaced []*Member      // updates that haven't been applied to sorted yet, and don't change its order
+	byStatus map[Status]int // number of listed members with each status
 
-	olderGone time.Time // when a member last ceased to count in numOlder
+	olderGone time.Time // when numOlder last decreased
 
-	watchers map[*watcher]struct{} // see Pool.Watch
+	watchers map[*watcher]struct{} // one for each running Pool.Watch
 
-	numPresent atomic.Int32 // members that are present, this node included
-	numOlder   atomic.Int32 // those of them that cannot ask for figures
+	numPresent atomic.Int32 // number of present members, including this node
+	numOlder   atomic.Int32 // number of present members that are too old to ask for figures
 }
 
 func newView() *view {
@@ -37,7 +37,7 @@ func newView() *view {
 	}
 }
 
-// find returns a member, also if it was removed.
+// find returns the member with the given id, even if it was removed, or nil.
 func (v *view) find(id string) *Member {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -72,7 +72,8 @@ func (v *view) set(id string, m *Member) bool {
 		w.note(id, old, m)
 	}
 
-	// A member that stays present must not change the counts even briefly, because readers have no lock.
+	// Add only the difference. Readers take no lock, so the counts must not change even briefly for
+	// a member that stays present.
 	present, older := countsOf(m)
 	wasPresent, wasOlder := countsOf(old)
 	v.numPresent.Add(present - wasPresent)
@@ -90,7 +91,8 @@ func (v *view) hadOlder(d time.Duration) bool {
 	return v.numOlder.Load() > 0 || time.Since(v.olderGone) < d
 }
 
-// recordLocked updates the order and the numbers after m has replaced old. Either may be nil.
+// recordLocked updates the sorted list and the counts by status after m has replaced old. Either
+// may be nil.
 func (v *view) recordLocked(old, m *Member) {
 	wasListed := old != nil && !old.removed
 	isListed := m != nil && !m.removed
@@ -101,7 +103,8 @@ func (v *view) recordLocked(old, m *Member) {
 		v.byStatus[m.Status]++
 	}
 
-	// The figures of some member change every second, which must not cause a sort of all.
+	// Some member's busy slots or load change every second, which must not cause the whole list to
+	// be sorted again.
 	keepsPlace := wasListed && isListed && old.Name == m.Name
 	if keepsPlace && len(v.replaced) < len(v.sorted) {
 		v.replaced = append(v.replaced, m)
@@ -281,7 +284,7 @@ func (p *Pool) currentProcess(id string) (process, bool) {
 	return process{}, false
 }
 
-// memberOf returns a process as a Member. It must be a copy, because Pool.mu is not held.
+// memberOf converts a process to a Member. proc must be a copy, because Pool.mu is not held.
 func (p *Pool) memberOf(proc *process) *Member {
 	m := &Member{
 		ID:       proc.id,
@@ -345,7 +348,8 @@ func (m *Member) setMeta(about *meta) {
 	m.Relayed = len(about.relays) > 0
 }
 
-// Members returns all members, this node included, sorted by name and then id.
+// Members is for scagent's own use; programs call Agent.Members. It returns all members, including
+// this node and members that recently left or failed, sorted by name and then id.
 func (p *Pool) Members() []Member {
 	all := p.view.members()
 	list := make([]Member, len(all))
@@ -355,8 +359,9 @@ func (p *Pool) Members() []Member {
 	return list
 }
 
-// Present returns the members that are present, this node included, sorted by name and then id.
-// It does not copy them: the caller must not change them.
+// Present is for scagent's own use. It iterates over the members that are currently in the pool,
+// including this node, sorted by name and then id. They aren't copied, so the caller must not
+// modify them.
 func (p *Pool) Present() iter.Seq[*Member] {
 	return func(yield func(*Member) bool) {
 		for _, m := range p.view.members() {
@@ -367,7 +372,8 @@ func (p *Pool) Present() iter.Seq[*Member] {
 	}
 }
 
-// Member returns the member with the given id.
+// Member is for scagent's own use. It returns the member with the given id, or false if none is
+// listed.
 func (p *Pool) Member(id string) (Member, bool) {
 	if m := p.view.get(id); m != nil {
 		return *m, true
@@ -375,10 +381,12 @@ func (p *Pool) Member(id string) (Member, bool) {
 	return Member{}, false
 }
 
-// Self returns this node as the other members see it.
+// Self is for scagent's own use; programs call Agent.Self. It returns this node as the other
+// members see it.
 func (p *Pool) Self() Member { return *p.selfMember() }
 
-// Others returns the other present members in random order. The caller must not change them.
+// Others is for scagent's own use. It returns the members that are currently in the pool, except
+// this node, in random order. The caller must not modify them.
 func (p *Pool) Others() []*Member {
 	others := slices.DeleteFunc(slices.Clone(p.view.members()), func(m *Member) bool { return m.Self || !m.Status.Present() })
 	shuffle(others)

@@ -8,36 +8,46 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// ChangeKind says what has happened to a member.
+// ChangeKind says what happened to the member in a [Change].
 type ChangeKind string
 
 const (
-	// MemberJoined reports a member that was present when the watch began, has joined, or has come back.
+	// MemberJoined means that the member has joined or come back. A new watch also reports it for
+	// every member that is already present.
 	MemberJoined ChangeKind = "joined"
 
-	// MemberChanged reports a change of a present member, such as its data, its availability, or a suspicion.
-	// Changes of Busy, BusyGPUs and Load alone are not reported.
+	// MemberChanged means that something about a present member has changed, such as its data, its
+	// availability, or whether it is [Suspect]. Changes that affect only Busy, BusyGPUs and Load
+	// aren't reported.
 	MemberChanged ChangeKind = "changed"
 
-	// MemberLeft reports a member that has announced its leave, or was removed.
+	// MemberLeft means that the member has announced that it is leaving, or was removed.
 	MemberLeft ChangeKind = "left"
 
-	// MemberFailed reports a member that has stopped answering, or has restarted without a leave.
+	// MemberFailed means that the member has stopped answering, or has restarted without announcing
+	// that it was leaving.
 	MemberFailed ChangeKind = "failed"
 )
 
-// Change is one step of a watch of the members. The changes of one member begin with MemberJoined, continue with any
-// number of MemberChanged, and end with MemberLeft or MemberFailed. They begin again if the member comes back.
+// Change reports that a member joined, changed, left or failed. Agent.WatchMembers yields these
+// values.
+//
+// For each member, you first get [MemberJoined], then any number of [MemberChanged], and finally
+// [MemberLeft] or [MemberFailed]. The sequence starts again if the member comes back.
 type Change struct {
-	Kind   ChangeKind
-	Member Member // after the change; Member.Status.Present says whether it belongs to the pool now
+	// Kind says what happened.
+	Kind ChangeKind
+	// Member is the member's state after the change. Member.Status.Present reports whether it is
+	// still in the pool.
+	Member Member
 }
 
-// Watch yields MemberJoined for each present member, this node included, and then the changes of the members. It
-// ends with ctx or Close. Each iteration is a watch of its own.
+// Watch is for scagent's own use; programs call Agent.WatchMembers. It yields [MemberJoined] for
+// each present member, including this node, and then every change to the members, until ctx ends or
+// the Pool is closed. Each loop over the result starts a new watch.
 //
-// The Pool never waits for the reader. It merges the unread changes of each member, so that a slow reader skips
-// states but arrives at the current ones.
+// The Pool never waits for the reader. Instead, it merges each member's unread changes, so a slow
+// reader skips intermediate states but always ends up with the current ones.
 func (p *Pool) Watch(ctx context.Context) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		w := p.view.addWatcher()
@@ -68,21 +78,22 @@ func (p *Pool) Watch(ctx context.Context) iter.Seq[Change] {
 	}
 }
 
-// watcher has the changes that one reader has not taken yet. view.mu guards it.
+// watcher holds the changes that one reader of Pool.Watch hasn't taken yet. view.mu guards it.
 //
-// It has at most one entry for each member that is present, or that the reader believes to be present.
+// It has at most one entry for each member that is present, or that the reader believes to be
+// present.
 type watcher struct {
 	news  wake.Signal
 	queue []*unread          // in the order of their first changes
 	byID  map[string]*unread // the same entries
 }
 
-// unread is the difference between a member and the reader's knowledge of it.
+// unread records how a member has changed since the reader last saw it.
 type unread struct {
 	id    string
-	known *Member // as the reader knows it; nil if absent
-	ended *Member // known, after it has left or failed; nil if it has not
-	now   *Member // nil if absent
+	known *Member // the state that the reader last saw; nil if the member was absent
+	ended *Member // the final state, if the member has left or failed since then
+	now   *Member // the current state; nil if the member is absent
 }
 
 // addWatcher returns a watcher for a reader that knows no members.
@@ -135,13 +146,15 @@ func (w *watcher) note(id string, old, m *Member) {
 		w.queue = append(w.queue, u)
 	}
 
-	// The end is recorded at once, because the view may have dropped the member before the reader asks.
+	// Record a leave or failure right away, because the view may drop the member before the reader
+	// asks.
 	if u.known != nil && u.ended == nil {
 		u.ended = endOf(old, m)
 	}
 	u.now = ifPresent(m)
 
-	// A member that came and went unseen must not stay in the queue of a reader that is stuck.
+	// Drop a member that joined and left before the reader saw it, so that a stuck reader's queue
+	// doesn't keep growing.
 	if u.known == nil && u.now == nil {
 		delete(w.byID, id)
 		w.queue = slices.DeleteFunc(w.queue, func(other *unread) bool { return other == u })
@@ -173,7 +186,8 @@ func (u *unread) changes() []Change {
 	return []Change{end, {MemberJoined, *u.now}}
 }
 
-// endOf returns the last state of a present member whose process has ended, or nil if it continues as next.
+// endOf returns the final state of the present member m if replacing it with next means that its
+// process has ended. It returns nil if the same process is still present.
 func endOf(m, next *Member) *Member {
 	switch {
 	case next == nil || next.Boot != m.Boot:
@@ -192,7 +206,8 @@ func ifPresent(m *Member) *Member {
 	return m
 }
 
-// differsForReader reports whether two states differ in more than their figures. Either may be nil.
+// differsForReader reports whether two states of a member differ in anything but Busy, BusyGPUs and
+// Load. Either may be nil.
 func differsForReader(a, b *Member) bool {
 	if a == nil || b == nil {
 		return a != b

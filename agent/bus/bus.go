@@ -22,10 +22,10 @@ import (
 type Config struct {
 	Self Peer
 
-	// Gossip sends a message of at most about 700 bytes to all nodes by gossip. It replaces the
-	// previous message.
+	// Gossip broadcasts a message of at most about 700 bytes by gossip. The message replaces the
+	// previous one.
 	Gossip func(msg []byte) error
-	// Tell sends such a message to one node as a packet, which may be lost.
+	// Tell sends a message of at most about 700 bytes to one node in a packet, which may be lost.
 	Tell func(node string, msg []byte) error
 	// Client reaches nodes over HTTP: the host of a URL is the id of the node.
 	Client *http.Client
@@ -35,11 +35,11 @@ type Config struct {
 	Peers func() []Peer
 	Peer  func(node string) (Peer, bool)
 	Count func() int
-	// While returns a context that also ends when a node leaves the pool or fails.
+	// While returns a child of ctx that is also cancelled when the node leaves the pool or fails.
 	While func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 
-	// Deliver receives the events, those of one sender in order. The Bus holds a lock while
-	// it calls Deliver, which must therefore neither block nor call the Bus.
+	// Deliver is called for each received event. Events from the same sender are delivered in
+	// order. The Bus holds a lock during the call, so Deliver must neither block nor call the Bus.
 	Deliver func(Event)
 	// Answer answers a request, or returns ErrNoAnswer. At most maxAnswers calls run at once.
 	Answer func(ctx context.Context, e Event) (Data, error)
@@ -58,44 +58,45 @@ var (
 	ErrGone     = errors.New("it's no longer in the pool")
 )
 
-// A node sends its events at a limited rate, so that a loop of events leaves room for gossip
-// and tasks on any network. Senders wait. An event to all counts once for each node.
+// A node limits the rate at which it sends events, so that even an endless loop of events leaves
+// bandwidth for gossip and tasks on any network. Senders wait when they reach the limit. A
+// broadcast is counted once for each node.
 const (
 	sendRate  = 32 << 20 // bytes a second
 	sendBurst = 64 << 20 // bytes
-	minCost   = 256      // of an event to a node, in bytes
+	minCost   = 256      // bytes that an event is charged at least, per receiver
 )
 
 // Bus sends and receives the events of one node.
 type Bus struct {
 	cfg   Config
 	began time.Time
-	limit *rate.Limiter // of the bytes that this node sends
+	limit *rate.Limiter // limits the bytes that this node sends
 
-	ctx      context.Context // ends with Close
+	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 	news     wake.Signal   // the log has grown
 	newcomer wake.Signal   // a node has joined or returned, and may not know the newest head
-	pulls    chan struct{} // a token for each pull under way
-	greets   chan struct{} // a token for each newcomer that gets the head directly
-	answers  chan struct{} // a token for each request that is being answered
+	pulls    chan struct{} // semaphore for the pulls in progress
+	greets   chan struct{} // semaphore for the newcomers that are being sent the head directly
+	answers  chan struct{} // semaphore for the requests that are being answered
 
 	lamport clock
 
 	// mu guards the fields below. It is held while Config.Deliver runs.
 	mu      sync.Mutex
 	log     outLog
-	direct  uint64             // number of the last event to some nodes
+	direct  uint64             // number of the last direct event
 	streams map[string]*stream // by sender
 	stats   Stats
 }
 
 // Stats count what a Bus has done.
 type Stats struct {
-	SentToAll, SentDirect uint64 // events; an event to several nodes counts once
-	Received              uint64 // events of others
-	Missed                uint64 // events of others that the sender no longer had
+	SentToAll, SentDirect uint64 // events sent; an event to several nodes counts once
+	Received              uint64 // events received from other nodes
+	Missed                uint64 // events that their sender no longer had when this node asked for them
 	Pulls, PullErrors     uint64 // requests to senders for their events
 	Malformed             uint64 // messages that could not be decoded
 }
@@ -135,10 +136,10 @@ func (b *Bus) Stats() Stats {
 	return b.stats
 }
 
-// SendAll sends an event to all members, this node included, and returns before they have it.
-// It waits while this node sends more than sendRate. Every member in the pool receives the event
-// once, after the earlier events of this node, as long as it can reach this node: usually within
-// a second, and later if packets or connections are lost.
+// SendAll broadcasts an event to all members, including this node, and returns without waiting for
+// them to receive it. It blocks while this node is over its sending limit (sendRate). Every member
+// that can reach this node receives the event once, after this node's earlier events. That usually
+// takes less than a second, or longer if packets or connections are lost.
 func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 	if err := b.admit(ctx, name, d, 1+b.cfg.Count()); err != nil {
 		return err
@@ -159,7 +160,8 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 	return nil
 }
 
-// admit checks an event, and waits until this node may send it to a number of nodes.
+// admit validates an event, and waits until the rate limit allows sending it to the given number of
+// nodes.
 func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 	if d.Len() > MaxDataBytes {
 		return fmt.Errorf("%w: %d bytes, and the limit is %d; hint: upload a file with a task instead, or send a name to fetch it by", ErrTooLarge, d.Len(), MaxDataBytes)
@@ -167,7 +169,7 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 	if err := CheckName(name); err != nil {
 		return err
 	}
-	if err := ctx.Err(); err != nil { // before any wait, so the rate is not the reason
+	if err := ctx.Err(); err != nil { // checked first, so that the error doesn't blame the rate limit
 		return err
 	}
 
@@ -186,8 +188,8 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 	return nil
 }
 
-// Greet must be called when a node joins or returns. The Bus then repeats its head, which the
-// node may have missed, and requests the node's events that are missing here.
+// Greet must be called when a node joins or returns. The Bus then announces its newest events
+// again, in case the node missed them, and pulls any of the node's events that it lacks.
 func (b *Bus) Greet(node string) {
 	b.repeatHeadFor(node)
 

@@ -21,16 +21,17 @@ import (
 // Path is where Handler is served.
 const Path = "/scagent/v1/bus/"
 
-// direct is an event for one node, the body of a POST to Path+"event". The status of the answer
-// says whether the node has delivered it, the body is the reply to a request, and clockHeader has
-// the Lamport time of the node.
+// direct is an event addressed to one node, sent as the body of a POST to Path+"event". The
+// response's status says whether the node delivered the event, its body is the reply to a request,
+// and its clockHeader gives the node's Lamport time.
 //
 //	size      field
-//	1         version, now 1
-//	1         1: a request, else 0
-//	1+n       id of the sender, 1+n its boot, their lengths first
-//	uvarint   number of the event among the sender's events to some nodes, from 1
-//	uvarint   after: seq of the sender's last event to all, which the node delivers first
+//	1         version, currently 1
+//	1         1 for a request, otherwise 0
+//	1+n       sender's id, preceded by its length
+//	1+n       sender's boot, preceded by its length
+//	uvarint   number of the event among the sender's direct events, from 1
+//	uvarint   after: seq of the sender's last broadcast, which the node delivers first
 //	uvarint   ms that the sender waits for a reply
 //	...       the event, see event.go
 type direct struct {
@@ -49,7 +50,7 @@ const (
 
 const clockHeader = "Scagent-Lamport"
 
-// maxDirectBytes is more than any direct event or reply has.
+// maxDirectBytes is an upper bound on the size of an encoded direct event or reply.
 const maxDirectBytes = MaxDataBytes + 1024
 
 func (e *direct) encode(now time.Time) []byte {
@@ -94,18 +95,18 @@ const maxPosts = 256
 // DefaultPatience is how long SendTo and Request wait for a node if ctx has no deadline.
 const DefaultPatience = 10 * time.Second
 
-// Result is the result of an event for one node. Err says why the node may not have the event
-// or, for a request, why there is no reply.
+// Result is the outcome of sending an event to one node. Err says why the node may not have
+// received the event or, for a request, why there is no reply.
 type Result struct {
 	Peer Peer
 	Data Data // the reply to a request
 	Err  error
 }
 
-// SendTo sends an event to nodes, which may include this one, and waits until each has it. Each
-// node receives it at most once, after all earlier events of this node. If ctx ends or a
-// connection breaks while SendTo waits for a node, that node may or may not have the event.
-// Events of concurrent calls arrive in any order.
+// SendTo sends an event to the given nodes, which may include this one, and waits until each has
+// received it. Each node receives it at most once, after all of this node's earlier events. If ctx
+// ends or a connection breaks while SendTo waits for a node, that node may or may not have received
+// the event. Events from concurrent calls arrive in any order.
 func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d Data) ([]Result, error) {
 	results, err := b.post(ctx, to, name, d, false)
 	if err != nil {
@@ -119,9 +120,9 @@ func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d Data) ([]Res
 	return all, nil
 }
 
-// Request sends a request to nodes. The channel has the result of each node as soon as it is
-// known. It is closed after the last one, at the latest when ctx ends. The guarantees are those
-// of SendTo.
+// Request sends a request to the given nodes, and returns a channel that yields each node's result
+// as soon as it is known. The channel is closed after the last result, at the latest when ctx ends.
+// The delivery guarantees are the same as for SendTo.
 func (b *Bus) Request(ctx context.Context, to []Peer, name string, d Data) (<-chan Result, error) {
 	return b.post(ctx, to, name, d, true)
 }
@@ -161,7 +162,7 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 
 	results := make(chan Result, len(to))
 	limit := maxPosts
-	if request { // each may wait long for its reply
+	if request { // replies can be slow, so ask all nodes at once
 		limit = len(to)
 	}
 
@@ -192,9 +193,9 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 	return results, nil
 }
 
-// postOne sends a direct event to a node, and repeats it once if the connection fails. If the
-// connection times out, it tries again until ctx ends or the node leaves the pool. The receiver
-// recognizes repetitions by the number.
+// postOne sends a direct event to a node, and retries once if the connection fails. If the
+// connection times out, it keeps trying until ctx ends or the node leaves the pool. The receiver
+// recognizes duplicates by the event's number.
 func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (Data, error) {
 	began := time.Now()
 	present, cancel := b.cfg.While(ctx, p.ID)
@@ -232,7 +233,7 @@ func tooLate(ctx context.Context, began time.Time, request bool) error {
 	return &lateError{fmt.Sprintf("no %s within %v", what, time.Since(began).Round(time.Millisecond)), context.Cause(ctx)}
 }
 
-// lateError wraps the cause of the end of a context without its text.
+// lateError is a timeout message that wraps a context's cause without printing it.
 type lateError struct {
 	text  string
 	cause error
@@ -254,7 +255,7 @@ func (b *Bus) exchange(ctx context.Context, method, target string, body []byte, 
 
 	res, err := b.cfg.Client.Do(req)
 	if err != nil {
-		return nil, nil, errors.Unwrap(err) // a *url.Error, whose URL has no information for people
+		return nil, nil, errors.Unwrap(err) // drop the *url.Error, whose URL means nothing to users
 	}
 	defer res.Body.Close()
 

@@ -1,65 +1,51 @@
-// Package bus sends events between the nodes of a pool. It is no part of the stable API, except for the types that
-// this exposes.
+// Package bus sends events between the nodes of a pool. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 //
-// An event has a name (see CheckName), the id of its sender, a Lamport time, and at most
-// 1 MiB of Data. It is for all members or for some, and can be a request, to which each
-// receiver replies. docs/reference/events.md describes the guarantees. The package knows nodes only by
-// their ids; its Config has the functions that reach them.
+// An event consists of a name (see CheckName), its sender's id, a Lamport time and at most 1 MiB of
+// Data. It is either broadcast to all members or sent directly to some of them. A direct event can
+// be a request, to which each receiver replies. docs/reference/events.md describes the guarantees.
+// The package knows nodes only by their ids, and reaches them through the functions in its Config.
 //
-// # Events to all
+// # Broadcasts
 //
-// Each node numbers its events to all, and keeps the last ones in a log (head.go). Gossip
-// carries the head of the log: the number of the newest event, and the newest events if they
-// are small (head.go). A new head replaces the previous one, so that gossip has one message
-// for each sender, however many events there are. Receivers know from the numbers which
-// events they miss, request them from the sender over HTTP (stream.go), and deliver all in
-// order. Some nodes miss a head. Therefore the sender repeats it for half a minute, and
-// whenever a node joins or returns, as in anti-entropy (Demers et al., "Epidemic Algorithms
-// for Replicated Database Maintenance", 1987). In a large pool only that node gets the
-// repetition (greet.go).
+// Each node numbers its broadcasts and keeps the most recent ones in a log. Gossip carries only the
+// "head" of that log: the number of the newest event, plus the newest events themselves if they are
+// small (head.go). A new head replaces the previous one, so gossip carries one message per sender,
+// however many events there are. Receivers can tell from the numbers which events they lack. They
+// pull those events from the sender over HTTP (stream.go), and deliver everything in order.
 //
-// A node receives the events that were sent while it was in the pool. Neither the sender nor
-// the receiver knows when the other one learnt of it. Therefore the receiver decides by
-// time: it skips events that were sent more than ten seconds before it learnt of the sender.
-// So a node that restarts receives the events of the last ten seconds again. Package hook
-// recognizes them by Event.Boot and Event.Number.
+// A node may miss a head, so the sender repeats it for half a minute, and again whenever a node
+// joins or returns. This is a form of anti-entropy (Demers et al., "Epidemic Algorithms for
+// Replicated Database Maintenance", 1987). With more than 32 other members, only the node that
+// joined or returned gets the repetition (greet.go).
 //
-// # Events to some nodes
+// A node should receive the events that were sent while it was in the pool. However, neither the
+// sender nor the receiver knows when the other one learnt of it. The receiver therefore goes by
+// time, and skips events that were sent more than ten seconds before it learnt of the sender. As a
+// result, a node that restarts receives the last ten seconds of events again. Package hook
+// recognizes these duplicates by Event.Boot and Event.Number.
 //
-// A direct event is a POST to each receiver (direct.go, serve.go). It includes the number of
-// the sender's last event to all, and the receiver delivers that one first. The answer
-// confirms the delivery or, for a request, has the reply. The HTTP connections are separate
-// from the links, so that events do not delay tasks.
+// # Direct events
+//
+// A direct event is sent to each receiver in an HTTP POST (direct.go, serve.go). It includes the
+// number of the sender's last broadcast, which the receiver delivers first. The response confirms
+// the delivery or, for a request, contains the reply. These HTTP connections are separate from the
+// connections between masters and workers, so that events don't delay tasks.
 //
 // # Protocol
 //
-// head.go has the layout of a head, which travels as a gossip message after its type 3. event.go has that of an event.
+// The layout of a head is described in head.go, the layout of an event in event.go, and the HTTP
+// routes in serve.go.
 //
-// A head has the newest events if they take at most 512 bytes together. So it has at most about 600 bytes, and messages
-// of the pool itself go first. The sender also sends it to the members directly, 64 at a time, 50 ms apart. A node asks
-// each new sender, within seconds, to confirm its gossiped message. With more than 32 other members, only the member
-// that joins or returns gets the repetition.
-//
-// GET /scagent/v1/bus/log?boot=B&from=NUMBER[&age=MS] returns the stored events from that number on, without those that
-// are older than age. The body has two uvarints and the events, at most about 1 MiB. The uvarints are the number of the
-// first event that follows (of the next one if none follows) and that of the newest. The status is 410 if the node has
-// restarted since boot B.
-//
-// POST /scagent/v1/bus/event delivers an event to one node (direct.go). The status of the answer is:
-//
-//   - 200: delivered; the body is the reply, encoded like the data of an event
-//   - 400: not an event
-//   - 409: the sender is unknown, or its earlier events did not arrive
-//   - 422: answering failed; the body is the error
-//   - 501: nothing here answers such requests
-//   - 503: too many requests
-//
-// The header Scagent-Lamport has the receiver's Lamport time.
+// A head includes the newest events if they total at most 512 bytes, so it is at most about 600
+// bytes long. The pool's own gossip messages take priority over it. The sender also sends the head
+// directly to the members, 64 at a time and 50 ms apart. Because gossip can be forged, a node asks
+// each new sender to confirm its head within seconds.
 //
 // # Limits
 //
-// A log has at most 16,384 events, 16 MiB and ten minutes. A node that requests older events
-// learns how many it missed. A node sends at most 32 MB a second, counted once for each
-// receiver; beyond that, senders wait. The bus has no queue of received events:
-// Config.Deliver must not block, and the feed that it delivers to has the queues.
+// A log keeps at most 16,384 events and 16 MiB, for at most ten minutes. A node that requests older
+// events is told how many it missed. A node sends at most 32 MB a second, counted once for each
+// receiver; beyond that, senders wait. The bus doesn't queue received events. Config.Deliver must
+// not block, and the queues are in the feed that it delivers to.
 package bus

@@ -13,9 +13,9 @@ import (
 
 // Limits of events.
 const (
-	MaxDataBytes = 1 << 20 // of the data of an event or a reply
-	// InlineBytes is the largest event to all, with its name, that travels inside gossip.
-	// Receivers fetch larger ones from the sender.
+	MaxDataBytes = 1 << 20 // maximum size of the data in an event or a reply
+	// InlineBytes is the size of the largest broadcast event, including its name, that is sent
+	// inside gossip. Receivers fetch larger events from the sender.
 	InlineBytes = 512
 )
 
@@ -30,44 +30,47 @@ type Event struct {
 	Data    Data
 	Request bool // the sender waits for a reply
 
-	// Boot is the start of the sender, and Number the position of the event among those that this
-	// start has sent, from 1. Direct events and events to all are numbered separately. The three
-	// fields are set only in the events of other nodes.
+	// Boot identifies the sender's current process, and changes when the sender restarts. Number is
+	// the event's position among the events that this process has sent, starting at 1. Direct is
+	// true unless the event was broadcast; the two kinds are numbered separately. All three fields
+	// are set only in events from other nodes.
 	Boot   string
 	Number uint64
 	Direct bool
 
-	// Missed is above 0 in a report, which has no other field but From: the number of events to
-	// all that the sender no longer had when this node requested them.
+	// Missed is the number of broadcasts that the sender no longer had when this node requested
+	// them. If it is above 0, this Event only reports that loss, and From is the only other field
+	// set.
 	Missed uint64
 }
 
 // Peer is a node of the pool.
 type Peer struct {
 	ID, Name string
-	Boot     string        // changes with each start
-	Known    time.Duration // time since this node first heard of this start
+	Boot     string        // changes each time the node starts
+	Known    time.Duration // time since this node first heard of this Boot
 }
 
 // item is an event without its sender.
 type item struct {
-	seq, lamport uint64 // seq is 0 unless the event is for all
+	seq, lamport uint64 // seq is 0 unless the event is a broadcast
 	at           time.Time
 	name         string
 	data         Data
-	size         int // in the log: the number of encoded bytes, or a few more
+	size         int // encoded size or slightly more; set only in the log
 }
 
-// appendHead appends the event without the bytes of its data, which the caller appends next. All
-// messages have the same format for events. A uvarint is encoded as in encoding/binary.
+// appendHead encodes the event up to, but not including, the bytes of its data, which the caller
+// appends next. All messages use this format for events. A uvarint is encoded as in
+// encoding/binary.
 //
 //	size      field
-//	uvarint   age: ms since it was sent
-//	uvarint   seq: number among the sender's events to all, from 1; 0 for others
+//	uvarint   age: ms since the event was sent
+//	uvarint   seq: number among the sender's broadcasts, from 1; 0 for a direct event
 //	uvarint   lamport
-//	1+n       name, its length first
+//	1+n       name, preceded by its length
 //	1         encoding of the data: 0 none, 1 JSON, 2 msgpack
-//	uvarint+n data, its length first
+//	uvarint+n data, preceded by its length
 func (it *item) appendHead(b []byte, now time.Time) []byte {
 	b = binary.AppendUvarint(b, uint64(max(0, now.Sub(it.at).Milliseconds())))
 	b = binary.AppendUvarint(b, it.seq)
@@ -86,7 +89,7 @@ func newReader(b []byte) *reader { return &reader{packet.Reader{Rest: b}} }
 
 func (r *reader) uvarint() uint64 { return r.Number(math.MaxUint64) }
 
-// data returns data that shares the bytes of the message.
+// data reads an event's data. The result shares memory with the message.
 func (r *reader) data() Data {
 	e := Encoding(r.Byte())
 	b := r.Bytes(r.uvarint())
@@ -100,12 +103,12 @@ func (r *reader) data() Data {
 	return message.Encoded(e, b)
 }
 
-// age reads milliseconds.
+// age reads a duration that is encoded in milliseconds.
 func (r *reader) age() time.Duration {
 	return time.Duration(min(r.uvarint(), math.MaxInt64/uint64(time.Millisecond))) * time.Millisecond
 }
 
-// item reads an event. Its time is by the clock of this node.
+// item reads an event, and converts its age to a time on this node's clock.
 func (r *reader) item() item {
 	it := item{
 		at:      time.Now().Add(-r.age()),
@@ -128,14 +131,15 @@ func (r *reader) end() error {
 	return nil
 }
 
-// reserved are the names of events that an agent makes itself. Nobody can send an event with such a
-// name, so receivers can trust it.
+// reserved lists the names of the events that an agent generates itself. Nobody can send an event
+// with one of these names, so receivers can trust them.
 var reserved = []string{
 	"workerAvailable", "workerUnavailable", "masterAvailable", "masterUnavailable", "trackerAvailable", "trackerUnavailable",
 	"update", "task", "taskReceived", "workerTaskComplete", "missed",
 }
 
-// isValidData reports whether received data may have this encoding. It does not decode msgpack.
+// isValidData reports whether the received bytes b are acceptable as data in encoding e. It
+// validates JSON, but not msgpack.
 func isValidData(e Encoding, b []byte) bool {
 	if len(b) > MaxDataBytes {
 		return false

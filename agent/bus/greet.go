@@ -6,11 +6,13 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// A node that joins or returns may lack the heads of all senders. In a large pool they send them to that node alone.
-// Gossip would carry the head of each sender to each member.
+// A node that joins or returns may have missed every sender's head (its announcement of its newest
+// events). In a large pool, senders send their heads to that node alone, because gossip would carry
+// every sender's head to every member.
 
 const (
-	// maxGossipGreeting is the largest number of other nodes among which gossip repeats a head for a newcomer.
+	// maxGossipGreeting is the largest number of other nodes for which a head is repeated for a
+	// newcomer by gossip, rather than sent to it directly.
 	maxGossipGreeting = 32
 	// maxGreets is how many newcomers get the head directly at a time. For more of them, gossip is cheaper.
 	maxGreets = 64
@@ -34,7 +36,8 @@ func (b *Bus) repeatHeadFor(node string) {
 	}
 }
 
-// startGreeting starts to send the head to a node, and reports whether it has.
+// startGreeting starts a goroutine that sends the head directly to a node. It returns false if the
+// Bus is closed or maxGreets greetings are already in progress.
 func (b *Bus) startGreeting(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,13 +11,14 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// head announces the newest events of a node to all. It includes them if they are small, so
-// that receivers need not fetch them. It travels as a packet to each node, and by gossip.
+// head is the message with which a node announces its newest broadcasts. It includes the events if
+// they are small, so that receivers need not fetch them. It is sent to each node in a packet, and
+// also by gossip, where it follows the message type 3.
 //
 //	size     field
-//	1        version, now 1
-//	1+n      boot of the sender, its length first
-//	uvarint  last: seq of its newest event
+//	1        version, currently 1
+//	1+n      sender's boot, preceded by its length
+//	uvarint  last: seq of the sender's newest event
 //	uvarint  lamport
 //	uvarint  quiet: age in ms of the newest event that is not in this head, at most 10 minutes
 //	1        how many events follow
@@ -32,15 +33,17 @@ type head struct {
 const headVersion = 1
 
 const (
-	// headInterval is the shortest time between two heads. Each time, the newest head also goes
-	// directly to the next headPackets nodes, until all have it. Gossip alone needs a second to
-	// reach 64 nodes when it has nothing else to carry, and a minute while a large pool starts.
+	// headInterval is the shortest time between two heads. At each interval, the newest head is
+	// also sent directly to the next headPackets nodes, until all have been sent it. Gossip alone
+	// takes a second to reach 64 nodes when it has nothing else to carry, and a minute while a
+	// large pool is starting.
 	headInterval = 50 * time.Millisecond
 	headPackets  = 64
 )
 
-// headAgain are the times between the repetitions of a head after the last event. The
-// repetitions reach nodes that gossip missed. A node misses about one head in 3,000 (e^8).
+// headAgain lists the pauses between the repetitions of a head after the last event. The
+// repetitions reach the nodes that gossip missed, which happens to a node for about one head in
+// 3,000 (e^8).
 var headAgain = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 16 * time.Second}
 
 func (h *head) append(b []byte, now time.Time) []byte {
@@ -82,7 +85,8 @@ func decodeHead(b []byte) (h head, err error) {
 	return h, r.end()
 }
 
-// announce sends the head of the log when the log has grown, and repeats it some times.
+// announce runs until Close. It sends the head of the log whenever the log grows, and then repeats
+// it a few times.
 func (b *Bus) announce() {
 	var pending []Peer // nodes that have not received the newest head directly, the next ones first
 	var sent time.Time
@@ -112,7 +116,7 @@ func (b *Bus) announce() {
 			}
 		}
 
-		grown = b.news.Take() || grown // the next head includes it
+		grown = b.news.Take() || grown // the next head covers these events too
 		sent = time.Now()
 		if grown {
 			repeats = headAgain
@@ -121,7 +125,7 @@ func (b *Bus) announce() {
 
 		gossip := grown || !sent.Before(repeatAt)
 		if gossip {
-			repeatAt = sent.Add(logAge) // then the log is empty
+			repeatAt = sent.Add(logAge) // by then, the log will be empty
 			if len(repeats) > 0 {
 				repeatAt = sent.Add(repeats[0])
 				repeats = repeats[1:]
@@ -139,10 +143,10 @@ func (b *Bus) announce() {
 	}
 }
 
-// inOrder returns all nodes in the order in which they receive a new head: first those that had
-// not received the one before, and the others at random.
+// inOrder sorts all into the order in which the nodes are sent a new head. The pending nodes, which
+// haven't been sent the previous head, come first, and the others follow in random order.
 func inOrder(all, pending []Peer) []Peer {
-	place := make(map[string]int, len(pending)) // 0 for the others
+	place := make(map[string]int, len(pending)) // 0 for nodes that aren't pending
 	for i, p := range pending {
 		place[p.ID] = i - len(pending)
 	}
@@ -152,10 +156,11 @@ func inOrder(all, pending []Peer) []Peer {
 	return all
 }
 
-// sendHead sends the head of the log to some nodes, and by gossip if that is true.
+// sendHead sends the head of the log directly to the nodes in to. If gossip is true, it also
+// broadcasts the head by gossip.
 func (b *Bus) sendHead(gossip bool, to []Peer) {
 	b.mu.Lock()
-	now := time.Now() // not before: events may have been added while this waited for the lock
+	now := time.Now() // read under the lock, because events may have been added while waiting for it
 	b.log.trim(now)
 	h := head{boot: b.cfg.Self.Boot, last: b.log.last, lamport: b.lamport.Load()}
 	h.items, h.quiet = b.log.tail(now, InlineBytes)
@@ -172,11 +177,12 @@ func (b *Bus) sendHead(gossip bool, to []Peer) {
 		}
 	}
 	for _, p := range to {
-		b.cfg.Tell(p.ID, msg) // if it fails, gossip still arrives
+		b.cfg.Tell(p.ID, msg) // errors are ignored, because gossip carries the head too
 	}
 }
 
-// Hear handles a head that another node sent. It does not block, and does not keep msg.
+// Hear handles a head, the message with which another node announces its newest broadcasts. It
+// doesn't block, and doesn't retain msg.
 func (b *Bus) Hear(from string, msg []byte) {
 	h, err := decodeHead(slices.Clone(msg))
 	s := b.streamOf(from, h.boot)
@@ -190,7 +196,7 @@ func (b *Bus) Hear(from string, msg []byte) {
 		return
 	}
 	if s == nil || s != b.streams[from] {
-		return // gossip has not announced this start yet; the sender repeats the head
+		return // this boot of the sender isn't known yet; it will repeat the head
 	}
 
 	b.lamport.advance(h.lamport)
@@ -204,7 +210,7 @@ func (b *Bus) Hear(from string, msg []byte) {
 		switch it := &h.items[i]; {
 		case s.next == 0 || it.seq < s.next:
 		case it.seq == s.next && !s.confirmed && time.Since(it.at) > b.maxAge(p):
-			s.next++ // this one too
+			s.next++ // skip it: it was sent before this node knew the sender
 		case it.seq == s.next:
 			b.deliverLocked(s, it)
 		}
@@ -221,11 +227,11 @@ const (
 	logAge    = 10 * time.Minute
 )
 
-// outLog has the last events that this node sent to all, for nodes that have not received them yet.
+// outLog stores this node's most recent broadcasts, for nodes that haven't received them yet.
 type outLog struct {
 	items []item // oldest first
-	bytes int    // size of items
-	last  uint64 // seq of the newest event, also after it was removed; 0: none was sent
+	bytes int    // total size of items
+	last  uint64 // seq of the newest event, even if it has been trimmed; 0 if none was sent
 }
 
 // add adds an event with the next number.
@@ -253,7 +259,7 @@ func (l *outLog) trim(now time.Time) {
 		n++
 	}
 
-	l.items = l.items[n:] // append moves the rest when the array is full
+	l.items = l.items[n:] // append frees the old array once it is full
 	if len(l.items) == 0 {
 		l.items = nil
 	}
@@ -262,8 +268,8 @@ func (l *outLog) trim(now time.Time) {
 // first returns the seq of the oldest event in the log or, if it is empty, of the next event.
 func (l *outLog) first() uint64 { return l.last + 1 - uint64(len(l.items)) }
 
-// since returns the oldest events that were sent within age and whose seq is not below from. They
-// have at most limit bytes together, unless the first one has more.
+// since returns the events whose seq is at least from and that are no older than age, oldest first.
+// It stops at limit bytes in total, but returns the first event even if it is larger.
 func (l *outLog) since(now time.Time, from uint64, age time.Duration, limit int) []item {
 	i := 0
 	if f := l.first(); from > f {
@@ -281,8 +287,8 @@ func (l *outLog) since(now time.Time, from uint64, age time.Duration, limit int)
 	return slices.Clone(l.items[i:end])
 }
 
-// tail returns the newest events that fit into limit bytes together, and the age of the event
-// before them, or logAge if the log has none.
+// tail returns the newest events that fit into limit bytes together. quiet is the age of the event
+// just before them, or logAge if the log contains no such event.
 func (l *outLog) tail(now time.Time, limit int) (newest []item, quiet time.Duration) {
 	i := len(l.items)
 	for i > 0 && limit >= l.items[i-1].size {

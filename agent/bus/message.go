@@ -16,7 +16,7 @@ const (
 	Msgpack = message.Msgpack
 )
 
-// MaxNameBytes is the longest name of an event.
+// MaxNameBytes is the maximum length of an event's name.
 const MaxNameBytes = message.MaxNameBytes
 
 // ErrBadName is returned for an invalid name of an event, or an invalid pattern.

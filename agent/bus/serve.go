@@ -18,18 +18,34 @@ import (
 
 const (
 	maxAnswers  = 64        // requests that are answered at once; further ones are rejected
-	maxPatience = time.Hour // bounds the time in which a request is answered
+	maxPatience = time.Hour // longest time that a request may take to answer
 )
 
 // errUnknown is the answer to a direct event if this node does not know the sender, or did not
 // receive the sender's earlier events to all.
 var errUnknown = errors.New("it doesn't know the sender, or hasn't received the sender's earlier events")
 
-// errTwice is the answer to the repetition of a request that this node has already received.
+// errTwice is returned when a sender retries a request that this node has already received.
 var errTwice = errors.New("the connection broke while it was answering")
 
-// Handler answers other nodes, below Path. sender returns the id of the node that sent a
-// request, or "" if the connection does not authenticate the node.
+// Handler returns the handler that serves other nodes below Path. The function sender returns the
+// id of the node that made a request, or "" if the connection doesn't authenticate the node.
+//
+// GET /scagent/v1/bus/log?boot=B&from=NUMBER[&age=MS] returns the stored broadcasts from that
+// number on, leaving out any that are older than age. The body consists of two uvarints and at most
+// about 1 MiB of events. The first uvarint is the number of the first event that follows, or of the
+// next event to be sent if none follows. The second is the number of the newest event. The status
+// is 410 if the node has restarted since boot B.
+//
+// POST /scagent/v1/bus/event delivers a direct event to this node. The response header
+// Scagent-Lamport gives the receiver's Lamport time, and the status is one of these:
+//
+//   - 200: delivered; the body is the reply, encoded like an event's data
+//   - 400: not an event
+//   - 409: the sender is unknown, or its earlier events did not arrive
+//   - 422: answering failed; the body is the error
+//   - 501: nothing on this node answers such requests
+//   - 503: too many requests
 func (b *Bus) Handler(sender func(*http.Request) string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+Path+"log", b.serveLog)
@@ -37,7 +53,7 @@ func (b *Bus) Handler(sender func(*http.Request) string) http.Handler {
 	return mux
 }
 
-// serveLog answers the request of pullOnce on another node.
+// serveLog returns this node's stored broadcasts to another node, which requests them in pullOnce.
 func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	from, fromErr := strconv.ParseUint(q.Get("from"), 10, 64)
@@ -78,8 +94,8 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 	parts.WriteTo(w) // after an error, the other node requests it again
 }
 
-// contentType is also required of direct events: a browser does not let a page of another site
-// send it without permission.
+// contentType is the media type of all request and response bodies. Direct events are rejected
+// without it, because a browser doesn't let another site's page send this type without permission.
 const contentType = "application/octet-stream"
 
 // serveEvent receives a direct event.
@@ -106,7 +122,7 @@ func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) 
 		return
 	}
 
-	// The server's limit is for the body. A reply may need more time.
+	// The server's read deadline is meant for the body, so clear it: the reply may take longer.
 	http.NewResponseController(w).SetReadDeadline(time.Time{})
 	ctx, cancel := context.WithTimeout(r.Context(), min(e.patience, maxPatience))
 	defer cancel()
@@ -161,8 +177,8 @@ func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
 	return d, err
 }
 
-// deliver delivers a direct event unless it was delivered before, which is an error only for
-// requests.
+// deliver passes a direct event to Config.Deliver. A duplicate is ignored, unless it is a request,
+// for which deliver returns errTwice.
 func (b *Bus) deliver(e *direct, event Event) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

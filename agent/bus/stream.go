@@ -16,53 +16,55 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// pullPauses follow failed pulls.
+// pullPauses is the backoff after a failed pull.
 var pullPauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 5 * time.Second}
 
 // stream is the state of the events that this node receives from one sender.
 type stream struct {
-	direct packet.Window // events to this node alone
+	direct packet.Window // numbers of the direct events received, to detect duplicates
 
-	// The other fields are about events to all.
+	// The remaining fields are about the sender's broadcasts.
 	peer Peer
-	next uint64 // seq of the event to deliver next; 0: not known yet
+	next uint64 // seq of the event to deliver next, or 0 if not known yet
 	head uint64 // the newest seq that this node has heard of
 
-	// confirmed means that the sender has answered a pull, and next is not above its newest
-	// event. Gossip can be forged, and a forged first head would otherwise keep out all events.
+	// confirmed is true once the sender has answered a pull, and the answer showed that next isn't
+	// beyond its newest event. Gossip can be forged, and without this check a forged first head
+	// would block all of the sender's events.
 	confirmed bool
 
 	pulling  bool
 	urgent   bool          // a direct event waits for the events that are missing
 	wake     wake.Signal   // there is more to pull, or it became urgent
-	advanced chan struct{} // closed and set to nil when next may have grown; nil: nothing waits for it
+	advanced chan struct{} // closed and set to nil when next may have grown; nil if nobody is waiting
 }
 
 const (
 	maxStreams = 1024 // above this number, streams of nodes that left are removed
 	// windowWords is the size of stream.direct: 64 events for each word.
 	windowWords = 1024
-	maxPulls    = 16 // at once
-	// slack is how much earlier the sender can learn of this node than this node learns of the
-	// sender.
+	maxPulls    = 16 // maximum number of concurrent pulls
+	// slack is how much earlier the sender may have learnt of this node than this node learnt of
+	// the sender.
 	slack = 10 * time.Second
 
-	// knownWithin is how long a direct event waits until this node knows its sender, and
-	// knownAgain how often it checks.
+	// knownWithin is how long a direct event waits for its sender to appear in the member list, and
+	// knownAgain is how often it checks.
 	knownWithin = 5 * time.Second
 	knownAgain  = 50 * time.Millisecond
 
-	pullBytes     = 1 << 20 // of one answer, unless one event is larger
+	pullBytes     = 1 << 20 // maximum size of a pull's response, unless a single event is larger
 	pullTimeout   = 30 * time.Second
-	pullSpread    = time.Millisecond // times the number of nodes
-	confirmSpread = 5 * time.Second  // in addition, if no event is missing
+	pullSpread    = time.Millisecond // per node, the range of the random delay before a pull
+	confirmSpread = 5 * time.Second  // extra range of that delay when a pull only confirms the head
 )
 
-// maxAge returns the age of the oldest event of a node that this node must receive: events are
-// for nodes that were in the pool when they were sent.
+// maxAge returns the age of the oldest event from p that this node must still receive. Events are
+// meant for the nodes that were in the pool when they were sent.
 func (b *Bus) maxAge(p Peer) time.Duration { return min(p.Known, time.Since(b.began)) + slack }
 
-// streamOf returns the stream of a start of a node, or nil if the pool has no such member.
+// streamOf returns the stream of events from the given boot of a node, and creates it if necessary.
+// It returns nil if the node isn't in the pool, or has a different boot.
 func (b *Bus) streamOf(node, boot string) *stream {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -217,11 +219,12 @@ func (b *Bus) pullOnce(ctx context.Context, s *stream) error {
 	return b.deliverAnswer(s, from, head, body)
 }
 
-// deliverAnswer delivers the events of an answer to pullOnce. from and head are the state of the
-// stream when pullOnce began. Since then, gossip may have delivered some of the events.
+// deliverAnswer decodes the response to a pull, and delivers its events. from and head are the
+// stream's next and head at the time when pullOnce began; gossip may have delivered some of the
+// events since then. The response has this layout:
 //
 //	size     field
-//	uvarint  first: seq of the first event in this answer; without events, last + 1
+//	uvarint  first: seq of the first event in this response, or last + 1 if there is none
 //	uvarint  last: seq of the sender's newest event
 //	...      events
 func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
@@ -288,9 +291,9 @@ func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 	return nil
 }
 
-// awaitEarlier waits until this node has the sender's events to all up to seq, or at least all
-// that the sender still has. It returns false if ctx ends first, or this node does not know the
-// sender.
+// awaitEarlier waits until this node has received the sender's broadcasts up to seq, or as many of
+// them as the sender still has. It returns false if ctx ends first, or if this node doesn't know
+// the sender.
 func (b *Bus) awaitEarlier(ctx context.Context, node, boot string, seq uint64) bool {
 	s := b.awaitSender(ctx, node, boot)
 	if s == nil {

@@ -10,13 +10,13 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// PeerOf returns a member as the Bus knows it.
+// PeerOf converts a member of the pool to a Peer.
 func PeerOf(m *membership.Member) Peer {
 	return Peer{ID: m.ID, Name: m.Name, Boot: m.Boot, Known: time.Since(m.Since)}
 }
 
-// Select returns the members that a valid target of an event addresses. The target of a task addresses
-// workers instead.
+// Select returns the members to which an event with the given target is sent. The target must be
+// valid (see Check). Unlike a task's target, it can select any member, not only workers.
 func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err error) {
 	chosen := present
 	if len(to.On) > 0 {
@@ -40,7 +40,8 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 	return peers, nil
 }
 
-// Check returns an error for an event that cannot be sent, or not to this target.
+// Check returns an error if the event's name is invalid or reserved, or if the target can't be used
+// for events.
 func Check(event string, to tasks.Target) error {
 	if err := CheckName(event); err != nil {
 		return err

@@ -1,11 +1,12 @@
-// Package feed delivers events to any number of readers and never waits for one. It is no part of the stable API,
-// except for the types that this exposes.
+// Package feed delivers events to any number of readers, and never waits for a slow reader. It is
+// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 //
-// A Feed numbers its events and remembers the last ones, so that a reader that lost its connection
-// can resume. Each reader has a Subscription with a queue of its own. When the queue is full, the
-// Feed drops the oldest events, and the reader gets an event named Missed in their place.
+// A Feed numbers its events and remembers the most recent ones, so that a reader that lost its
+// connection can resume. Each reader has a Subscription with its own queue. When the queue is full,
+// the Feed drops the oldest events, and the reader gets an event named Missed in their place.
 //
-// The type of the events is a parameter: a Feed only reads and writes their Head.
+// The type of the events is a type parameter. A Feed only reads and writes their Head.
 package feed
 
 import (
@@ -20,8 +21,8 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// The limits of the events that a Feed remembers, and of the queue of each subscriber: their
-// number, and the bytes that they carry. A single event may carry more.
+// MaxEvents and MaxBytes limit the number and total data size of the events that a Feed remembers,
+// and of the events in each subscriber's queue. A single event may be larger than MaxBytes.
 const (
 	MaxEvents = 1000
 	MaxBytes  = 4 << 20
@@ -30,7 +31,8 @@ const (
 // Missed is the name of the event that stands for events that a reader has lost.
 const Missed = "missed"
 
-// ErrClosed ends every subscription when the agent ends.
+// ErrClosed is returned by every subscription once the Feed is closed, which happens when the agent
+// stops.
 var ErrClosed = errors.New("the agent is shutting down")
 
 // Head is the part of an event that a Feed reads and writes.
@@ -38,16 +40,16 @@ type Head struct {
 	Seq    uint64    // number of the event; set by Append
 	Time   time.Time // set by Append if it is zero
 	Name   string
-	Missed uint64 // how many events were lost, of an event named Missed; 0: unknown
+	Missed uint64 // in a Missed event, how many events were lost, or 0 if unknown
 	Bytes  int    // size of the data in the event
 }
 
-// Origin identifies an event of another node, and stays the same if this agent restarts and receives
-// the event again. Events of this agent have the zero Origin.
+// Origin identifies an event from another node. It stays the same if this agent restarts and
+// receives the event again. This agent's own events have the zero Origin.
 type Origin struct {
-	Node, Boot string // the sender, and its start
-	Direct     bool   // the event is not for all members; such events are numbered separately
-	Number     uint64 // from 1
+	Node, Boot string // the sender's id, and the id of its current process
+	Direct     bool   // true unless the event is a broadcast; the two kinds are numbered separately
+	Number     uint64 // position among the sender's events, from 1
 }
 
 // Feed delivers events of type E to subscribers, and remembers the last ones for
@@ -61,7 +63,7 @@ type Feed[E any] struct {
 	first    uint64 // number of the first event
 	head     func(*E) Head
 	setHead  func(*E, Head)
-	unlisted []string // see New
+	unlisted []string // names of the events that subscribers get only by pattern
 
 	// mu guards the fields below, and the queues of the subscriptions. Nothing blocks
 	// while it is held.
@@ -90,7 +92,8 @@ func New[E any](head func(*E) Head, setHead func(*E, Head), unlisted ...string) 
 // calls no subscriber. The caller must not change what the event points to afterwards.
 func (f *Feed[E]) Append(e E) { f.AppendFrom(e, Origin{}) }
 
-// AppendFrom is Append for an event with an Origin, which readers get from Subscription.Origin.
+// AppendFrom adds an event like Append, and also records its origin, which readers get from
+// Subscription.Origin.
 func (f *Feed[E]) AppendFrom(e E, origin Origin) {
 	it := &item[E]{event: e, origin: origin}
 	it.Head = f.head(&it.event)
@@ -137,11 +140,15 @@ func (f *Feed[E]) Last() uint64 {
 	return f.next - 1
 }
 
-// Subscribe returns the events after the one with the given number: 0 for all remembered events,
-// Last for new ones only. With patterns it returns the events whose names match one of them, and
-// every Missed; without, all but the unlisted ones. The first event is a Missed if
-// some of these events are forgotten, or if the number is not from this Feed.
-// With patterns, that Missed has no count, because the Feed cannot tell how many of the forgotten events matched.
+// Subscribe returns a subscription to the events whose number is greater than after. Pass 0 for all
+// remembered events, or the result of Last for new events only.
+//
+// If patterns are given, the subscription receives the events whose names match one of them, and
+// every Missed event. Otherwise it receives all events except the unlisted ones (see New).
+//
+// The first event is a Missed if some of the requested events have been forgotten, or if the number
+// is not from this Feed. With patterns, that Missed has no count, because the Feed can't tell how
+// many of the forgotten events matched.
 func (f *Feed[E]) Subscribe(after uint64, patterns ...message.Pattern) *Subscription[E] {
 	s := &Subscription[E]{f: f, patterns: slices.Clone(patterns), wake: wake.New()}
 
@@ -186,12 +193,12 @@ type Subscription[E any] struct {
 
 	// f.mu guards the fields below.
 	waiting queue[E]
-	lost    lost // since the last Missed; older than every waiting event
+	lost    lost // events dropped since the last Missed, all older than the waiting ones
 }
 
 // lost counts the events that a reader has lost.
 type lost struct {
-	upTo    uint64 // number of the last one; 0: none is lost
+	upTo    uint64 // number of the last lost event, or 0 if none was lost
 	n       uint64 // how many
 	unknown bool   // n is not known
 }
@@ -214,7 +221,7 @@ func (s *Subscription[E]) addLocked(e *item[E]) {
 	}
 
 	s.waiting.push(e)
-	if len(s.waiting.events) == 1 { // otherwise the reader does not wait, or will find a token
+	if len(s.waiting.events) == 1 { // otherwise the reader isn't waiting, or has already been signalled
 		s.wake.Send()
 	}
 }
@@ -229,8 +236,9 @@ func (s *Subscription[E]) wants(name string) bool {
 	return slices.ContainsFunc(s.patterns, func(p message.Pattern) bool { return p.Match(name) })
 }
 
-// Next waits for the next event, which is a Missed where some were lost. Errors:
-// ErrClosed after the last event, or the cause of ctx.
+// Next waits for the next event and returns it. If events were lost, it returns a Missed event in
+// their place. The error is ErrClosed after the last event of a closed Feed, or the cause of ctx if
+// ctx ends first.
 func (s *Subscription[E]) Next(ctx context.Context) (E, error) {
 	for {
 		e, ok, err := s.poll()
@@ -287,14 +295,14 @@ type item[E any] struct {
 	origin Origin
 }
 
-// queue holds at most MaxEvents events, which carry at most MaxBytes, or one event that carries more.
-// Before push, the caller must make room with pop until full returns false.
+// queue is a FIFO of at most MaxEvents events with at most MaxBytes of data in total, or of a
+// single larger event. Before calling push, the caller must call pop until full returns false.
 type queue[E any] struct {
 	events []*item[E] // the oldest first
-	bytes  int        // that the events carry
+	bytes  int        // total size of the events' data
 }
 
-// full reports whether the queue has no room for an event. An empty queue has room for any.
+// full reports whether adding e would exceed a limit. An empty queue accepts any event.
 func (q *queue[E]) full(e *item[E]) bool {
 	return len(q.events) == MaxEvents || len(q.events) > 0 && q.bytes+e.Bytes > MaxBytes
 }

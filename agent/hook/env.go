@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 )
 
-// maxDataBytes is the largest data that is also in the environment, whose size is limited.
+// maxDataBytes is the largest event data that is also passed in the command's environment, whose
+// size is limited.
 const maxDataBytes = 4 << 10
 
 const ownPrefix = "SCAGENT_"
@@ -18,19 +19,19 @@ const ownPrefix = "SCAGENT_"
 // that the command starts, see process.Spec.Marks.
 const runVariable = ownPrefix + "HOOK_RUN"
 
-// Mark returns the beginning of the environment entry that identifies each run of a command.
-// dir must be a directory that no other agent uses or has used, such as that of a supervisor.
+// Mark returns the prefix of the environment entry that identifies each run of a command. dir must
+// be a directory that no other agent uses or has used, such as a supervisor's directory.
 func Mark(dir string) string { return runVariable + "=" + dir + "/" }
 
-// inherited returns the part of the agent's environment that commands get. The variables that
-// begin with SCAGENT_ configure the agent. If a task or a hook has started the agent, other such
-// variables describe that task or event.
+// inherited returns the agent's environment without the variables that begin with SCAGENT_.
+// Commands shouldn't inherit these, because they configure the agent or, if a task or a hook
+// started the agent, describe that task or event.
 func inherited(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(e string) bool { return strings.HasPrefix(e, ownPrefix) })
 }
 
-// eventEnv returns the variables that describe an event, without those that do not apply.
-// asked means that the sender receives the output as a reply.
+// eventEnv returns the environment variables that describe an event, and omits any that don't
+// apply. asked is true if the command's output is sent back as the reply to a request.
 func eventEnv(e *api.Event, asked bool) []string {
 	var env []string
 	set := func(name, value string) {
@@ -40,7 +41,7 @@ func eventEnv(e *api.Event, asked bool) []string {
 
 	set("EVENT", e.Event)
 	set("EVENT_SEQ", strconv.FormatUint(e.Seq, 10))
-	at, _ := e.Time.MarshalText() // it has no error
+	at, _ := e.Time.MarshalText() // can't fail
 	set("EVENT_TIME", string(at))
 
 	if e.FromID != "" {

@@ -27,9 +27,9 @@ const DefaultTimeout = 30 * time.Second
 
 // Source is a subscription to the agent's events. Only one goroutine uses it.
 type Source interface {
-	// Next waits for the next event, which is an api.EventMissed in place of lost events.
-	// After an error there are no more events. Events that are already queued should be returned
-	// even if the context has ended, so that Hooks.Close can log them.
+	// Next waits for the next event. If events were lost, it returns an api.EventMissed in their
+	// place. After an error, there are no more events. Events that are already queued should be
+	// returned even if the context has ended, so that Hooks.Close can log them.
 	Next(context.Context) (api.Event, error)
 	Close()
 }
@@ -46,13 +46,14 @@ func originOf(events Source) feed.Origin {
 // Config configures Hooks. Start from DefaultConfig.
 type Config struct {
 	Hooks []Hook // the first one that matches answers a request
-	// Subscribe returns the events whose names match, and possibly others. Its queue is the
-	// queue of the hook. It must be bounded, and lose the oldest events first.
+	// Subscribe returns a subscription to the events whose names match the pattern, and possibly to
+	// others. The subscription serves as the hook's queue, so it must be bounded, and drop the
+	// oldest events first.
 	Subscribe func(bus.Pattern) Source
 
-	// PositionsFile records the events for which each hook has started, so that a restart does not
-	// repeat them. Default: none. Node is the id of the agent, because a copy of the file must not
-	// apply to another node.
+	// PositionsFile is the file that records which events each hook has started to handle, so that
+	// a restart doesn't repeat them. By default, nothing is recorded. Node is the agent's id, which
+	// is part of each record so that a copy of the file has no effect on another node.
 	PositionsFile string
 	Node          string
 
@@ -70,16 +71,17 @@ type Config struct {
 	EnvNow  func() []string
 	// Dir is the directory in which the commands run. Default: the agent's.
 	Dir string
-	// Mark is the beginning of an environment entry of each run, see the function Mark.
+	// Mark is the prefix of the environment entry that identifies each run. Get it from the
+	// function Mark.
 	Mark string
-	Nets *process.Nets // track the processes of the commands, see process.Spec; may be nil
+	Nets *process.Nets // tracks the commands' processes (see process.Spec); may be nil
 
 	Logger *log.Logger
 }
 
 func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
-// DefaultConfig returns a Config without hooks, source, mark and logger.
+// DefaultConfig returns the default settings. It leaves Hooks, Subscribe, Mark and Logger unset.
 func DefaultConfig() Config {
 	return Config{
 		Timeout:    DefaultTimeout,
@@ -108,9 +110,9 @@ type Hooks struct {
 	runners          []*runner     // constant
 	environ          []string      // constant
 	positions        *positions    // constant
-	events, requests chan struct{} // a token for each command that runs; cap is Config.MaxRunning
+	events, requests chan struct{} // semaphores for the running commands, of size Config.MaxRunning
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the goroutine of each hook, and all calls of Answer
 	mu     sync.Mutex     // held for cancel and wg.Add, so that no wg.Add follows cancel
@@ -118,7 +120,7 @@ type Hooks struct {
 	runs, failed, timedOut, missed, busy, dropped atomic.Uint64
 }
 
-// New checks the configuration. Start starts the hooks.
+// New validates the configuration and returns the hooks, which don't run until Start is called.
 func New(cfg Config) (*Hooks, error) {
 	for _, hook := range cfg.Hooks {
 		if err := hook.Check(); err != nil {
@@ -163,7 +165,8 @@ func (h *Hooks) Start() {
 		return
 	}
 
-	// Not in New, because the hooks that these replace write the file until they are closed.
+	// The file is loaded here rather than in New, because the hooks that are being replaced keep
+	// writing to it until they are closed.
 	h.positions.load()
 
 	for _, r := range h.runners {
@@ -193,7 +196,7 @@ func (h *Hooks) Stats() Stats {
 	}
 }
 
-// answerer returns the hook that answers requests with a name, or nil.
+// answerer returns the hook that answers requests with the given name, or nil if no hook matches.
 func (h *Hooks) answerer(name string) *runner {
 	for _, r := range h.runners {
 		if r.Pattern.Match(name) {
@@ -205,11 +208,11 @@ func (h *Hooks) answerer(name string) *runner {
 
 // Hook is a command that runs when an event happens.
 type Hook struct {
-	Pattern bus.Pattern // for the name of the event
-	Command string      // a line for the shell
+	Pattern bus.Pattern // selects events by name
+	Command string      // run by the shell
 }
 
-// Parse reads NAME=COMMAND. The name is a pattern, see bus.Pattern.
+// Parse parses a hook in the form NAME=COMMAND, where NAME is a [bus.Pattern].
 func Parse(s string) (Hook, error) {
 	name, command, ok := strings.Cut(s, "=")
 	if !ok {
@@ -219,7 +222,7 @@ func Parse(s string) (Hook, error) {
 	return h, h.Check()
 }
 
-// Check returns an error if h cannot be a hook.
+// Check returns an error if h's pattern or command is invalid.
 func (h Hook) Check() error {
 	if _, err := bus.ParsePattern(string(h.Pattern)); err != nil {
 		return err
@@ -240,23 +243,23 @@ func (h Hook) String() string { return string(h.Pattern) + "=" + h.Command }
 // nameRunes is how much of a hook appears in each line of the log.
 const nameRunes = 60
 
-// name returns h for the log, quoted.
+// name returns a shortened, quoted form of h for the log.
 func (h Hook) name() string { return strconv.Quote(tasks.Shorten(h.String(), nameRunes)) }
 
-// Group has the hooks of an agent, which can be replaced. The zero Group has none.
+// Group manages an agent's current hooks, and lets them be replaced. The zero Group has no hooks.
 type Group struct {
 	current atomic.Pointer[Hooks]
 	mu      sync.Mutex // serializes Set
-	// supervisor kills the commands when the agent is gone. Tasks have another supervisor,
-	// because they may run as another user, and only workers have tasks.
+	// supervisor kills the commands if the agent dies. Tasks have a separate supervisor, because
+	// they may run as another user, and only workers run tasks.
 	supervisor *supervisor.Supervisor
 }
 
-// Hooks returns the current hooks; nil: there are none, or they have not started.
+// Hooks returns the current hooks, or nil if there are none or Set hasn't been called yet.
 func (g *Group) Hooks() *Hooks { return g.current.Load() }
 
-// Set replaces the hooks, and stops running commands of the old ones. It sets Mark and Nets of cfg. It
-// must not be called concurrently with Close.
+// Set replaces the hooks, and stops any commands that the old hooks are running. It overrides
+// cfg.Mark and cfg.Nets. It must not be called concurrently with Close.
 func (g *Group) Set(cfg Config, sc supervisor.Config) (err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -15,12 +15,13 @@ import (
 const (
 	// outputBytes is how much output of each run is logged.
 	outputBytes = 64 << 10
-	// lineBytes is where longer lines are broken.
+	// lineBytes is the length at which a long line is split.
 	lineBytes = 1 << 10
-	// lineRate is how many lines of a hook are logged a second, after lineBurst at once.
+	// lineRate is how many lines a second are logged for one hook, after an initial burst of
+	// lineBurst.
 	lineRate, lineBurst = 10, 1000
-	// floodBytes is how much further output is read a second, so that a command that writes
-	// without end does not keep the agent busy.
+	// floodBytes is how many bytes a second are read and discarded once outputBytes is exceeded, so
+	// that a command that writes endlessly doesn't keep the agent busy.
 	floodBytes = 16 << 20
 	// firstBytes is how much of the first line of standard error is quoted in the error of a failed run.
 	firstBytes = 200
@@ -31,14 +32,15 @@ type output struct {
 	r     *runner
 	event string
 	ctx   context.Context // ends when the run must end
-	slow  *rate.Limiter   // of the bytes that are not logged
+	slow  *rate.Limiter   // limits how fast discarded output is read
 
-	// buffers is set if the previous run of the hook failed. The lines are then kept until method end, so that a hook that
-	// fails for each event does not repeat its output in the log.
+	// buffers is true if the hook's previous run failed. Lines are then held back until the end
+	// method decides whether to log them, so that a hook that fails for every event doesn't repeat
+	// its output in the log.
 	buffers bool
 
 	mu       sync.Mutex     // guards the fields below; not held over I/O
-	buffered []bufferedLine // see buffers
+	buffered []bufferedLine // lines held back while buffers is true
 	left     int            // bytes that may still be logged
 	dropped  int64          // bytes that were not logged
 	lines    int            // lines above lineRate, which were not logged
@@ -57,7 +59,7 @@ func (o *output) end(logBuffered bool) {
 	}
 }
 
-// reserve returns how many of n bytes are to be logged, and counts the others as dropped.
+// reserve returns how many of the next n bytes may be logged, and counts the rest as dropped.
 func (o *output) reserve(n int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -95,7 +97,8 @@ type stream struct {
 	first   string // the beginning of the first line that is not blank
 }
 
-// Write logs complete lines. It waits if much output is dropped.
+// Write logs each complete line. Beyond outputBytes it discards the output, and blocks as needed to
+// slow the command down to floodBytes a second.
 func (s *stream) Write(b []byte) (int, error) {
 	logged := s.o.reserve(len(b))
 	s.add(b[:logged])

@@ -32,8 +32,9 @@ const (
 	positionVersion = 1
 	positionBytes   = 32
 
-	// maxPositions is far more than the pairs of hook and sender that are active in the ten seconds
-	// that a restart repeats. When all records are taken, the least recently used one is replaced.
+	// maxPositions is the number of records in the file. Each pair of hook and sender needs one,
+	// and far fewer pairs are active in the ten seconds of events that a restart repeats. When all
+	// records are taken, the least recently used one is replaced.
 	maxPositions = 4096
 )
 
@@ -74,17 +75,18 @@ func decodePosition(b []byte) position {
 // positions remembers the events for which hooks have started. It logs its errors, because they
 // must not stop a hook.
 type positions struct {
-	path string // empty: nothing is remembered
+	path string // if empty, nothing is remembered
 	log  *slog.Logger
 
-	// earlier has the numbers that load found, and is constant afterwards. Only these make a hook
-	// skip an event: while the agent runs, the bus decides what is a repetition.
+	// earlier contains the event numbers that load read from the file, and is constant afterwards.
+	// Only these numbers make a hook skip an event, because the bus filters out duplicates while
+	// the agent runs.
 	earlier map[positionKey]uint64
 
 	// mu guards the fields below. It is held while the file is written.
 	mu        sync.Mutex
 	records   []position // as in the file
-	stamp     uint64     // the highest in records
+	stamp     uint64     // the highest stamp in records
 	isFailing bool       // the last write failed, and a warning was logged
 }
 
@@ -120,7 +122,8 @@ func (p *positions) load() {
 	}
 }
 
-// hasStarted reports whether a hook had started for an event before load.
+// hasStarted reports whether the hook had already started for this event before the restart,
+// according to the file that load read.
 func (p *positions) hasStarted(hookID string, o feed.Origin) bool {
 	if o.Number == 0 {
 		return false
@@ -135,7 +138,8 @@ func (p *positions) hasStarted(hookID string, o feed.Origin) bool {
 	return o.Number <= last
 }
 
-// advance records that a hook starts for an event. The caller calls undo if the command did not start.
+// advance records that a hook is starting for an event. If the command then fails to start, the
+// caller must call undo.
 func (p *positions) advance(hookID string, o feed.Origin) (undo func()) {
 	if p.path == "" || o.Number == 0 {
 		return func() {}
@@ -162,7 +166,8 @@ func (p *positions) set(key positionKey, number uint64) (before uint64) {
 	return before
 }
 
-// indexLocked returns the record of a key, or else the first free one, or else the least recently used.
+// indexLocked returns the index of the record for key. If there is none, it returns the first free
+// record, or else the least recently used one.
 func (p *positions) indexLocked(key positionKey) int {
 	oldest := 0
 	for i := range p.records {
@@ -185,7 +190,8 @@ func (p *positions) writeLocked(b []byte, offset int) {
 	p.isFailing = err != nil
 }
 
-// writeAt opens the file for each write, so that one that was deleted comes back.
+// writeAt writes b to the file at offset. It opens the file each time, so that a deleted file is
+// created again.
 func writeAt(path string, b []byte, offset int) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -23,8 +23,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// warningRate is how many warnings about a hook are logged a second, after warningBurst at once.
-// Otherwise a hook that fails every other time would fill the log.
+// warningRate is how many warnings a second are logged about one hook, after an initial burst of
+// warningBurst. Without a limit, a hook that fails every other time would fill the log.
 const warningRate, warningBurst = 0.1, 10
 
 // reason is the reason for a warning about a hook.
@@ -36,11 +36,12 @@ const (
 	timedOut   reason = "timeout"
 	exited     reason = "exit"
 	replied    reason = "reply"
-	flooded    reason = "flood" // also of a run that succeeds
+	flooded    reason = "flood" // too much output, even if the run succeeded
 	missed     reason = "missed"
 )
 
-// failure says why a run failed. Without a reason it is neither logged nor counted.
+// failure says why a run of the command failed. If reason is empty, the failure is neither logged
+// nor counted.
 type failure struct {
 	reason reason
 	text   string
@@ -53,8 +54,8 @@ type runner struct {
 	Hook
 	h               *Hooks
 	id              string        // identifies the hook across restarts, whatever its place in the list
-	name            string        // in the log
-	lines, warnings *rate.Limiter // of the log
+	name            string        // how the log refers to the hook
+	lines, warnings *rate.Limiter // limit how much is logged
 
 	mu     sync.Mutex      // guards warned; not held over I/O
 	warned map[reason]bool // warnings that are not repeated before a run succeeds
@@ -206,8 +207,8 @@ func (r *runner) failing() bool {
 	return r.warned[notStarted] || r.warned[timedOut] || r.warned[exited] || r.warned[replied]
 }
 
-// ended counts a run, and logs what has changed since the run before. first is the first line of
-// standard error.
+// ended updates the counters after a run, and logs any problem that hasn't been logged since the
+// last success. f is nil if the run succeeded, and first is the first line of its standard error.
 func (r *runner) ended(f *failure, out *output, first string) {
 	event := logs.Quoted("event", out.event)
 	warned := false
@@ -235,8 +236,8 @@ func (r *runner) ended(f *failure, out *output, first string) {
 	}
 }
 
-// warn logs a warning, unless the same was logged before or there are too many. It reports
-// whether it did.
+// warn logs a warning, unless one was already logged for the same reason or the rate limit is
+// exceeded. It reports whether it logged the warning.
 func (r *runner) warn(why reason, text string, fields ...any) bool {
 	r.mu.Lock()
 	allowed := !r.warned[why] && r.warnings.Allow()
@@ -249,15 +250,17 @@ func (r *runner) warn(why reason, text string, fields ...any) bool {
 	return allowed
 }
 
-// MaxReplyBytes is the largest reply.
+// MaxReplyBytes is the maximum size of a hook's reply to a request.
 const MaxReplyBytes = 1 << 20
 
 var errTooLarge = fmt.Errorf("the reply is larger than %d bytes", MaxReplyBytes)
 
-// Answer answers a request with the first hook whose pattern matches, or returns false if no
-// pattern does. The reply is the standard output of the command: as JSON if it is valid JSON,
-// otherwise as a string without the last line end, and no data if it is empty. If the command
-// fails, the error has the first line of its standard error.
+// Answer answers a request by running the first hook whose pattern matches. The bool is false if no
+// pattern matches.
+//
+// The reply is the command's standard output. Valid JSON is sent as JSON, other output as a string
+// without its final newline, and empty output as no data. If the command fails, the error includes
+// the first line of its standard error.
 func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error) {
 	r := h.answerer(e.Event)
 	if r == nil {

@@ -10,27 +10,41 @@ import (
 
 const (
 	prefix     = "scg1-" // begins the text of a Code
-	nodeChars  = 26      // of a node's id
+	nodeChars  = 26      // length of a node's id
 	keyBytes   = 16
 	checkChars = 7
 
-	// Path is the route of the inviting node that redeems a code.
+	// Path is the route on the inviting node at which an invited host redeems its code.
+	//
+	// The request is a POST over TLS. Its body is a form with the invitation's "key", the host's
+	// "name", the host's random "guest_key", and the SHA-256 of the guest key as "id". In a form
+	// without "guest_key", "id" is a node id or a name. The response is the text of a secret file.
+	// A refused key gets status 403 and a one-line message.
+	//
+	// A node without a secret accepts TLS only for HTTP, and its certificate contains the key from
+	// which its id is derived.
 	Path = "/scagent/v1/invitation"
-	// NameHeader of its answer is the name of the node.
+	// NameHeader is the response header that gives the inviting node's name.
 	NameHeader = "Scagent-Name"
 )
 
-// Code is what the user of a node gives to a host that shall join the pool.
+// Code is an invitation in the form that a user copies to the host that should join the pool.
 type Code struct {
 	Node    string         // id of the inviting node, which is the hash of its key
 	Key     [keyBytes]byte // proves that the user of that node has invited this host
-	Worker  bool           // the host gets a worker token
+	Worker  bool           // the host gets a worker token instead of the full secret
 	Cluster string
-	Addrs   []string // of the inviting node, the best first
+	Addrs   []string // the inviting node's addresses, best first
 }
 
-// Text returns the code as users pass it on. The method is not named String, so that no log contains a code
-// by accident.
+// Text returns the code in the form that users copy. The method is not named String, so that a code
+// is never logged by accident. The text consists of:
+//
+//  1. "scg1-" and the inviting node's id
+//  2. in base32, the invitation's key (16 bytes), a byte that is 1 for a worker token and otherwise
+//     0, and the cluster name
+//  3. 7 characters of a CRC-32, which covers parts 1 and 2 without "scg1-", and the addresses
+//  4. "@" and the addresses, separated by commas
 func (c *Code) Text() string {
 	rights := byte(0)
 	if c.Worker {
@@ -48,15 +62,15 @@ func (c *Code) ID() string {
 	return i.ID()
 }
 
-// IsCode reports whether a text is meant as a code. The code may have an error.
+// IsCode reports whether text begins like a code. It doesn't check that the code is valid.
 func IsCode(text string) bool { return strings.HasPrefix(strings.ToLower(text), prefix) }
 
-// Parse reads the result of Text. Its errors do not quote the text.
+// Parse parses a code in the form that [Code.Text] returns. Its errors don't quote the text.
 func Parse(text string) (*Code, error) {
 	head, at, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text)), "@")
 	body, ok := strings.CutPrefix(head, prefix)
 
-	// The body has the node id, the encoded key, rights and cluster, and the checksum.
+	// The body consists of the node id, the encoded key, rights and cluster, and the checksum.
 	end := max(len(body)-checkChars, 0)
 	rest, err := secret.Base32.DecodeString(body[min(nodeChars, end):end])
 	checksumMatches := secret.Checksum([]byte(body[:end]+at)) == body[end:]

@@ -23,7 +23,7 @@ const (
 	joinTimeout = 10 * time.Second // for each address
 	maxAnswer   = 32 << 10
 
-	// These end the names of files beside the secret.
+	// These suffixes are appended to the secret file's path to name the files next to it.
 	seedsSuffix = ".join"  // the addresses of the inviting node
 	guestSuffix = ".guest" // the key by which the inviting node knows this host
 )
@@ -33,14 +33,16 @@ var errOtherKey = errors.New("another key")
 // Dial opens a TCP connection.
 type Dial = func(ctx context.Context, addr string) (net.Conn, error)
 
-// Join gets the secret from the inviting node, and writes it to a file. name is that of this host, for the log and
-// the list of that node. Join returns the name of the inviting node, and keeps its addresses for Seeds.
+// Join fetches the secret from the inviting node, and writes it to file. name is this host's name,
+// which the inviting node shows in its log and its list of invitations. Join returns the inviting
+// node's name, and stores that node's addresses next to the file, where Seeds finds them.
 func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
 	if _, err := os.Lstat(file); err == nil {
 		return c.joinAgain(name, file, dial)
 	}
 
-	// Both files are written first, so that a host that cannot store the secret does not use up the invitation.
+	// Write the two companion files first, so that a host that can't store the secret doesn't use
+	// up the invitation.
 	guestKey, err := c.guestKey(file + guestSuffix)
 	if err != nil {
 		return "", fmt.Errorf("can't store the secret: %w", err)
@@ -60,8 +62,9 @@ func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
 	return pool, nil
 }
 
-// guestKey returns the random key with which this host may ask again after a broken connection. Each invitation
-// gets a new key, so hosts that were copied from one image do not count as one.
+// guestKey returns the random key that identifies this host to the inviting node, so that it can
+// ask again after a broken connection. The key is stored at path. Each invitation gets a new key,
+// so that hosts cloned from one image aren't mistaken for the same host.
 func (c *Code) guestKey(path string) (string, error) {
 	stored, _ := os.ReadFile(path) // missing at the first attempt
 	id, key, _ := strings.Cut(strings.TrimSpace(string(stored)), " ")
@@ -101,7 +104,8 @@ func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, poo
 	return nil, "", err
 }
 
-// readAnswer returns the secret in an answer, if it has the rights of the code.
+// readAnswer parses the secret in the inviting node's response. It returns an error if the secret
+// doesn't grant exactly the rights that the code promises.
 func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
 	defer res.Body.Close()
 
@@ -123,10 +127,11 @@ func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
 	return chain, nil
 }
 
-// Grants reports whether a secret has exactly the rights of the code.
+// Grants reports whether s is the kind of secret that the code promises: a worker token if c.Worker
+// is set, and otherwise the full secret.
 func (c *Code) Grants(s *secret.Secret) bool { return c.Worker != s.Full() }
 
-// Rights names what a host gets, for messages.
+// Rights describes what an invited host gets, for use in messages.
 func Rights(worker bool) string {
 	if worker {
 		return "a worker token"
@@ -142,11 +147,12 @@ func (c *Code) checkKey(cs tls.ConnectionState) error {
 	return nil
 }
 
-// Seeds returns join, followed by the addresses of the node that has sent the secret in a file.
+// Seeds returns the addresses in join, followed by the inviting node's addresses if the secret in
+// file came from an invitation.
 func Seeds(join []string, file string) []string {
 	if file == "" {
 		return join
 	}
-	b, _ := os.ReadFile(file + seedsSuffix) // other secrets have none
+	b, _ := os.ReadFile(file + seedsSuffix) // missing unless the secret came from an invitation
 	return slices.Concat(join, strings.Fields(string(b)))
 }

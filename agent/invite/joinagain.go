@@ -8,14 +8,14 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// joinAgain is Join for a host that has a secret file. It changes nothing, and succeeds if this invitation has
-// written the file and the inviting node still accepts its secret.
+// joinAgain handles a Join on a host that already has a secret file. It changes nothing, and
+// succeeds only if this invitation wrote the file and the inviting node still accepts its secret.
 func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) {
 	exists := fmt.Errorf("this host already has a secret in %s; hint: if you no longer need it, move the file away and try again", file)
 
-	guest, _ := os.ReadFile(file + guestSuffix) // missing without an earlier attempt
+	guest, _ := os.ReadFile(file + guestSuffix) // missing if there was no earlier attempt
 	id, guestKey, _ := strings.Cut(strings.TrimSpace(string(guest)), " ")
-	_, noSeeds := os.Lstat(file + seedsSuffix) // a failed attempt removes them
+	_, noSeeds := os.Lstat(file + seedsSuffix) // a failed attempt removes this file
 	if id != c.ID() || guestKey == "" || noSeeds != nil {
 		return "", exists
 	}

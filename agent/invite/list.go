@@ -21,26 +21,28 @@ const (
 	unknownSecret = "unknown" // an Invitation.Secret that no chain has
 )
 
-// Invitation is stored without its key.
+// Invitation is the inviting node's record of an invitation. It contains only a hash of the key.
 type Invitation struct {
-	Hash   [sha256.Size]byte `json:"hash"` // of the key
+	Hash   [sha256.Size]byte `json:"hash"` // SHA-256 of the key
 	Until  time.Time         `json:"until"`
 	Uses   int               `json:"uses"`
-	Guests []string          `json:"guests"`          // one for each use, see Request.guest
-	Hosts  []string          `json:"hosts,omitempty"` // their names and addresses, for users
-	Worker bool              `json:"worker"`          // they get a worker token
+	Guests []string          `json:"guests"`          // identifies each host that has used it, see Request.guest
+	Hosts  []string          `json:"hosts,omitempty"` // names and addresses of these hosts, for display
+	Worker bool              `json:"worker"`          // invited hosts get a worker token
 
-	// Secret is the public id of the secret under which the invitation was made. The invitation ends when the node
-	// no longer accepts that secret. It is empty if the node had no secret or an older version, see List.Bind.
+	// Secret is the public id of the secret that was current when the invitation was made. The
+	// invitation ends when the node no longer accepts that secret. The field is empty if the node
+	// had no secret or ran an older version (see List.Bind).
 	Secret    string `json:"secret,omitempty"`
 	Withdrawn bool   `json:"withdrawn,omitempty"`
 }
 
-// ID returns the id by which users name the invitation. It does not reveal the key.
+// ID returns the id by which users refer to the invitation. It doesn't reveal the key.
 func (i *Invitation) ID() string { return hex.EncodeToString(i.Hash[:idBytes]) }
 
-// End returns when the invitation expires, or its secret if that is earlier. chain has the secrets of the node.
-// The time is zero if the node no longer has the secret.
+// End returns the time when the invitation expires, or when the secret that it was made under
+// expires, whichever is earlier. chain is the node's secrets. End returns the zero time if chain no
+// longer contains that secret.
 func (i *Invitation) End(chain secret.Chain) time.Time {
 	if i.Secret == "" {
 		return i.Until
@@ -70,21 +72,24 @@ func (i *Invitation) check(chain secret.Chain) error {
 	return nil
 }
 
-// List has the invitations of a node. The caller serializes calls, and stores the List after a change. Methods get
-// the secrets of the node as a chain, which is nil in an open pool.
+// List contains the invitations that a node has made. The caller must serialize calls, and save the
+// List after each change. Methods with a chain parameter expect the node's secrets, or nil in an
+// open pool.
 type List struct {
 	Invitations []Invitation `json:"invitations,omitempty"`
 
-	wrong  map[string]int // wrong keys of each source in the current minute
+	wrong  map[string]int // number of wrong keys from each source in the current minute
 	minute time.Time
 }
 
-// Any reports whether a host may still come with an invitation, even with one that has expired.
+// Any reports whether the list has an invitation that a host may still try to redeem. That includes
+// invitations that expired less than a day ago.
 func (l *List) Any() bool {
 	return slices.ContainsFunc(l.Invitations, func(i Invitation) bool { return time.Since(i.Until) <= keepFor })
 }
 
-// Add makes an invitation under the current secret, and returns its key.
+// Add gives the invitation a new random key, ties it to the current secret, and adds it to the
+// list. It returns the key.
 func (l *List) Add(i Invitation, chain secret.Chain) (key [keyBytes]byte) {
 	rand.Read(key[:])
 	i.Hash = sha256.Sum256(key[:])
@@ -97,8 +102,9 @@ func (l *List) Add(i Invitation, chain secret.Chain) (key [keyBytes]byte) {
 	return key
 }
 
-// Bind assigns the oldest secret of a chain to the invitations that name none, because any replacement may have
-// come after them. With a nil chain they end. Bind reports whether there were such invitations.
+// Bind ties the invitations that have no Secret to the oldest secret in chain. It picks the oldest
+// because they may have been made before any of the replacements. If chain is nil, these
+// invitations end. Bind reports whether it changed any invitation.
 func (l *List) Bind(chain secret.Chain) (changed bool) {
 	oldest := unknownSecret
 	if chain != nil {
@@ -114,13 +120,14 @@ func (l *List) Bind(chain secret.Chain) (changed bool) {
 	return changed
 }
 
-// Open returns the invitations that have not ended. They include those that are used up, because their guests may
-// ask again.
+// Open returns the invitations that have not ended. These include invitations that are used up,
+// because a host that has used one may ask again.
 func (l *List) Open(chain secret.Chain) []Invitation {
 	return slices.DeleteFunc(slices.Clone(l.Invitations), func(i Invitation) bool { return i.check(chain) != nil })
 }
 
-// Withdraw ends the open invitation with an id, and returns it as it was.
+// Withdraw ends the open invitation with the given id, and returns its state before the change. ok
+// is false if no open invitation has that id.
 func (l *List) Withdraw(id string, chain secret.Chain) (was Invitation, ok bool) {
 	n := slices.IndexFunc(l.Invitations, func(i Invitation) bool { return i.ID() == id && i.check(chain) == nil })
 	if n < 0 {
@@ -134,7 +141,8 @@ func (l *List) Withdraw(id string, chain secret.Chain) (was Invitation, ok bool)
 	return was, true
 }
 
-// Admit uses an invitation, and returns the secrets for its guest. A guest that was admitted may ask again.
+// Admit redeems the invitation whose key is in r, and returns the secrets to send to the invited
+// host. A host that was already admitted may ask again, which doesn't count as another use.
 func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
 	i, err := l.find(r)
 	if err != nil {
@@ -163,7 +171,8 @@ func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
 	return chain, nil
 }
 
-// find returns the invitation with the key of a request. It limits the wrong keys of each source.
+// find returns the invitation whose key is in r. It refuses a source address that has sent maxWrong
+// wrong keys in the current minute.
 func (l *List) find(r Request) (*Invitation, error) {
 	if time.Since(l.minute) >= time.Minute {
 		l.minute = time.Now()

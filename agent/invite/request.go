@@ -6,16 +6,16 @@ import (
 	"net/http"
 )
 
-// Request is what a guest sends to redeem a code.
+// Request is what an invited host (the guest) sends to redeem a code.
 type Request struct {
-	Key      []byte // of the invitation
-	GuestKey string // known only to the guest; empty for older guests
-	ID       string // of an older guest: its node id or, without an agent, its name
-	Name     string // of the guest
-	Source   string // its IP address
+	Key      []byte // the invitation's key
+	GuestKey string // known only to the guest; empty if it runs an older version
+	ID       string // from an older guest, its node id, or its name if it has no agent
+	Name     string // the guest's name
+	Source   string // the guest's IP address
 }
 
-// ReadRequest reads the form of a guest at the address source.
+// ReadRequest reads a Request from the form in r. source is the IP address of the invited host.
 func ReadRequest(r *http.Request, source string) Request {
 	return Request{
 		Key:      []byte(r.PostFormValue("key")),
@@ -33,7 +33,7 @@ func (r *Request) guest() string {
 	case r.GuestKey != "":
 		return "key " + hashGuestKey(r.GuestKey)
 	case len(r.ID) == nodeChars && r.ID != r.Name:
-		return "node " + r.ID + " at " + r.Source // other hosts can learn a node id
+		return "node " + r.ID + " at " + r.Source // the id alone isn't enough, since other hosts can learn it
 	}
 	return ""
 }

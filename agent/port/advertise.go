@@ -9,24 +9,26 @@ import (
 	"strings"
 )
 
-// OwnAddrs returns at most max addresses under which other hosts can reach a socket that is bound
-// to bound. The first is the first of these that exists:
+// OwnAddrs returns up to max addresses at which other hosts can reach a socket that is bound to
+// bound. If bound is a specific address, it is the only result. Otherwise the first result is the
+// first of these that exists:
 //
-//   - bound itself, if it is specific
-//   - the address of the interface with the name, if there is one; else
-//   - on a LAN, that of the interface of the default route (only on Linux)
+//   - the address of the interface called name, which is the only candidate if name is set
+//   - the address of the LAN interface with the default route (only on Linux)
 //   - a private address on a LAN
-//   - the same two of other interfaces, such as a VPN, except those that IsVirtual knows
+//   - the same two choices among other interfaces, such as a VPN, except those that IsVirtual
+//     recognizes
 //   - loopback
 //
-// The others are of the same interfaces: the named one, or first those on a LAN. One address of each
-// comes first, then one of each further network.
+// The remaining results come from the named interface, or else from the LAN interfaces and then the
+// other ones. Within each group, one address per interface comes first, followed by one address for
+// each additional network.
 //
-// Addresses that were added to the loopback interface count only if it is named, because all hosts
-// behind a load balancer have the same one there.
+// Extra addresses on the loopback interface are used only if name selects that interface, because
+// all hosts behind a load balancer have the same address there.
 //
-// IPv4 is preferred; IPv6 counts only if bound is [::]. OwnAddrs reads the tables of the system, and
-// sends no packets.
+// IPv4 is preferred, and IPv6 is used only if bound is [::]. OwnAddrs reads the system's tables,
+// and sends no packets.
 func OwnAddrs(bound netip.Addr, name string, max int) ([]netip.Addr, error) {
 	if bound.IsValid() && !bound.IsUnspecified() {
 		return []netip.Addr{bound.Unmap()}, nil
@@ -46,7 +48,7 @@ type route struct {
 	metric uint64 // the lowest wins
 }
 
-// ownAddrs is OwnAddrs for given interfaces and routes.
+// ownAddrs picks the addresses that OwnAddrs returns from the given interfaces and routes.
 func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes []route) ([]netip.Addr, error) {
 	best, err := chooseAddr(bound, name, interfaces, routes)
 	if err != nil {
@@ -60,7 +62,8 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 
 	lan, others := addressSources(interfaces, name)
 
-	// In each group, one address of each interface comes before those of its further networks.
+	// In each group, list one address per interface before the addresses of any additional
+	// networks.
 	for _, group := range [][]iface{lan, others} {
 		var further []netip.Addr
 		for _, ipv6 := range families(bound) {
@@ -83,8 +86,9 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 	return unique[:min(len(unique), max)], nil
 }
 
-// addressSources returns the interfaces of selectIfaces with the addresses that a node may announce. Dummy
-// interfaces are last on the LAN, because they too may have the address of a load balancer.
+// addressSources returns the interfaces that selectIfaces picks, with only the addresses that a
+// node may announce. Dummy interfaces come last in lan because, like loopback, they may carry a
+// load balancer's address.
 func addressSources(all []iface, name string) (lan, others []iface) {
 	selected, others := selectIfaces(all, name)
 
@@ -113,7 +117,8 @@ func families(bound netip.Addr) []bool {
 	return []bool{false}
 }
 
-// chooseAddr returns the first address of OwnAddrs for given interfaces and routes.
+// chooseAddr picks the best address to announce from the given interfaces and routes. OwnAddrs
+// documents the order of preference.
 func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []route) (netip.Addr, error) {
 	lan, others := addressSources(interfaces, name)
 	want := netip.Addr.IsPrivate
@@ -180,6 +185,6 @@ func firstAddr(bound netip.Addr, interfaces []iface, want func(netip.Addr) bool)
 	return netip.Addr{}, false
 }
 
-// isLinkLocal4 excludes IPv6. Its link-local addresses need the name of an interface, which differs
-// between hosts.
+// isLinkLocal4 reports whether a is an IPv4 link-local address. IPv6 link-local addresses can't be
+// announced, because they need an interface name, which differs between hosts.
 func isLinkLocal4(a netip.Addr) bool { return a.Is4() && a.IsLinkLocalUnicast() }

@@ -54,7 +54,7 @@ func portFollows(s string, i int) bool {
 	return strings.IndexByte(s, ':') == i || (i > 0 && s[i-1] == ']')
 }
 
-// bindError is an error with a text for users that names the remedy.
+// bindError is an error from binding the port, with a message that tells the user how to fix it.
 type bindError struct {
 	text string
 	err  error
@@ -63,7 +63,8 @@ type bindError struct {
 func (e *bindError) Error() string { return e.text }
 func (e *bindError) Unwrap() error { return e.err }
 
-// explain adds the remedy to the error that Network.Listen returned for bind.
+// explain turns the error that Network.Listen returned for bind into a message with a hint for the
+// user.
 func explain(bind netip.AddrPort, err error) error {
 	what := "address " + bind.String()
 	if op := (*net.OpError)(nil); errors.As(err, &op) && strings.HasPrefix(op.Net, "udp") {

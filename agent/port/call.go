@@ -8,17 +8,17 @@ import (
 	"net"
 )
 
-// A node whose firewall blocks incoming connections can still open some. To connect to such a node,
-// another one makes a Token and has it delivered in some other way. The node with the firewall then
+// A node whose firewall blocks incoming connections can still dial out. To connect to it, another
+// node creates a Token and gets it delivered by some other route. The node behind the firewall then
 // dials, and sends the preamble and the token:
 //
 //	offset  size  field
 //	0       4     "\x5dSCM"
-//	4       1     version, now 1
+//	4       1     version, currently 1
 //	5       16    token
 //
-// From then on both ends behave as if the node that made the token had dialled. In a pool with a
-// secret, a TLS handshake follows, in which that node is the client.
+// From then on, both ends behave as if the node that created the token had dialled. In a pool with
+// a secret, a TLS handshake follows, in which that node is the client.
 //
 // If both nodes block incoming connections, both dial a third node and send it the same token. The
 // third node joins the two connections.
@@ -36,7 +36,7 @@ type Expected struct {
 	Token Token
 
 	port *Port
-	conn chan net.Conn // has room for all expected connections; sent to with Port.mu held
+	conn chan net.Conn // buffered for all expected connections; senders hold Port.mu
 	left int           // connections that have not arrived; guarded by Port.mu
 }
 
@@ -68,7 +68,8 @@ func (p *Port) expect(t Token, n int) *Expected {
 }
 
 // Conn returns a channel that receives the connection when the other node has opened it. The
-// receiver owns it, and continues as after DialAs without a TLS configuration; see Secure.
+// receiver owns the connection, and uses it as if it had dialled. No TLS handshake has taken place
+// yet; call Port.Secure for that.
 func (e *Expected) Conn() <-chan net.Conn { return e.conn }
 
 // Close forgets the token, and closes connections that were not received.
@@ -82,7 +83,7 @@ func (e *Expected) Close() {
 	dropAll(e.conn)
 }
 
-// claim passes c to the Expected with the token, if there is one.
+// claim hands c to the Expected that is waiting for token t. It returns false if there is none.
 func (p *Port) claim(c net.Conn, t Token) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -130,7 +131,8 @@ func (p *Port) DialToken(ctx context.Context, addr string, t Token) (net.Conn, e
 	return c, nil
 }
 
-// Admit treats a connection of DialToken as an incoming one, as if the other node had dialled.
+// Admit handles a connection that DialToken opened as if it were incoming, that is, as if the other
+// node had dialled.
 func (p *Port) Admit(c net.Conn) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

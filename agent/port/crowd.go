@@ -18,23 +18,23 @@ type Crowd struct {
 	mu       sync.Mutex // guards the fields below; not held over I/O
 	closed   bool
 	places   []place           // the oldest first
-	expelled map[net.Conn]bool // replaced by others; Leave has not been called for them yet
+	expelled map[net.Conn]bool // evicted by newer connections, until Leave is called for them
 }
 
-// place is the place of a connection.
+// place is a connection in a Crowd, with its source address.
 type place struct {
 	conn   net.Conn
 	source netip.Addr
 }
 
-// NewCrowd returns a Crowd with room for limit connections, of which perSource may come from one
+// NewCrowd returns a Crowd that allows limit connections, of which perSource may come from one
 // address.
 func NewCrowd(limit, perSource int) *Crowd {
 	return &Crowd{max: limit, perSource: perSource, expelled: make(map[net.Conn]bool)}
 }
 
-// Enter gives c a place, or returns the reason to refuse it. If c replaces another connection,
-// Enter closes that one, and Leave will return true for it.
+// Enter adds c to the Crowd, or returns false and the reason to refuse it. If c evicts another
+// connection, Enter closes the evicted connection, and Leave will return true for it.
 func (s *Crowd) Enter(c net.Conn) (Reason, bool) {
 	source := addrPortOf(c.RemoteAddr()).Addr().Unmap()
 

@@ -1,72 +1,75 @@
-// Package port owns the address of an agent, and distributes the connections that arrive there. It is no part of the
-// stable API, except for the types that this exposes.
+// Package port listens on an agent's address, and hands each incoming connection to the listener
+// for its protocol. It is one of scagent's building blocks, and isn't meant for direct use, though
+// its exported names stay compatible.
 //
 // An agent uses a single port number for TCP and UDP, so that a firewall needs only one rule. Open
-// binds both. The packages above get plain net.Listener and net.PacketConn values, and need not
-// know that they share the port.
+// binds both. Other packages get plain net.Listener and net.PacketConn values, and need not know
+// that they share the port.
 //
 // # Sorting
 //
-// The first byte of a TCP connection determines its Sort:
+// The first byte of a TCP connection determines its protocol, which this package calls its Sort:
 //
-//	0x16         TLS: one of the others, by ALPN, if Config.TLS is set
-//	'A' to 'Z'   HTTP, from Port.HTTP
-//	0x5C         a link, which carries tasks, from Port.Links
+//	0x16         TLS, if Config.TLS is set; ALPN then selects the protocol
+//	'A' to 'Z'   HTTP, accepted from Port.HTTP
+//	0x5C         a link, which carries tasks, accepted from Port.Links
 //	0x5D         a connection that this node has requested, see Port.Expect
-//	else         gossip, from Port.Gossip
+//	else         gossip, accepted from Port.Gossip
 //
-// On Unix systems the Port peeks at the byte, and the listener returns the *net.TCPConn itself, so
+// On Unix systems, the Port peeks at the byte and the listener returns the *net.TCPConn itself, so
 // that sendfile and splice work. On other systems, and for connections that are not TCP (see
-// package memnet), a wrapper returns the byte at the first read.
+// package memnet), the connection is wrapped so that its first read returns the byte again.
 //
-// With Config.TLS, the handshake comes first, and connections without TLS are closed. The answer to
-// plain HTTP is a status 400 with the remedy.
+// With Config.TLS, the handshake comes first, and connections without TLS are closed. A plain HTTP
+// request gets status 400 and the advice to use https.
 //
-// The ALPN names are sc-gossip/1, sc-link/1 and http/1.1. A pool with a secret accepts only TLS 1.3 with certificates
-// on both sides; HTTP clients without one can sign their requests. Package secret describes the certificates.
+// The ALPN names are sc-gossip/1, sc-link/1 and http/1.1. A pool with a secret accepts only TLS 1.3
+// with certificates on both sides, but HTTP clients without a certificate can sign their requests
+// instead. Package secret describes the certificates.
 //
-// A node closes a connection that has not sent its first byte, or not completed its TLS handshake, within 5 s. At most
-// 256 such connections wait at once, 32 from one address.
-//
-// UDP is not sorted: Port.Packets is the socket.
+// UDP packets aren't sorted. Port.Packets returns the socket.
 //
 // # Allowed sources
 //
-// Without TLS, Config.Allow and Config.DirectOnly restrict access to the networks of this host, see
-// Neighbours. Connections and packets from elsewhere are dropped before a byte is read. The TTL
-// reveals those that have passed a router (RFC 5082), whatever source address they have.
+// Without TLS, Config.Allow and Config.DirectOnly restrict access to the networks that this host is
+// attached to (see Neighbours). Connections and packets from elsewhere are dropped before a byte is
+// read. The TTL reveals traffic that has passed a router (RFC 5082), whatever its source address.
 //
 // # Strangers
 //
-// A connection is a stranger until its first byte has arrived and its handshake is complete.
-// Strangers are limited in time (Config.FirstByteTimeout), number and number from one IP address. Each
-// listener holds a limited number of connections that were not accepted yet. Connections above a limit are reset and counted, see
-// Stats. If there are too many strangers in total, the Port does not close the new one, but one of
-// the address that has the most. Few hosts therefore cannot lock out all others, see Crowd.
+// A connection is a "stranger" until its first byte has arrived and any TLS handshake is complete.
+// It is closed if that takes longer than Config.FirstByteTimeout, 5 s by default. At most 256
+// strangers wait at once, and at most 32 from one IP address. Each listener also queues only a
+// limited number of connections that haven't been accepted yet. Connections over a limit are reset
+// and counted (see Stats).
 //
-// An accepted connection has no deadline, and belongs to the caller: closing the Port does not
-// close it.
+// If there are too many strangers in total, the Port keeps the new connection and closes one from
+// the address that has the most. A few hosts therefore can't lock out all others (see Crowd).
+//
+// An accepted connection has no deadline, and belongs to the caller. Closing the Port doesn't close
+// it.
 //
 // # Sockets
 //
-// Machine opens real sockets. They send with TTL and hop limit 255, so that the receiver can detect
-// routers (RFC 5082; see ArrivalHops for TCP). The TCP port is the lock: it is bound first, and its
-// owner also owns the UDP port of the same number. The UDP socket receives only from multicast
-// groups that it has joined itself. Open also sets that TTL on the UDP socket of another Network (own.go).
+// Machine opens real sockets. They send with a TTL or hop limit of 255, so that the receiver can
+// detect routers (RFC 5082; see ArrivalHops for TCP). Open also sets that TTL on the UDP socket of
+// any other Network (own.go). The TCP port serves as a lock: it is bound first, and whoever has it
+// also owns the UDP port with the same number. The UDP socket receives only from multicast groups
+// that it has joined itself.
 //
 // The beacon of every agent on the host listens on a multicast group at the same UDP port. Linux
-// and BSD allow such a socket beside one that is bound to 0.0.0.0 or [::] only if both have
-// SO_REUSEADDR. Therefore the wildcard UDP socket has the option. With it, another program could
-// share the port and receive the agent's packets. Two measures prevent that. First, an exclusive
-// bind on loopback checks that no other program has the port already. Second, on Linux, an
-// additional socket keeps others from binding it later, see reservePort. A socket that is bound to one
-// address is exclusive and needs neither.
+// and BSD allow a multicast socket next to one that is bound to 0.0.0.0 or [::] only if both have
+// SO_REUSEADDR, so the wildcard UDP socket sets that option. This would let another program share
+// the port and receive the agent's packets, which two measures prevent. First, an exclusive bind on
+// loopback checks that no other program has the port already. Second, on Linux, an additional
+// socket keeps others from binding it later (see reservePort). A socket that is bound to a specific
+// address is exclusive, and needs neither measure.
 //
-// The beacon must bind to the address of its group. Package net would bind to the wildcard instead,
-// and such a socket would receive the agent's packets.
+// The beacon must bind to its group's address. Package net would bind it to the wildcard address
+// instead, where it would receive the agent's packets.
 //
 // # Goroutines
 //
-// Open starts one goroutine that accepts connections. Each stranger has another one until it is
-// passed on or closed. Close stops all of them and waits for them.
+// Open starts one goroutine that accepts connections. Each stranger has its own goroutine until it
+// is passed on or closed. Close stops all of them and waits for them.
 package port

@@ -6,8 +6,9 @@ import (
 	"net/netip"
 )
 
-// AlsoAccept accepts connections at a further port of the same address, until stop or Close is called. That suffices for a join,
-// from which the other node learns the announced port.
+// AlsoAccept accepts TCP connections on a second port of the same address, until stop or Close is
+// called. That is enough for another node to join through that port, and the join tells it which
+// port this node announces.
 func (p *Port) AlsoAccept(number uint16) (stop func(), err error) {
 	tcp, packets, err := p.config.openSockets(p.ctx, netip.AddrPortFrom(p.Addr().Addr(), number).String())
 	if err != nil {

@@ -8,19 +8,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The wildcard UDP socket has SO_REUSEADDR, because of the beacons of all agents of this host.
-// Another program with the option could bind the same port, and would receive all packets. Linux
-// rejects that bind while any socket without the option has the port. Therefore the Port opens a
-// second socket without the option, at an address that is not used otherwise.
+// The wildcard UDP socket has SO_REUSEADDR, so that the beacons of all agents on this host can
+// share its port. Another program with that option could then bind the same port, and would receive
+// all packets. Linux rejects such a bind while any socket without the option is bound to the port,
+// so the Port opens a second socket without the option, at an otherwise unused address.
 //
-// A node without a secret does not do that. Programs with sc-discovery need the port too, and find
-// such nodes there. While one runs, it may receive the packets of gossip, which then uses TCP.
+// A node without a secret doesn't do this, because programs that use sc-discovery need the same
+// port, and find these nodes through it. While such a program runs, it may receive the node's
+// gossip packets, and gossip then falls back to TCP.
 
-// reservedAddr is the address of that second socket.
+// reservedAddr is the otherwise unused address to which reservePort binds.
 var reservedAddr = netip.AddrFrom4([4]byte{127, 44, 20, 1})
 
-// reservePort opens the second socket for a port. It returns nil if that fails, and the port then works
-// without it.
+// reservePort opens a UDP socket without SO_REUSEADDR, which keeps other programs from binding the
+// same port. It returns nil if that fails, and the Port then works without this protection.
 func reservePort(ctx context.Context, number uint16) net.PacketConn {
 	config := net.ListenConfig{Control: control(func(fd uintptr, _ bool) error {
 		return unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) // to bind beside our own socket

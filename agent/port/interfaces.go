@@ -8,9 +8,10 @@ import (
 	"strings"
 )
 
-// IsVirtual reports whether an interface has a name that software for containers, virtual machines
-// or VPNs gives, so that other hosts on the LAN cannot reach this one by its address. Where the
-// system tells the kind of an interface, that counts too.
+// IsVirtual reports whether name is a typical interface name of container, virtual machine or VPN
+// software. Other hosts on the LAN can't reach this host at the address of such an interface.
+// IsVirtual looks only at the name. Where the system reports an interface's kind, this package
+// considers the kind too.
 func IsVirtual(name string) bool {
 	return slices.ContainsFunc(virtualPrefixes, func(prefix string) bool {
 		return strings.HasPrefix(name, prefix)
@@ -23,7 +24,7 @@ var virtualPrefixes = []string{
 	"flannel", "cali", "cilium", "kube", "vmnet", "vboxnet", "vnet", "vEthernet",
 	// tunnels
 	"tun", "tap", "utun", "wg", "tailscale", "zt", "nebula", "ppp", "ipsec",
-	// Apple's for its own devices
+	// Apple's links between its own devices
 	"awdl", "llw",
 }
 
@@ -32,17 +33,17 @@ type iface struct {
 	name       string
 	mac        string
 	kind       string // "loopback", or as Linux calls it, such as "bridge"; empty for a network card
-	master     string // the bridge, bond or the like that it is a port of
-	underlying string // the interface of this host under a VLAN, macvlan or the like
+	master     string // the bridge, bond or similar that this interface is a port of
+	underlying string // for a VLAN, macvlan or similar, the local interface beneath it
 	tunnel     bool   // it has no hardware address, like WireGuard and ppp
 	gateway    bool   // it has the default route
 	down       bool
 	addrs      []netip.Addr   // in the system's order; none if it is down
-	prefixes   []netip.Prefix // of addrs
+	prefixes   []netip.Prefix // the prefix of each address in addrs
 }
 
-// notCards has the kinds that are no network card. Other kinds, such as vlan and macvlan, are one
-// unless they are on top of another interface of this host.
+// notCards lists the kinds of interface that aren't network cards. Any other kind, such as vlan or
+// macvlan, is treated as a network card unless it sits on top of another interface of this host.
 var notCards = []string{
 	"loopback", "dummy", "ifb",
 	"bridge", "openvswitch", "bond", "team", "vrf",
@@ -50,10 +51,13 @@ var notCards = []string{
 	"tun", "vxlan", "geneve", "gretap", "ip6gretap", "erspan", "ip6erspan", "xfrm", // a tap is a tun too
 }
 
-// namesOnLAN returns the names of the interfaces that lead to a LAN, also of those that are down. These
-// are network cards, and what is on top of them. A bridge also counts if it has the default route.
-// Of the names that IsVirtual knows, only br- is judged by the kind: Docker names its bridges br-
-// and a number, and other software uses names such as br-lan or br-ex.
+// namesOnLAN returns the names of the interfaces that lead to a LAN, even if they are down. These
+// are network cards, the interfaces stacked on top of them, and any bridge that has the default
+// route.
+//
+// Names that IsVirtual recognizes are excluded, except that a name beginning with br- is judged by
+// its kind. Docker names its bridges br- and a number, but other software uses names such as br-lan
+// or br-ex.
 func namesOnLAN(all []iface) map[string]bool {
 	lan := make(map[string]bool)
 	kinds := make(map[string]string)
@@ -81,16 +85,16 @@ func namesOnLAN(all []iface) map[string]bool {
 	isBridge := func(name string) bool { return kinds[name] == "bridge" || kinds[name] == "openvswitch" }
 
 	addAll(func(i iface) bool { return isCard(i) && i.underlying == "" })
-	if len(lan) == 0 { // a container: its veth is its network card, and those on a bridge belong to containers inside it
+	if len(lan) == 0 { // in a container, the veth is the network card; veths on a bridge belong to nested containers
 		addAll(func(i iface) bool { return isVeth(i) && !isBridge(i.master) })
 	}
-	if len(lan) == 0 { // its own veth is on a bridge too
+	if len(lan) == 0 { // the container's own veth is on a bridge too
 		addAll(isVeth)
 	}
 
 	addAll(func(i iface) bool { return i.gateway && isBridge(i.name) })
 
-	for n := -1; n < len(lan); { // each round adds a layer, such as a bond, its VLAN, and a bridge with that
+	for n := -1; n < len(lan); { // each pass adds a layer, such as a bond, then its VLAN, then a bridge on that
 		n = len(lan)
 		for _, i := range all {
 			if lan[i.name] {
@@ -102,13 +106,14 @@ func namesOnLAN(all []iface) map[string]bool {
 		}
 	}
 
-	addAll(func(i iface) bool { return i.kind == "loopback" || i.kind == "dummy" }) // only this host is there
+	addAll(func(i iface) bool { return i.kind == "loopback" || i.kind == "dummy" }) // these lead only to this host
 	return lan
 }
 
-// selectIfaces returns the interfaces that are up and lead to a LAN or, with a name, only that one.
-// Over the others, such as a VPN, nodes with a secret may reach this host too. Virtual interfaces
-// are in neither list.
+// selectIfaces sorts the interfaces that are up into two lists. lan contains the interfaces that
+// lead to a LAN, and others contains the rest, such as a VPN, over which nodes with a secret may
+// also reach this host. Virtual interfaces are in neither list. If name is set, lan contains only
+// that interface, and others is empty.
 func selectIfaces(all []iface, name string) (lan, others []iface) {
 	onLAN := namesOnLAN(all)
 	for _, i := range all {
@@ -123,9 +128,9 @@ func selectIfaces(all []iface, name string) (lan, others []iface) {
 	return lan, others
 }
 
-// InterfaceOf returns the name of the interface with an address of this host, or "" if it is unknown.
+// InterfaceOf returns the name of the local interface that has address a, or "" if none is found.
 func InterfaceOf(a netip.Addr) string {
-	all, _ := readIfaces() // after an error none are known
+	all, _ := readIfaces() // on an error, the list is empty
 	for _, i := range all {
 		if slices.Contains(i.addrs, a.Unmap().WithZone("")) {
 			return i.name
@@ -134,10 +139,10 @@ func InterfaceOf(a netip.Addr) string {
 	return ""
 }
 
-// Cards returns the hardware addresses of the interfaces that lead to a LAN, also of those that are
-// down.
+// Cards returns the hardware addresses of the interfaces that lead to a LAN, including interfaces
+// that are down.
 func Cards() []string {
-	all, _ := readIfaces() // after an error none are known
+	all, _ := readIfaces() // on an error, the list is empty
 	lan := namesOnLAN(all)
 
 	var cards []string
@@ -149,11 +154,11 @@ func Cards() []string {
 	return cards
 }
 
-// networks returns the first address in each of the interface's networks of a family.
+// networks returns one address, the first, for each IPv4 or IPv6 network that the interface is on.
 func (i iface) networks(ipv6 bool) (list []netip.Addr) {
 	seen := make(map[netip.Prefix]bool)
 	for n, a := range i.addrs {
-		var network netip.Prefix // if it is unknown, all addresses count as one
+		var network netip.Prefix // addresses with an unknown prefix are treated as one network
 		if n < len(i.prefixes) {
 			network = i.prefixes[n].Masked()
 		}
@@ -185,12 +190,12 @@ func readIfaces() ([]iface, error) {
 			known.kind = "loopback"
 		}
 		known.gateway = slices.ContainsFunc(routes, func(r route) bool {
-			return r.iface == i.Name && r.ipv6 == routes[0].ipv6 // IPv4 if possible: a container can announce itself as a router of IPv6
+			return r.iface == i.Name && r.ipv6 == routes[0].ipv6 // prefer IPv4, because a container can announce itself as an IPv6 router
 		})
 
 		var addrs []net.Addr
 		if !known.down {
-			addrs, _ = i.Addrs() // after an error it has just disappeared
+			addrs, _ = i.Addrs() // an error means that the interface has just disappeared
 		}
 		for _, a := range addrs {
 			if prefix, err := netip.ParsePrefix(a.String()); err == nil {

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// addKinds completes the list with the kernel's descriptions, and removes interfaces that are gone.
-// It uses netlink, because /sys may show the interfaces of another namespace.
+// addKinds fills in each interface's kind, master and underlying interface from the kernel, and
+// removes interfaces that are gone. It uses netlink, because /sys may show the interfaces of
+// another network namespace.
 func addKinds(list []iface) ([]iface, error) {
 	table, err := syscall.NetlinkRIB(syscall.RTM_GETLINK, syscall.AF_UNSPEC)
 	messages, parseErr := syscall.ParseNetlinkMessage(table)
@@ -20,8 +21,8 @@ func addKinds(list []iface) ([]iface, error) {
 		return nil, fmt.Errorf("list the kinds of the network interfaces: %w", err)
 	}
 
-	links := make(map[string]map[uint16]string) // attributes by name
-	names := make(map[string]string)            // by the index, in the bytes of the kernel
+	links := make(map[string]map[uint16]string) // attributes by interface name
+	names := make(map[string]string)            // interface names by index, in the kernel's raw bytes
 	for _, m := range messages {
 		if m.Header.Type == syscall.RTM_NEWLINK {
 			link := attributes(m.Data[syscall.SizeofIfInfomsg:])
@@ -38,7 +39,7 @@ func addKinds(list []iface) ([]iface, error) {
 		info := attributes([]byte(link[unix.IFLA_LINKINFO]))
 		i.kind = cmp.Or(strings.TrimRight(info[unix.IFLA_INFO_KIND], "\x00"), i.kind)
 		i.master = names[link[unix.IFLA_MASTER]]
-		if _, elsewhere := link[unix.IFLA_LINK_NETNSID]; !elsewhere { // as for a macvlan in a container
+		if _, elsewhere := link[unix.IFLA_LINK_NETNSID]; !elsewhere { // the parent may be in another namespace, as for a macvlan in a container
 			i.underlying = names[link[unix.IFLA_LINK]]
 		}
 	}
@@ -51,7 +52,7 @@ func attributes(b []byte) map[uint16]string {
 	all := make(map[uint16]string)
 	list, _ := syscall.ParseNetlinkRouteAttr(&syscall.NetlinkMessage{
 		Header: syscall.NlMsghdr{Type: syscall.RTM_NEWLINK},
-		Data:   slices.Concat(make([]byte, syscall.SizeofIfInfomsg), b), // it expects this header
+		Data:   slices.Concat(make([]byte, syscall.SizeofIfInfomsg), b), // the parser expects this header
 	})
 	for _, a := range list {
 		all[a.Attr.Type] = string(a.Value)

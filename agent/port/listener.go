@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// listener returns the connections of one sort.
+// listener is the net.Listener for the connections of one protocol (Sort).
 type listener struct {
 	addr  net.Addr        // constant
 	queue chan net.Conn   // not accepted yet; push fails when it is full
-	ctx   context.Context // ends with Close
+	ctx   context.Context // cancelled by Close
 	close context.CancelFunc
 
 	mu sync.Mutex // held by push and Close, so that nothing is queued after Close
@@ -48,7 +48,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close also closes connections that were not accepted. It may be called twice.
+// Close stops the listener, and closes any connections that were not accepted. It may be called
+// twice.
 func (l *listener) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,24 +10,25 @@ import (
 )
 
 const (
-	// neighboursAge is the maximum age of the list of interfaces for most purposes.
+	// neighboursAge is how long the list of interfaces is normally cached.
 	neighboursAge = 5 * time.Second
-	// neighboursRetry is its maximum age for an unknown address, whose network may just have come
-	// up.
+	// neighboursRetry is how long the list of interfaces is cached when it doesn't cover an
+	// address, because that address's network may just have come up.
 	neighboursRetry = time.Second
 )
 
-// Neighbours knows which addresses are on a network of this host:
+// Neighbours knows which addresses are on a network that this host is attached to. These are:
 //
-//   - loopback, and the host's own addresses
-//   - those in a private (RFC 1918, RFC 4193) or link-local prefix of an interface that is up. If an interface
-//     was named, only that one counts, otherwise all that lead to a LAN, see namesOnLAN.
+//   - loopback addresses, and the host's own addresses
+//   - addresses in a private (RFC 1918, RFC 4193) or link-local prefix of an interface that is up.
+//     If NewNeighbours was given an interface, only that one is considered, and otherwise every
+//     interface that leads to a LAN (see namesOnLAN).
 //
-// A link-local address with the name of an interface must be on one of these interfaces, because
-// all links have the same prefix. A prefix of a single address has no neighbours. Neighbours reads
-// the interfaces again when they may have changed. Its methods may be called from any goroutine.
+// If a link-local address has a zone, the zone must be one of these interfaces, because all links
+// use the same prefix. A prefix that covers a single address has no neighbours. Neighbours rereads
+// the interfaces when they may have changed. Its methods may be called from any goroutine.
 type Neighbours struct {
-	iface string                  // constant; empty: all on a LAN
+	iface string                  // constant; empty means all LAN interfaces
 	read  func() ([]iface, error) // constant
 	state atomic.Pointer[neighbourhood]
 }
@@ -51,19 +52,20 @@ func (n *Neighbours) Has(a netip.Addr) bool {
 	return a.IsLoopback() || n.recent(neighboursAge).has(a) || n.recent(neighboursRetry).has(a)
 }
 
-// IsLink reports whether the named interface leads to one of the networks.
+// IsLink reports whether the named interface leads to one of the networks whose hosts are
+// neighbours.
 func (n *Neighbours) IsLink(name string) bool {
 	return slices.Contains(n.recent(neighboursRetry).links, name)
 }
 
-// HasFamily reports whether this host has a global address of the family of a.
+// HasFamily reports whether this host has a global unicast address in the same IP family as a.
 func (n *Neighbours) HasFamily(a netip.Addr) bool {
 	return slices.ContainsFunc(n.recent(neighboursRetry).own, func(own netip.Addr) bool {
 		return own.Is4() == a.Unmap().Is4() && own.IsGlobalUnicast()
 	})
 }
 
-// Check returns an error with the remedy if a is not on a network of this host.
+// Check returns an error, with a hint for the user, if a is not on one of this host's networks.
 func (n *Neighbours) Check(a netip.Addr) error {
 	if n.Has(a) {
 		return nil
@@ -75,8 +77,8 @@ func notOnNetwork(a netip.Addr) error {
 	return fmt.Errorf(`%s is on another subnet or a public network; hint: to allow it, give all hosts the same secret (see "scagent secret new"), or use -insecure`, a)
 }
 
-// CheckOwn returns an error if neighbours cannot reach this host under its own address a, which
-// must be loopback or on one of the networks.
+// CheckOwn returns an error if neighbours can't reach this host at its own address a. The address
+// must be loopback, or on one of the networks whose hosts are neighbours.
 func (n *Neighbours) CheckOwn(a netip.Addr) error {
 	a = a.Unmap().WithZone("")
 	if a.IsLoopback() || n.recent(neighboursRetry).attached(a) {
@@ -85,8 +87,8 @@ func (n *Neighbours) CheckOwn(a netip.Addr) error {
 	return notOnNetwork(a)
 }
 
-// Networks returns the prefixes as text for people. It omits that of IPv6 link-local addresses,
-// which every link has. The text is empty if this host has no neighbours.
+// Networks lists the prefixes of this host's networks, for display. It omits the IPv6 link-local
+// prefix, which every link has. The text is empty if this host has no neighbours.
 func (n *Neighbours) Networks() string {
 	var text []string
 	for _, p := range n.recent(neighboursRetry).prefixes {
@@ -111,8 +113,8 @@ func (h *neighbourhood) attached(a netip.Addr) bool {
 
 func isLocal(a netip.Addr) bool { return a.IsPrivate() || a.IsLinkLocalUnicast() }
 
-// recent returns a neighbourhood that is not older than age. If the interfaces cannot be read, it
-// has the contents of the last one.
+// recent returns a neighbourhood that is no older than age, and rereads the interfaces if
+// necessary. If they can't be read, it keeps the previous contents.
 func (n *Neighbours) recent(age time.Duration) *neighbourhood {
 	old := n.state.Load()
 	now := time.Now()

@@ -10,15 +10,17 @@ import (
 	"syscall"
 )
 
-// Network opens sockets. It is Machine, a host of package memnet, or a program's own.
+// Network opens sockets. Use Machine for the real network, a host from package memnet in tests, or
+// your own implementation.
 //
-// In a pool without a secret, nodes accept only packets and connections that were sent with the TTL 255. Open sets it
-// on a UDP socket that has the method SyscallConn. Dial must set it before it connects, as the Dial of Machine does. A
-// program with its own listener therefore embeds Machine, and replaces only Listen.
+// In a pool without a secret, nodes accept only packets and connections that were sent with a TTL
+// of 255. Open sets this TTL on a UDP socket that has a SyscallConn method, but Dial must set it
+// itself before it connects, as Machine's Dial does. A program that only needs its own listener
+// should therefore embed Machine, and replace only Listen.
 type Network interface {
-	// Listen opens TCP and UDP with the same port number at addr, "ip:port". Port 0 means any
-	// number that is free for both. The error for a taken one is syscall.EADDRINUSE. Open
-	// rejects sockets with different numbers.
+	// Listen opens a TCP and a UDP socket with the same port number at addr, "ip:port". Port 0
+	// means any number that is free for both. If the port is taken, the error is
+	// syscall.EADDRINUSE. Open rejects sockets with different port numbers.
 	Listen(ctx context.Context, addr string) (net.Listener, net.PacketConn, error)
 
 	// Dial connects to addr, "ip:port", over TCP.
@@ -62,13 +64,14 @@ func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.Packe
 	}
 }
 
-// listenPair opens TCP first, because its port is the lock for the UDP port of the same number.
+// listenPair opens a TCP and a UDP socket with the same port number. It opens TCP first, because
+// the TCP port serves as the lock for the UDP port.
 func listenPair(ctx context.Context, ap netip.AddrPort) (net.Listener, net.PacketConn, error) {
 	config := net.ListenConfig{
 		Control:         control(listenOptions),
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true},
 	}
-	config.SetMultipathTCP(false) // its sockets do not save the SYN, and the agent needs only one path
+	config.SetMultipathTCP(false) // MPTCP sockets don't save the SYN, and the agent needs only one path
 
 	tcp, err := config.Listen(ctx, family("tcp", ap.Addr()), ap.String())
 	if err != nil {
@@ -90,7 +93,7 @@ func listenUDP(ctx context.Context, ap netip.AddrPort) (net.PacketConn, error) {
 	if ap.Addr().IsUnspecified() && wildcardSharesPort {
 		for _, loopback := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
 			if ap.Addr().Is4() && loopback.Is6() {
-				continue // ap does not include it
+				continue // an IPv4 wildcard doesn't cover IPv6
 			}
 
 			c, err := (&net.ListenConfig{}).ListenPacket(ctx, family("udp", loopback), netip.AddrPortFrom(loopback, ap.Port()).String())

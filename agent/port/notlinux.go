@@ -34,11 +34,11 @@ func kernelDrops(syscall.Conn) uint64 { return 0 }
 
 func reservePort(context.Context, uint16) net.PacketConn { return nil }
 
-// defaultRoutes returns none, so that OwnAddrs prefers private addresses.
+// defaultRoutes returns no routes on this system, so OwnAddrs prefers private addresses.
 func defaultRoutes() []route { return nil }
 
-// addKinds recognizes the bridges of macOS for virtual machines and containers, which have numbers
-// from 100. Other systems do not tell the kind of an interface.
+// addKinds marks the bridges that macOS creates for virtual machines and containers, which are
+// numbered from bridge100. Other systems don't report an interface's kind.
 func addKinds(list []iface) ([]iface, error) {
 	for n, i := range list {
 		if runtime.GOOS == "darwin" && strings.HasPrefix(i.name, "bridge1") && len(i.name) == len("bridge100") {

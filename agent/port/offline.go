@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// WatchOffline returns a function that reports whether this host has lost its network: a network card had a link at
-// this call, and now none has. It always reports false for a node that is bound to loopback or runs on another network.
+// WatchOffline returns a function that reports whether this host has lost its network, meaning that
+// a network card was connected when WatchOffline was called, and none is connected any more. The
+// function always reports false if bound is a loopback address, or if n isn't the real network.
 func WatchOffline(n Network, bound netip.Addr) func() bool {
 	isOnMachine := n == nil || n == Machine
 	if !isOnMachine || bound.IsLoopback() {

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// A Network other than Machine may return sockets of the system, such as those of net.Listen. They have the system's
-// default TTL. Nodes with Config.DirectOnly take that for the work of a router, and drop what such sockets send.
+// A custom Network may return real sockets, for example from net.Listen. These send with the
+// system's default TTL. Nodes with Config.DirectOnly would conclude that a router has lowered the
+// TTL, and drop the traffic.
 
 // openSockets opens the sockets of Config.Network at addr, and prepares them for gossip.
 func (c *Config) openSockets(ctx context.Context, addr string) (net.Listener, net.PacketConn, error) {
@@ -36,7 +37,7 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 		return errors.New("Config.Network must return both a TCP listener and a UDP socket")
 	}
 
-	// A node announces one port, so no probe would reach a UDP socket at another.
+	// A node announces only one port, so probes would never reach a UDP socket on a different one.
 	tcpAddr := addrPortOf(tcp.Addr())
 	udpAddr := addrPortOf(packets.LocalAddr())
 	if udpAddr.IsValid() && udpAddr.Port() != tcpAddr.Port() {
@@ -46,7 +47,8 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 
 	socket, ok := packets.(syscall.Conn)
 	if !ok {
-		// Beside a listener of the system, this is a wrapper and not a network in memory.
+		// If the listener is a real socket, this must be a wrapped real socket, not an in-memory
+		// one.
 		if _, isOfSystem := tcp.(syscall.Conn); isOfSystem && !c.hasSecret() {
 			c.log().Warn("port: the UDP socket of Config.Network has no SyscallConn method, so hosts without a secret may drop its packets; " +
 				"add the method, or use a secret")
@@ -71,14 +73,15 @@ func (c *Config) adopt(tcp net.Listener, packets net.PacketConn) error {
 	return control(options)(network, udpAddr.String(), raw)
 }
 
-// IsOfSystem reports whether the listener is a socket of the system, and not one of a network in memory or of a library.
+// IsOfSystem reports whether the TCP listener is an operating system socket, rather than one from
+// an in-memory network or a library.
 func (p *Port) IsOfSystem() bool {
 	_, isOfSystem := p.tcp.(syscall.Conn)
 	return isOfSystem
 }
 
-// checkDialed warns once if Config.Network dials with another TTL than the full one. The Port cannot correct that,
-// because the receiver judges the first packet of a connection.
+// checkDialed warns once if Config.Network dials with a TTL other than 255. The Port can't correct
+// the TTL afterwards, because the receiver checks a connection's first packet.
 func (p *Port) checkDialed(c net.Conn) {
 	if p.config.Network == Machine || p.config.hasSecret() {
 		return

@@ -9,7 +9,7 @@ import (
 // allow.
 type packetFilter struct {
 	net.PacketConn
-	allow  func(netip.Addr) bool // nil: all
+	allow  func(netip.Addr) bool // nil allows all sources
 	direct bool                  // drop packets that have passed a router
 	counts *counts
 }

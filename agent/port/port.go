@@ -31,27 +31,30 @@ type Config struct {
 	// when a person chose the port, or other nodes expect the agent there. It has no effect for
 	// port 0. Default: false.
 	Strict bool
-	// Patience is how long Open tries again, with Strict, while the port is taken and nothing listens
-	// there. Linux gives ports from 32768 on to outgoing connections, which may hold this one for a
-	// while. Default: 0.
+	// Patience is how long Open keeps retrying if Strict is set and the port is taken, but no
+	// program is listening on it. Linux assigns ports from 32768 upwards to outgoing connections,
+	// so one of them may occupy this port for a while. Default: 0.
 	Patience time.Duration
 
-	// Allow reports whether an address may send packets and open connections. Packets and
-	// connections from others are counted and dropped before a byte is read. Allow is called for
-	// each of them, so it must be fast. nil: all are allowed. See Neighbours.
+	// Allow reports whether an address may send packets and open connections. Traffic from other
+	// addresses is counted and dropped before a byte is read. Allow is called for every packet and
+	// connection, so it must be fast. If it is nil, all addresses are allowed. [Neighbours.Has] is
+	// a suitable function.
 	Allow func(netip.Addr) bool
 
-	// DirectOnly drops packets, gossip and links that have passed a router. They must arrive with
-	// the TTL or hop limit 255 with which agents send them (RFC 5082). Only Linux reports it; on
-	// other systems Allow must suffice. HTTP is exempt, because other programs speak it too, and
-	// the source address of a TCP connection cannot be forged from afar.
+	// DirectOnly drops UDP packets, and connections for gossip and tasks, if they have passed a
+	// router. They must arrive with the TTL or hop limit of 255 with which agents send them (RFC
+	// 5082). Only Linux reports the TTL, so other systems rely on Allow alone. HTTP is exempt,
+	// because other programs speak it too, and the source address of a TCP connection can't be
+	// forged from another network.
 	DirectOnly bool
 
-	// TLS requires TLS for all connections. Gossip, links and HTTP are then distinguished by ALPN.
-	// The handshake must end within FirstByteTimeout. nil: no TLS.
+	// TLS, if not nil, makes TLS mandatory for all connections. Their protocol (gossip, tasks or
+	// HTTP) is then selected by ALPN. The handshake must finish within FirstByteTimeout.
 	TLS *tls.Config
-	// OptionalTLS, if not nil, also accepts connections without TLS. Those with TLS must then speak
-	// HTTP, and are refused while it returns false.
+	// OptionalTLS, if not nil, makes the Port accept connections without TLS even though TLS is
+	// set. Connections with TLS must then speak HTTP, and are refused while the function returns
+	// false.
 	OptionalTLS func() bool
 
 	// Network opens the sockets. Default: Machine.
@@ -71,13 +74,14 @@ func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 func (c *Config) hasSecret() bool { return c.TLS != nil && c.OptionalTLS == nil }
 
 const (
-	// maxStrangers is how many connections may wait for their first byte or the end of their
-	// handshake. If there are more, some are closed, see Crowd.
+	// maxStrangers is how many connections may be waiting for their first byte or for the end of
+	// their handshake. Beyond that, each new connection evicts an older one (see Crowd).
 	maxStrangers = 256
-	// maxPerSource is the same limit for each source IP address.
+	// maxPerSource is how many connections from one IP address may be waiting for their first byte
+	// or for the end of their handshake.
 	maxPerSource = 32
-	// maxBacklog is how many connections each listener holds until they are accepted. Further ones
-	// are closed.
+	// maxBacklog is how many connections each listener queues until they are accepted. Further
+	// connections are closed.
 	maxBacklog = 128
 )
 
@@ -86,25 +90,25 @@ type Port struct {
 	config    Config // constant
 	tcp       net.Listener
 	packets   net.PacketConn
-	reserved  net.PacketConn // keeps other programs from the UDP port; may be nil
+	reserved  net.PacketConn // keeps other programs from binding the UDP port; may be nil
 	listeners [3]*listener   // by Sort: gossip, links and HTTP
 
 	counts    counts
 	strangers *Crowd
 	refusals  rate.Sometimes // limits log lines about refused connections
 	unproved  rate.Sometimes // limits log lines about nodes without the secret
-	lowHops   sync.Once      // limits the log line of checkDialed
+	lowHops   sync.Once      // makes checkDialed warn only once
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // the accepting goroutine and one for each stranger
+	wg     sync.WaitGroup // the accepting goroutine, and one for each connection not yet sorted
 
-	mu       sync.Mutex // guards expected, and keeps Admit apart from Close; not held over I/O
+	mu       sync.Mutex // guards expected, and serializes Admit with Close; not held over I/O
 	expected map[Token]*Expected
 }
 
-// Open binds the address and starts to accept connections. ctx limits the opening alone. If the
-// port is taken and config.Strict is set, the error is one line with the remedy.
+// Open binds the address and starts accepting connections. ctx applies only to Open itself. If the
+// port is taken and config.Strict is set, the error is one line that includes a hint for the user.
 func Open(ctx context.Context, config Config) (*Port, error) {
 	config.Network = cmp.Or(config.Network, Machine)
 	config.Logger = cmp.Or(config.Logger, log.New(io.Discard, "", 0))
@@ -149,7 +153,8 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 	return p, nil
 }
 
-// listen opens the sockets. It tries again for the time of Patience.
+// listen opens the sockets. If Strict is set and the port is taken, it retries for up to
+// Config.Patience.
 func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener, net.PacketConn, error) {
 	until := time.Now().Add(c.Patience)
 	for {
@@ -187,13 +192,13 @@ func (c *Config) isServed(ctx context.Context, at netip.AddrPort) bool {
 	return err == nil
 }
 
-// Gossip returns the listener of memberlist's streams. Like Links and HTTP, it returns the same one
-// at each call. If that listener is closed, connections of its sort are refused, and the other
-// sorts still work.
+// Gossip returns the listener for memberlist's streams. Like Links and HTTP, it returns the same
+// listener at each call. Closing that listener refuses further gossip connections, but doesn't
+// affect the other protocols.
 func (p *Port) Gossip() net.Listener { return p.listeners[SortGossip] }
 
-// Links returns the listener of the connections that carry tasks. The receiver reads their first
-// byte, LinkMagic, too.
+// Links returns the listener for the connections that carry tasks. Their first byte, LinkMagic, is
+// still unread when they are accepted.
 func (p *Port) Links() net.Listener { return p.listeners[SortLink] }
 
 // HTTP returns the listener of HTTP connections.
@@ -232,8 +237,8 @@ func (p *Port) Addr() netip.AddrPort {
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
 }
 
-// Close closes the sockets, the listeners, connections that were not accepted, and strangers. It
-// waits until the last goroutine has ended. Accepted connections stay open. It may be called twice.
+// Close closes the sockets, the listeners and all connections that haven't been accepted yet, and
+// waits for the Port's goroutines to end. Accepted connections stay open. It may be called twice.
 func (p *Port) Close() (failed error) {
 	p.mu.Lock()
 	p.cancel()

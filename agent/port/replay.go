@@ -34,7 +34,7 @@ func (r *replay) Read(b []byte) (int, error) {
 	return r.Conn.Read(b)
 }
 
-// NetConn returns the connection below.
+// NetConn returns the underlying connection.
 func (r *replay) NetConn() net.Conn { return r.Conn }
 
 // CloseWrite makes the other side read io.EOF, if the underlying connection supports it.

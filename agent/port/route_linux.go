@@ -12,8 +12,9 @@ const (
 	routeReject = 0x200
 )
 
-// columns has the positions of the fields in a table of routes. A default route has a destination
-// and a mask or prefix length of zeros. Numbers are hexadecimal, except for the metric of IPv4.
+// columns gives the positions of the fields in one of the routing tables in /proc/net. In a default
+// route, the destination and the mask or prefix length are all zeros. Numbers are hexadecimal,
+// except for the IPv4 metric.
 type columns struct {
 	destination, mask, iface, flags, metric int
 	metricBase                              int
@@ -21,16 +22,17 @@ type columns struct {
 }
 
 var (
-	// Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT, after a line of
-	// titles
+	// The IPv4 table starts with a header line, and has these columns: Iface Destination Gateway
+	// Flags RefCnt Use Metric Mask MTU Window IRTT.
 	columns4 = columns{iface: 0, destination: 1, flags: 3, metric: 6, metricBase: 10, mask: 7}
-	// destination its-prefix source its-prefix next-hop metric refcnt use flags iface
+	// The IPv6 table has these columns: destination, its prefix length, source, its prefix length,
+	// next hop, metric, refcnt, use, flags, iface.
 	columns6 = columns{destination: 0, mask: 1, metric: 5, metricBase: 16, flags: 8, iface: 9, ipv6: true}
 )
 
 // defaultRoutes returns the default routes of the main table.
 func defaultRoutes() []route {
-	ipv4, _ := os.ReadFile("/proc/net/route") // missing on a system without the family
+	ipv4, _ := os.ReadFile("/proc/net/route") // missing if the system lacks that IP family
 	ipv6, _ := os.ReadFile("/proc/net/ipv6_route")
 	return append(parseRoutes(string(ipv4), columns4), parseRoutes(string(ipv6), columns6)...)
 }

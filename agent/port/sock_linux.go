@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ownGroupsOnly excludes packets to multicast groups that other sockets have joined.
+// ownGroupsOnly stops the socket from receiving packets for multicast groups that only other
+// sockets have joined.
 func ownGroupsOnly(fd int, ipv6 bool) error {
 	err := setOption(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
 	if err == nil && ipv6 {
@@ -27,8 +28,9 @@ func saveSYN(fd int) {
 	}
 }
 
-// readsLongOptions reports whether options of TCP that are longer than a number can be read. qemu-user passes
-// TCP_SAVE_SYN on, but reads only 4 bytes of each option. Each connection would then seem to have no SYN.
+// readsLongOptions reports whether getsockopt can read TCP options that are longer than 4 bytes.
+// qemu-user accepts TCP_SAVE_SYN, but returns only 4 bytes of each option, so every connection
+// would seem to have no saved SYN.
 func readsLongOptions(fd int) bool {
 	var info [8]byte
 	n, err := readOption(uintptr(fd), unix.IPPROTO_TCP, unix.TCP_INFO, info[:])
@@ -36,7 +38,8 @@ func readsLongOptions(fd int) bool {
 	return !isCut
 }
 
-// controlBytes is room for the control messages of a packet, which contain its TTL twice.
+// controlBytes is the size of the buffer for a packet's control messages, which contain its TTL
+// twice.
 const controlBytes = 64
 
 // reportHops makes the system report the TTL or hop limit of each packet.
@@ -93,7 +96,8 @@ func ArrivalHops(c net.Conn) (hops int, known bool) {
 	return 0, false
 }
 
-// sendingHops returns the TTL or hop limit with which c sends. known is false if c is not a socket of the system.
+// sendingHops returns the TTL or hop limit with which c sends. known is false if c isn't an
+// operating system socket.
 func sendingHops(c net.Conn) (hops int, known bool) {
 	socket, ok := c.(syscall.Conn)
 	if !ok {
@@ -113,9 +117,9 @@ func sendingHops(c net.Conn) (hops int, known bool) {
 	return int(binary.NativeEndian.Uint32(value[:])), true
 }
 
-// synIsMissing reports whether the system should have kept the first packet of c, but did not: it
-// answered with a SYN cookie, because there were too many unfinished connections. An attacker can
-// cause that with a flood.
+// synIsMissing reports whether the system was asked to save c's first packet. If it was, and
+// ArrivalHops found no packet, the system must have answered with a SYN cookie because there were
+// too many half-open connections. An attacker can cause that with a flood.
 func synIsMissing(c net.Conn) bool {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
@@ -151,7 +155,7 @@ func getsockopt(c syscall.Conn, level, option int, into []byte) (n int, err erro
 	return n, err
 }
 
-// readOption is getsockopt for a descriptor.
+// readOption reads a socket option of the descriptor fd, and returns the length of its value.
 func readOption(fd uintptr, level, option int, into []byte) (n int, err error) {
 	size := uint32(len(into))
 	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), uintptr(option),

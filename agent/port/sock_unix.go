@@ -10,12 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// wildcardSharesPort is true, because a wildcard socket and that of a multicast group can have the
+// wildcardSharesPort is true on Unix, where a wildcard socket and a multicast socket can use the
 // same UDP port only if both have SO_REUSEADDR.
 const wildcardSharesPort = true
 
-// setOption sets an option of a socket, unless the kernel does not have it. Old kernels, emulators and sandboxes
-// support only some, and the agent works without each of them.
+// setOption sets a socket option, and ignores the error if the kernel doesn't support it. Old
+// kernels, emulators and sandboxes support only some options, and the agent works without any of
+// them.
 func setOption(fd, level, option, value int) error {
 	err := unix.SetsockoptInt(fd, level, option, value)
 	if err == unix.ENOPROTOOPT || errors.Is(err, errors.ErrUnsupported) {

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// LinkMagic is the first byte of a link.
+// LinkMagic is the first byte of a link, which is a connection that carries tasks.
 const LinkMagic = 0x5C
 
 // tlsHandshake is the first byte of a TLS connection: the content type of its first record (RFC
@@ -22,8 +22,8 @@ type Sort int
 
 // The sorts of connections.
 const (
-	SortGossip Sort = iota // memberlist's
-	SortLink               // tasks
+	SortGossip Sort = iota // memberlist's streams
+	SortLink               // connections that carry tasks
 	SortHTTP               // plain HTTP
 	SortTLS                // any of the above within TLS
 	SortCalled             // requested by this node, see Port.Expect
@@ -89,7 +89,8 @@ func (p *Port) accept(tcp net.Listener) {
 	}
 }
 
-// admit starts to sort c, if its source is allowed and there is room for another stranger.
+// admit starts a goroutine that identifies c's protocol. It refuses c if its source isn't allowed,
+// or if too many connections from that source are still unidentified.
 func (p *Port) admit(c net.Conn) {
 	if p.config.Allow != nil && !p.config.Allow(addrPortOf(c.RemoteAddr()).Addr()) {
 		p.refuse(c, RefusedOffLink)
@@ -102,8 +103,8 @@ func (p *Port) admit(c net.Conn) {
 	p.wg.Go(func() { p.sort(c) })
 }
 
-// sort identifies c, which is a stranger until then, and passes it to the listener of its sort or
-// to the Expected that waits for it.
+// sort identifies c's protocol, and hands c to the listener for that protocol or to the Expected
+// that is waiting for it. Until then, c counts against the limits on strangers.
 func (p *Port) sort(c net.Conn) {
 	sorted, sort, token, err := p.identify(c)
 
@@ -184,8 +185,9 @@ func reasonOf(sort Sort, err error) Reason {
 	return RefusedGone
 }
 
-// isDirect reports whether c came without a router in between. If the system cannot tell, it
-// returns true, except while a flood of connections may be the cause, see synIsMissing.
+// isDirect reports whether c reached this host without passing a router. If the system doesn't
+// report the TTL, it returns true, unless the TTL may be missing because of a flood of connections
+// (see synIsMissing).
 func isDirect(c net.Conn) bool {
 	hops, known := ArrivalHops(c)
 	if known {
@@ -206,9 +208,9 @@ func (p *Port) refuse(c net.Conn, reason Reason) {
 	}
 }
 
-// drop closes c. If possible it resets the connection, so that a flood of connections leaves
-// nothing behind in the system. It closes the connection below TLS, because TLS would wait for
-// seconds to send its last message to a peer that does not read.
+// drop closes c, with a TCP reset if possible, so that a flood of connections leaves no state
+// behind in the kernel. It bypasses TLS and closes the underlying connection, because TLS would
+// wait for seconds to send its last message to a peer that isn't reading.
 func drop(c net.Conn) {
 	if t, ok := c.(interface{ NetConn() net.Conn }); ok {
 		c = t.NetConn()
@@ -219,7 +221,7 @@ func drop(c net.Conn) {
 	c.Close()
 }
 
-// dropAll drops the connections in a queue to which nothing is sent any more.
+// dropAll drops every connection in queue. Nothing may be sent to the queue any more.
 func dropAll(queue chan net.Conn) {
 	for {
 		select {

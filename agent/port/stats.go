@@ -19,7 +19,7 @@ const (
 	RefusedHandshake               // the TLS handshake failed or took too long
 	RefusedPlain                   // no TLS, but Config.TLS is set
 	RefusedHops                    // it passed a router, see Config.DirectOnly
-	RefusedToken                   // its Token is not expected, or no longer
+	RefusedToken                   // nobody is waiting for its Token
 	RefusedBacklog                 // maxBacklog was reached for the listener of its sort
 	RefusedClosed                  // the listener of its sort, or the Port, was closed
 	reasons          = iota
@@ -37,11 +37,11 @@ func (r Reason) isLimit() bool {
 
 // Stats are counts since Open.
 type Stats struct {
-	Sorted         map[Sort]uint64   // connections by sort, including refused ones; those within TLS count twice
+	Sorted         map[Sort]uint64   // connections by protocol, including refused ones; TLS ones also count under the inner protocol
 	Refused        map[Reason]uint64 // connections that the Port closed
 	PacketsRefused map[Reason]uint64 // packets that the Port dropped: RefusedOffLink and RefusedHops
 	AcceptErrors   uint64            // failed accepts; each is tried again
-	PacketsDropped uint64            // packets lost because Packets was not read in time; Linux and memnet
+	PacketsDropped uint64            // packets lost because they weren't read in time; only on Linux and memnet
 }
 
 // counts are the atomic counters behind Stats.

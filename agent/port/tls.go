@@ -30,9 +30,9 @@ func sortOfALPN(protocol string) Sort {
 	return SortHTTP
 }
 
-// DialAs connects to addr, "ip:port", for the protocol of the sort. If client is not nil, it
-// performs a TLS handshake, within Config.FirstByteTimeout. Otherwise the first byte that the
-// caller sends determines the Sort.
+// DialAs connects to addr, "ip:port", to speak the protocol sort. If client is not nil, DialAs
+// performs a TLS handshake within Config.FirstByteTimeout, and selects the protocol by ALPN.
+// Otherwise the first byte that the caller sends selects the protocol.
 func (p *Port) DialAs(ctx context.Context, sort Sort, addr string, client *tls.Config) (net.Conn, error) {
 	c, err := p.Dial(ctx, addr)
 	if err != nil {
@@ -41,8 +41,9 @@ func (p *Port) DialAs(ctx context.Context, sort Sort, addr string, client *tls.C
 	return p.Secure(ctx, sort, c, client)
 }
 
-// Secure performs the TLS handshake of DialAs on a connection that was dialled or expected. It
-// closes c if the handshake fails.
+// Secure performs the client side of a TLS handshake on a connection that was dialled or came from
+// Expect, and selects the protocol sort by ALPN. It closes c if the handshake fails. If client is
+// nil, it returns c unchanged.
 func (p *Port) Secure(ctx context.Context, sort Sort, c net.Conn, client *tls.Config) (net.Conn, error) {
 	if client == nil {
 		return c, nil

@@ -22,19 +22,20 @@ import (
 
 // Roles in a certificate.
 const (
-	roleMaster = "master" // may submit
-	roleWorker = "worker" // may not
+	roleMaster = "master" // may submit tasks
+	roleWorker = "worker" // may not submit tasks
 )
 
-// Certificates do not expire, see the package comment.
+// Certificates are valid practically forever, so that clocks need not be right. They are revoked by
+// replacing the secret.
 var (
 	notBefore = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
 	notAfter  = time.Date(2120, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
-// NodeID returns the id of the node that holds the private half of pub: the first 26 characters of
-// the base32 of a SHA-256. The hash is that of an Ed25519 key's 32 bytes, or of the PKIX encoding
-// of any other key.
+// NodeID returns the id of the node whose public key is pub. The id is the first 26 characters of a
+// SHA-256 hash in base32. The hash covers the 32 bytes of an Ed25519 key, or the PKIX encoding of
+// any other key.
 func NodeID(pub crypto.PublicKey) (string, error) {
 	b, ok := pub.(ed25519.PublicKey)
 	if !ok {
@@ -58,7 +59,7 @@ type Peer struct {
 // authority is a key that certifies nodes in one role.
 type authority struct {
 	role string
-	cert *x509.Certificate // only the fields for checks and for issuing; see Root for a whole certificate
+	cert *x509.Certificate // only the fields needed to verify and issue; Root builds a complete certificate
 }
 
 // Indexes in the result of makeAuthorities.
@@ -67,7 +68,7 @@ const (
 	workerAuthority
 )
 
-// makeAuthorities returns the authorities of a secret: that for masters, then that for workers.
+// makeAuthorities returns the secret's two certificate authorities, for masters and for workers.
 func (s *Secret) makeAuthorities() [2]authority {
 	of := func(role string, pub ed25519.PublicKey) authority {
 		subject := pkix.Name{CommonName: "scagent " + role + " " + s.Cluster()}
@@ -76,7 +77,7 @@ func (s *Secret) makeAuthorities() [2]authority {
 			panic(err) // only for text that is not ASCII
 		}
 
-		key := sha256.Sum256(pub) // as x509.CreateCertificate makes the id of a root that has none
+		key := sha256.Sum256(pub) // the same id that x509.CreateCertificate gives a root without one
 		return authority{role, &x509.Certificate{
 			Raw:                   append([]byte(role), pub...), // certificate pools compare this field
 			Version:               3,
@@ -97,7 +98,8 @@ func (s *Secret) makeAuthorities() [2]authority {
 	}
 }
 
-// issuer returns the authority that certifies nodes with the secret, and its key.
+// issuer returns the authority that issues certificates for holders of s, and its private key. It
+// is the master authority for a full secret, and the worker authority for a token.
 func (s *Secret) issuer() (authority, ed25519.PrivateKey) {
 	if s.Full() {
 		return s.authorities()[masterAuthority], s.masterKey
@@ -120,8 +122,8 @@ func (s *Secret) Root() ([]byte, error) {
 	return x509.CreateCertificate(rand.Reader, &t, &t, s.masterPub, key)
 }
 
-// certificate issues the certificate of the node with the key. hosts are the names and addresses
-// that other programs may check, such as curl.
+// certificate issues a certificate for the node that owns key. hosts lists the names and addresses
+// to include, for programs that check them, such as curl.
 func (s *Secret) certificate(key ed25519.PrivateKey, hosts []string) (*tls.Certificate, error) {
 	pub := key.Public().(ed25519.PublicKey)
 	node, _ := NodeID(pub) // never fails for Ed25519
@@ -166,11 +168,12 @@ func isDNSName(s string) bool {
 
 var errStranger = errors.New("its certificate was issued with a different secret")
 
-// maxVerified is the number of certificates whose check a secret remembers.
+// maxVerified is how many verified certificates a secret caches.
 const maxVerified = 2048
 
-// verify returns the node that leaf identifies, if one of the secret's authorities issued it. Each request on a
-// connection asks, so the signature of a good certificate is checked only once.
+// verify returns the node that leaf identifies, or an error unless one of the secret's authorities
+// issued leaf. It is called for every request on a connection, so it caches valid certificates to
+// check their signatures only once.
 func (s *Secret) verify(leaf *x509.Certificate) (Peer, error) {
 	key := sha256.Sum256(leaf.Raw)
 	if peer, ok := s.verified.Get(key); ok {
@@ -204,6 +207,6 @@ func (s *Secret) checkIssuer(leaf *x509.Certificate) (Peer, error) {
 	return Peer{}, errStranger
 }
 
-// isNamed reports whether a server accepts certificates of the authority. raw is one of the names
-// that the server sent.
+// isNamed reports whether raw, one of the acceptable CA names that a server sent, is the name of
+// this authority.
 func (a authority) isNamed(raw []byte) bool { return bytes.Equal(a.cert.RawSubject, raw) }

@@ -35,7 +35,8 @@ type Entry struct {
 
 func (e Entry) expired(now time.Time) bool { return !e.Until.IsZero() && now.After(e.Until) }
 
-// Chain has the secrets of a file: the current one, then those that it replaced, the newest first.
+// Chain lists the secrets in a secret file: first the current one, then the secrets that it
+// replaced, newest first.
 type Chain []Entry
 
 // Current returns the current secret.
@@ -48,9 +49,10 @@ func (c Chain) index(s *Secret) int {
 	return slices.IndexFunc(c, func(e Entry) bool { return e.Secret.cluster == s.cluster })
 }
 
-// Rotate returns a chain with a new secret. The current one remains accepted for the grace period
-// after now, in which nodes that have only that one fetch the new secret. Without a grace period
-// they are locked out until somebody gives them the new file. A worker token cannot be rotated.
+// Rotate returns a chain with a newly generated current secret. The old secret remains accepted
+// until now plus grace, so that nodes that have only the old secret can fetch the new one. With a
+// grace of 0, these nodes are locked out until somebody gives them the new file. A worker token
+// can't be rotated.
 func (c Chain) Rotate(now time.Time, grace time.Duration) (Chain, error) {
 	if !c.Current().Full() {
 		return nil, errors.New("a worker token can't be rotated; hint: run this on a host that has the full secret")
@@ -66,16 +68,17 @@ func (c Chain) Rotate(now time.Time, grace time.Duration) (Chain, error) {
 	return next[:min(len(next), maxLines)], nil
 }
 
-// Merge combines the chain with that of another node, which must be trusted. All nodes that merge
+// Merge combines the chain with another node's chain d, which must be trusted. All nodes that merge
 // the same chains get the same result:
 //
-//   - If one chain replaced the current secret of the other, it is newer, and its current secret wins.
+//   - If one chain has replaced the other's current secret, it is newer, and its current secret
+//     wins.
 //   - If both have the same current secret, the replaced secrets of both remain accepted.
-//   - If two hosts replaced the same secret at the same time, the new secret with the smaller public
-//     id wins. The other new secret is accepted until the one that both replaced expires.
-//   - If the chains have no secret in common, they are unrelated, and c stays as it is.
+//   - If two hosts replaced the same secret at the same time, the new secret with the smaller
+//     public id wins. The other new secret is accepted until the secret that both replaced expires.
+//   - If the chains have no secret in common, they are unrelated, and c is returned unchanged.
 //
-// A replaced secret expires at the earlier of the times that the chains have for it.
+// If the chains disagree on when a replaced secret expires, the earlier time applies.
 func (c Chain) Merge(d Chain) Chain {
 	common := slices.IndexFunc(c, func(e Entry) bool { return d.Has(e.Secret) })
 	if common < 0 {
@@ -104,7 +107,7 @@ func (c Chain) Merge(d Chain) Chain {
 
 	end := merged[merged.index(c[common].Secret)].Until
 	for i := range merged[1:] {
-		if e := &merged[1+i]; e.Until.IsZero() { // the losing one of two new secrets
+		if e := &merged[1+i]; e.Until.IsZero() { // of two competing new secrets, this one lost
 			e.Until = end
 		}
 	}
@@ -113,8 +116,9 @@ func (c Chain) Merge(d Chain) Chain {
 	return merged[:min(len(merged), maxLines)]
 }
 
-// Reload combines the chain with that of its own file. It is Merge, except that a secret that was
-// removed from the file is no longer accepted if the file has the same current secret.
+// Reload combines the chain with d, which was read from this node's own secret file. It merges them
+// as Merge does. In addition, if the file still has the same current secret, any secret that was
+// deleted from the file is no longer accepted.
 func (c Chain) Reload(d Chain) Chain {
 	merged := c.Merge(d)
 	if c.Current().cluster != d.Current().cluster {
@@ -126,7 +130,7 @@ func (c Chain) Reload(d Chain) Chain {
 // Equal reports whether two chains have the same text.
 func (c Chain) Equal(d Chain) bool { return bytes.Equal(c.Text(), d.Text()) }
 
-// Tokens returns the chain of the worker tokens.
+// Tokens returns a copy of the chain in which each secret is replaced by its worker token.
 func (c Chain) Tokens() Chain {
 	t := make(Chain, len(c))
 	for i, e := range c {
@@ -241,8 +245,9 @@ func checkAccess(path string, fi fs.FileInfo) error {
 	return nil
 }
 
-// isMounted reports whether this process is meant to read a file as a member of its group, as with
-// secrets that orchestrators mount: the file belongs to another user, or nobody may write to it.
+// isMounted reports whether a group-readable file looks like a secret that an orchestrator has
+// mounted for this process. The process must be in the file's group, and the file must either
+// belong to another user or be read-only.
 func isMounted(perm fs.FileMode, uid, gid int) bool {
 	if perm&0o037 != 0 || perm&0o200 != 0 && uid == os.Geteuid() {
 		return false
@@ -259,10 +264,11 @@ func (c Chain) Save(path string) error {
 	return nil
 }
 
-// Find returns the path of the secret file: that of the flag -secret-file, else that of
-// $SCAGENT_SECRET_FILE, else DefaultPath if that file exists. It returns "" if there is no secret.
-// If a named file is missing, or it is unknown whether DefaultPath exists, Find returns the path
-// anyway: Load then fails, and the agent does not run without a secret by accident.
+// Find returns the path of the secret file to use. It tries flag (the value of -secret-file), then
+// $SCAGENT_SECRET_FILE, then DefaultPath if that file exists. It returns "" if there is no secret.
+//
+// If an explicitly named file is missing, or Find can't tell whether DefaultPath exists, it returns
+// the path anyway. Load then fails, so the agent doesn't run without a secret by accident.
 func Find(flag string, getenv func(string) string) string {
 	if path := cmp.Or(flag, getenv("SCAGENT_SECRET_FILE")); path != "" {
 		return path
@@ -277,9 +283,9 @@ func Find(flag string, getenv func(string) string) string {
 	return path
 }
 
-// DefaultPath returns the path of the secret file that is used when nothing names one:
-// /etc/scagent/secret for root, $XDG_CONFIG_HOME/scagent/secret or ~/.config/scagent/secret for
-// others. It returns "" if these variables are not set.
+// DefaultPath returns the default location of the secret file. It is /etc/scagent/secret for root,
+// and $XDG_CONFIG_HOME/scagent/secret or ~/.config/scagent/secret for other users. For other users,
+// it returns "" if neither XDG_CONFIG_HOME nor HOME is set.
 func DefaultPath(getenv func(string) string) string {
 	if os.Geteuid() == 0 {
 		return "/etc/scagent/secret"

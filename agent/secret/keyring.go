@@ -13,12 +13,12 @@ import (
 	"github.com/scagent/scagent/membership/seal"
 )
 
-// Keyring has the credentials of a node in a secured pool: its own key and the secrets that it
+// Keyring holds a node's credentials in a secured pool: its own key and the secrets that it
 // accepts. Its methods may be called from any goroutine.
 type Keyring struct {
 	key    ed25519.PrivateKey // constant
 	node   string             // constant
-	pki    *PKI               // constant; nil: certificates come from the secret
+	pki    *PKI               // constant; nil if certificates come from the secret
 	hosts  []string           // constant
 	now    func() time.Time   // constant
 	leader *Keyring           // constant; see Config.Leader
@@ -27,17 +27,18 @@ type Keyring struct {
 	state atomic.Pointer[state]
 }
 
-// state is constant.
+// state is an immutable snapshot of a Keyring's secrets, and of the keys and certificates derived
+// from them.
 type state struct {
 	all    Chain              // including expired secrets
 	chain  Chain              // accepted secrets
-	seal   *Secret            // encrypts gossip; one of chain
-	until  time.Time          // when the current secret takes the place of seal
+	seal   *Secret            // the secret in chain that encrypts gossip
+	until  time.Time          // when the current secret takes over from seal
 	certs  []*tls.Certificate // one for each entry of chain; none with PKI
 	roots  *x509.CertPool     // the authorities of chain, which all connections share; empty with PKI
 	gossip []seal.Key
 	beacon [][]byte
-	copyOf *state // the state of the leader that this one follows
+	copyOf *state // the state of Config.Leader from which this one was copied
 }
 
 // learnTime is how long the old secret encrypts gossip after it was replaced, so that all members can learn
@@ -47,18 +48,18 @@ const learnTime = 10 * time.Second
 // Config configures a Keyring.
 type Config struct {
 	Chain Chain              // required
-	Key   ed25519.PrivateKey // the node's; not used with PKI
-	PKI   *PKI               // nil: certificates come from the secret
-	// Hosts are names and addresses of the node that other programs may check, such as curl. The
-	// certificate has a name only for clients that ask for it, so that a scan of the network
-	// reveals no names. It has the addresses for clients that ask for no name.
+	Key   ed25519.PrivateKey // the node's private key; not used with PKI
+	PKI   *PKI               // if nil, certificates come from the secret
+	// Hosts lists the node's names and addresses, for programs that check them in its certificate,
+	// such as curl. A name is included only if the client asks for that name, so that a network
+	// scan reveals no names. Clients that ask for no name get a certificate with the addresses.
 	Hosts []string
-	// Leader is the keyring of another node in this process. If it is set, the keyring always has the secrets of
-	// that one.
+	// Leader is the keyring of another node in this process. If it is set, this keyring always uses
+	// the leader's secrets.
 	Leader *Keyring
 }
 
-// NewKeyring returns the keyring of the node with the key.
+// NewKeyring returns a node's keyring. It returns an error if c.Chain is empty.
 func NewKeyring(c Config) (*Keyring, error) {
 	if len(c.Chain) == 0 {
 		return nil, errors.New("the keyring has no secret")
@@ -73,13 +74,14 @@ func NewKeyring(c Config) (*Keyring, error) {
 	return k, k.set(c.Chain, c.Chain.Current(), time.Time{})
 }
 
-// set replaces the chain. The keys of old encrypt gossip and beacons until a time, if it is still accepted,
-// otherwise those of the current secret.
+// set replaces the chain with c. If the secret old is still accepted, it keeps encrypting gossip
+// and beacons until the given time. After that, the current secret encrypts them.
 func (k *Keyring) set(c Chain, old *Secret, until time.Time) error {
 	return k.setState(&state{all: slices.Clone(c), until: until}, old)
 }
 
-// setState completes a state that has all and until, and stores it.
+// setState derives the remaining fields of st from st.all and st.until, and makes st the current
+// state.
 func (k *Keyring) setState(st *state, old *Secret) error {
 	now := k.now()
 	st.roots = x509.NewCertPool()
@@ -118,7 +120,7 @@ func (k *Keyring) setState(st *state, old *Secret) error {
 	return nil
 }
 
-// certificate returns that of this node for one of the accepted secrets.
+// certificate returns this node's certificate for the accepted secret st.chain[i].
 func (k *Keyring) certificate(st *state, i int) *tls.Certificate {
 	if k.pki != nil {
 		return &k.pki.own.Load().cert
@@ -159,7 +161,7 @@ func (k *Keyring) follow() *state {
 	defer k.mu.Unlock()
 
 	lead := k.leader.current()
-	_ = k.setState(&state{all: lead.all, until: lead.until, copyOf: lead}, lead.seal) // the leader has issued such certificates
+	_ = k.setState(&state{all: lead.all, until: lead.until, copyOf: lead}, lead.seal) // can't fail: the leader has issued certificates from the same secrets
 	return k.state.Load()
 }
 
@@ -180,11 +182,14 @@ func (k *Keyring) Submits() bool {
 	return k.current().chain.Current().Full()
 }
 
-// Replace merges the chain of another node into this one, see Chain.Merge, and reports whether that
-// changed anything. For learnTime, the same key as before encrypts gossip.
+// Replace merges another node's chain into the keyring (see Chain.Merge), and reports whether that
+// changed anything. Gossip stays encrypted with the previous key for another ten seconds
+// (learnTime).
 func (k *Keyring) Replace(c Chain) (bool, error) { return k.change(c, Chain.Merge) }
 
-// Reload is Replace for the chain of this node's file, see Chain.Reload.
+// Reload merges the chain from this node's own secret file into the keyring (see Chain.Reload), and
+// reports whether that changed anything. As with Replace, the previous key encrypts gossip for a
+// while longer.
 func (k *Keyring) Reload(c Chain) (bool, error) { return k.change(c, Chain.Reload) }
 
 func (k *Keyring) change(c Chain, merge func(_, c Chain) Chain) (bool, error) {

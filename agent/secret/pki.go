@@ -15,12 +15,13 @@ import (
 // WorkerUnit is the organizational unit (OU) of a certificate that may not submit tasks.
 const WorkerUnit = "scagent-worker"
 
-// PKI has certificates of the user's own authority, which replace those that the secret issues.
-// Gossip and beacons still need the secret. A certificate that restricts its use must allow client
-// and server authentication. The node's id is the hash of the certificate's key. The node may not
-// submit tasks if WorkerUnit is one of its organizational units.
+// PKI holds certificates from the user's own authority, which are used instead of certificates
+// derived from the secret. Gossip and beacons still need the secret. A certificate that restricts
+// its key usage must allow both client and server authentication. The node's id is the hash of the
+// certificate's key. The node may not submit tasks if WorkerUnit is one of the certificate's
+// organizational units.
 type PKI struct {
-	files [3]string // the authorities, the certificate and its key
+	files [3]string // paths of the authorities, the certificate and its key
 	own   atomic.Pointer[certificates]
 }
 
@@ -32,11 +33,11 @@ func (p *PKI) KeyFile() string { return p.files[2] }
 
 // certificates are the contents of the files of a PKI.
 type certificates struct {
-	read  string // changes with the files
-	node  string // the same in all
+	read  string // the result of Modified when the files were read
+	node  string // the node's id, which a reload must not change
 	roots *x509.CertPool
 	cert  tls.Certificate
-	chain []*x509.Certificate // of cert, its leaf first
+	chain []*x509.Certificate // the parsed certificates in cert, leaf first
 }
 
 // LoadPKI reads PEM files: the trusted authorities, this node's certificate with its intermediate
@@ -90,7 +91,8 @@ func (p *PKI) load() (*certificates, error) {
 	return c, nil
 }
 
-// Modified returns a text that changes with the files.
+// Modified returns a fingerprint of the files' modification times and sizes, which can be compared
+// to detect changes.
 func Modified(files ...string) string {
 	var b strings.Builder
 	for _, f := range files {
@@ -101,8 +103,8 @@ func Modified(files ...string) string {
 	return b.String()
 }
 
-// Reload reads the files again if they have changed, and reports whether the certificates did. After
-// an error, the old ones stay in use. Connections that exist stay valid.
+// Reload reads the files again if they have changed, and reports whether it loaded new
+// certificates. After an error, the old certificates stay in use. Existing connections stay valid.
 func (p *PKI) Reload() (bool, error) {
 	if Modified(p.files[:]...) == p.own.Load().read {
 		return false, nil
@@ -120,8 +122,9 @@ func (p *PKI) Reload() (bool, error) {
 	return true, nil
 }
 
-// Ends returns when the first certificate of the node's chain ends, and when its owner should hear of
-// that: a fifth of its time before, at most a week.
+// Ends returns the earliest expiry time in the node's certificate chain, and the time from which
+// the user should be warned. The warning begins a fifth of that certificate's lifetime before it
+// expires, or a week before if that is shorter.
 func (p *PKI) Ends() (end, warn time.Time) {
 	for _, c := range p.own.Load().chain {
 		if end.IsZero() || c.NotAfter.Before(end) {
@@ -133,7 +136,8 @@ func (p *PKI) Ends() (end, warn time.Time) {
 	return end, warn
 }
 
-// verify checks a chain of certificates, its leaf first, as of a time.
+// verify checks that a certificate chain, leaf first, is valid at the given time, and returns the
+// node that it identifies.
 func (p *certificates) verify(chain []*x509.Certificate, at time.Time) (Peer, error) {
 	leaf := chain[0]
 	between := x509.NewCertPool()

@@ -11,16 +11,18 @@ import (
 	"time"
 )
 
-// Removal describes a new secret that only the listed nodes get. It contains no secret.
+// Removal is the signed record of removing hosts from a pool, which replaces the secret with a new
+// one that only the listed nodes get. The record itself contains no secret.
 type Removal struct {
 	Maker   string   `json:"maker"`   // the id of the node that made it
-	Removed []string `json:"removed"` // ids
+	Removed []string `json:"removed"` // the ids of the removed nodes
 	Heirs   []Heir   `json:"heirs"`   // the nodes that get the new secret
 	Digest  []byte   `json:"digest"`  // SHA-256 of the worker token of the new secret
 	Bases   []Base   `json:"bases"`   // the secrets that it replaces
 
-	// Signatures has one signature for each base, by its key ca/master. They prevent that the holder of a worker
-	// token makes or changes a removal. They do not prove that the maker still belongs to the pool.
+	// Signatures contains one signature for each of Bases, made with that secret's ca/master key.
+	// They keep the holder of a worker token from creating or changing a removal. They don't prove
+	// that the maker still belongs to the pool.
 	Signatures [][]byte `json:"signatures,omitempty"`
 }
 
@@ -30,17 +32,18 @@ type Heir struct {
 	TokenOnly bool   `json:"token_only,omitempty"` // it had a worker token when the removal was made
 }
 
-// Base has the public keys of a secret that a Removal replaces.
+// Base contains the public keys of a secret that a Removal replaces.
 type Base struct {
 	Cluster string    `json:"cluster"`
 	Master  []byte    `json:"master"`
 	Worker  []byte    `json:"worker"`
-	Until   time.Time `json:"until,omitzero"` // as in Entry
+	Until   time.Time `json:"until,omitzero"` // when it expires; zero for the current secret
 }
 
 func (b *Base) expired(now time.Time) bool { return Entry{Until: b.Until}.expired(now) }
 
-// Remove returns a new secret, and the signed removal that hands it to the heirs. c has the accepted secrets.
+// Remove generates a new secret, and a signed removal that grants it to the heirs. c must be the
+// accepted secrets. Remove fails if any of them is a worker token.
 func (c Chain) Remove(maker string, removed []string, heirs []Heir) (*Removal, *Secret, error) {
 	next := New()
 	r := &Removal{Maker: maker, Removed: removed, Heirs: heirs, Digest: next.digest()}
@@ -63,7 +66,8 @@ func (c Chain) Remove(maker string, removed []string, heirs []Heir) (*Removal, *
 	return r, next, nil
 }
 
-// digest is the same for a secret and its token, and covers all keys of the token.
+// digest returns the SHA-256 of s's worker token. It is the same for a secret and its token, and
+// covers all keys in the token.
 func (s *Secret) digest() []byte {
 	sum := sha256.Sum256([]byte(s.Token().Text()))
 	return sum[:]
@@ -72,17 +76,17 @@ func (s *Secret) digest() []byte {
 func (r *Removal) signedText() []byte {
 	unsigned := *r
 	unsigned.Signatures = nil
-	b, _ := json.Marshal(unsigned) // fails only for years that JSON cannot have delivered
+	b, _ := json.Marshal(unsigned) // fails only for years that can't have come from JSON
 	return append([]byte("scagent/v1 removal\n"), b...)
 }
 
-// ID is the same for equal removals.
+// ID returns a hash of the removal's contents, which is the same for equal removals.
 func (r *Removal) ID() string { return fmt.Sprintf("%x", sha256.Sum256(r.signedText())) }
 
-// Introduces reports whether s is the new secret, or its token.
+// Introduces reports whether s is the removal's new secret, or that secret's token.
 func (r *Removal) Introduces(s *Secret) bool { return slices.Equal(r.Digest, s.digest()) }
 
-// SignedBy reports whether one of the secrets has signed the removal.
+// SignedBy reports whether one of the secrets in c has signed the removal.
 func (r *Removal) SignedBy(c Chain) bool {
 	if len(r.Signatures) != len(r.Bases) || len(r.Bases) > maxLines {
 		return false
@@ -99,8 +103,9 @@ func (r *Removal) SignedBy(c Chain) bool {
 	return false
 }
 
-// SignedByBaseOf reports whether a secret that a trusted removal replaces has signed r too. It needs only the public
-// keys, so it works after the node has forgotten that secret.
+// SignedByBaseOf reports whether r was signed by one of the secrets that the removal trusted
+// replaces. It uses only the public keys in trusted, so it works after the node has forgotten these
+// secrets.
 func (r *Removal) SignedByBaseOf(trusted *Removal) bool {
 	if len(r.Signatures) != len(r.Bases) || len(r.Bases) > maxLines {
 		return false
@@ -118,12 +123,13 @@ func (r *Removal) SignedByBaseOf(trusted *Removal) bool {
 	return false
 }
 
-// Replaces reports whether the holders of s can still claim the new secret.
+// Replaces reports whether s is one of the secrets that the removal replaces, and hasn't expired.
+// Only then can an heir use s to claim the new secret.
 func (r *Removal) Replaces(s *Secret, now time.Time) bool {
 	return slices.ContainsFunc(r.Bases, func(b Base) bool { return b.Cluster == s.Cluster() && !b.expired(now) })
 }
 
-// Heir returns the entry of a node.
+// Heir returns the entry for node in r.Heirs, or false if the node doesn't get the new secret.
 func (r *Removal) Heir(node string) (Heir, bool) {
 	i := slices.IndexFunc(r.Heirs, func(h Heir) bool { return h.Node == node })
 	if i < 0 {
@@ -132,12 +138,13 @@ func (r *Removal) Heir(node string) (Heir, bool) {
 	return r.Heirs[i], true
 }
 
-// Claims prove that a node has some secrets or tokens. They are signatures, by the public id of the secret.
+// Claims prove which secrets or tokens a node has. They map each secret's public id to a signature
+// made with that secret.
 type Claims map[string][]byte
 
 func claimText(node string) []byte { return []byte("scagent/v1 claim\n" + node) }
 
-// Claims returns the claims of a node that has the chain.
+// Claims returns the proofs that node has the secrets in c.
 func (c Chain) Claims(node string) Claims {
 	claims := Claims{}
 	for _, e := range c {
@@ -147,8 +154,9 @@ func (c Chain) Claims(node string) Claims {
 	return claims
 }
 
-// Share returns what a node gets of next, the new secret: all of it, the token, or nil. The caller must have checked
-// that the node holds its key, because the removed hosts can make claims for any node.
+// Share decides what a node gets of the new secret next: the full secret, its worker token, or nil.
+// The caller must have verified that the peer really holds the node's key, because removed hosts
+// can make claims for any node.
 func (r *Removal) Share(next *Secret, node string, claims Claims, now time.Time) *Secret {
 	heir, ok := r.Heir(node)
 	if !ok {
@@ -171,7 +179,8 @@ func (r *Removal) Share(next *Secret, node string, claims Claims, now time.Time)
 	return share
 }
 
-// Reset replaces all secrets by s. The keyring forgets the others, so no chain that follows from them can be merged.
+// Reset replaces all secrets with s. The keyring forgets the old secrets, so no chain that descends
+// from them can be merged.
 func (k *Keyring) Reset(s *Secret) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -210,8 +219,8 @@ func (k *Keyring) KeyOnlyClient(node string) *tls.Config {
 	return c
 }
 
-// keyOnlyServer returns the configuration for a client of KeyOnlyClient. It allows only HTTP, whose routes call
-// PeerOfTLS for each request.
+// keyOnlyServer returns the server's TLS configuration for a client that uses KeyOnlyClient. It
+// allows only HTTP, whose routes call PeerOfTLS for each request.
 func (k *Keyring) keyOnlyServer() *tls.Config {
 	c := newConfig("http/1.1")
 	c.Certificates = []tls.Certificate{*k.certificate(k.current(), 0)}

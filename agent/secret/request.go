@@ -22,23 +22,23 @@ const (
 
 	// requestAge is the maximum difference between the clocks of the two sides.
 	requestAge = 2 * time.Minute
-	// MaxSignedBytes is the maximum length of the body of a signed request. Trackers accept the
-	// same.
+	// MaxSignedBytes is the maximum length of a signed request's body. Trackers have the same
+	// limit.
 	MaxSignedBytes = 128 << 10
 	maxNonces      = 100_000
 	nonceBytes     = 16
 )
 
-// SignRequest returns the value of the Authorization header for a request of a client without a
-// certificate:
+// SignRequest signs a request from a client that has no certificate, and returns the value for its
+// Authorization header:
 //
 //	SC1 ts=1764000000,nonce=…,body=…,sig=…
 //
-// body is the SHA-256 of the body. sig is the HMAC-SHA256, with the key "discovery" of the package
-// comment, of these lines: the method, the path with its query, ts, nonce and body, joined by "\n".
+// body is the SHA-256 of the request body. sig is an HMAC-SHA256 of the method, the path with its
+// query, ts, nonce and body, joined by "\n". Its key is "discovery" in the package comment's table.
 // nonce, body and sig are hexadecimal. The value is valid for one request, within two minutes of
-// ts. The server can check the signature before it reads the body, because the header has the
-// digest too.
+// ts. Because the header includes the body's digest, the server can check the signature before it
+// reads the body.
 func (s *Secret) SignRequest(method, pathQuery string, body []byte, now time.Time) string {
 	var nonce [nonceBytes]byte
 	rand.Read(nonce[:])
@@ -61,12 +61,12 @@ func bodySum(body []byte) string { return fmt.Sprintf("%x", sha256.Sum256(body))
 // to use.
 type Nonces struct {
 	mu        sync.Mutex
-	seen, old map[string]bool // old has those of the time before since
+	seen, old map[string]bool // seen has the nonces after since, and old the nonces of the period before
 	since     time.Time
 }
 
-// take reports whether the nonce is new, and remembers it. It returns false if there is no room to
-// remember it.
+// take reports whether the nonce is new, and remembers it. It also returns false if maxNonces are
+// already stored.
 func (n *Nonces) take(nonce string, now time.Time) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

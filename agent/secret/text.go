@@ -20,7 +20,7 @@ import (
 const (
 	fullPrefix   = "sck1-"
 	workerPrefix = "scw1-"
-	checkChars   = 4 // of base32, after the last hyphen
+	checkChars   = 4 // length of the base32 checksum after the last hyphen
 
 	seedBytes  = 32
 	tokenBytes = 16 + 32 + 4 + 32 + ed25519.SeedSize + ed25519.PublicKeySize
@@ -31,13 +31,13 @@ var Base32 = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(
 
 // Secret is a cluster's secret or a worker token, with the keys derived from it. It is constant.
 type Secret struct {
-	seed []byte // nil: a worker token
+	seed []byte // nil for a worker token
 
 	cluster   [16]byte
 	gossip    [32]byte
 	tag       [4]byte
 	discovery [32]byte
-	masterKey ed25519.PrivateKey // nil: a worker token
+	masterKey ed25519.PrivateKey // nil for a worker token
 	masterPub ed25519.PublicKey
 	workerKey ed25519.PrivateKey
 
@@ -124,7 +124,7 @@ func (s *Secret) String() string {
 	return "worker token of cluster " + s.Cluster()[:8]
 }
 
-// GoString is String for %#v.
+// GoString keeps %#v from printing the secret. It returns the same text as String.
 func (s *Secret) GoString() string { return s.String() }
 
 // Parse reads the result of Text. It ignores case and surrounding spaces. Its errors do not quote

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// maxNamed is the number of secrets that a client names. A DNS name has at most 253 characters.
+// maxNamed is the maximum number of secrets whose ids a client lists in the TLS server name. The
+// limit exists because a DNS name has at most 253 characters.
 const maxNamed = 6
 
 // serverName returns the server name that a client sends. It consists of the public ids of the
@@ -29,9 +30,9 @@ func newConfig(protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, NextProtos: protocols}
 }
 
-// Server returns the configuration of a server. Gossip and links, whose protocols are not http/1.1,
-// require a client certificate. Clients that speak http/1.1 may have none; CheckRequest can
-// authenticate their requests.
+// Server returns the TLS configuration for this node's server. Connections for gossip and tasks,
+// that is, all protocols but http/1.1, require a client certificate. HTTP clients may come without
+// one, and CheckRequest can then authenticate their requests.
 func (k *Keyring) Server(protocols ...string) *tls.Config {
 	outer := newConfig(protocols...)
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -51,7 +52,7 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 		c.ClientAuth = tls.RequireAnyClientCert
 		if len(hello.SupportedProtos) == 0 || slices.Contains(hello.SupportedProtos, "http/1.1") {
 			c.ClientAuth = tls.RequestClientCert
-			c.NextProtos = []string{"http/1.1"} // the only protocol without a certificate
+			c.NextProtos = []string{"http/1.1"} // the only protocol that is allowed without a certificate
 		}
 
 		c.VerifyConnection = func(cs tls.ConnectionState) error {
@@ -66,9 +67,10 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 	return outer
 }
 
-// certFor returns the certificate for a client: that of the newest secret that the client named. If
-// it named none, it is a program such as curl, which gets the certificate of the current secret
-// with the hosts that it may ask for.
+// certFor returns the certificate to present to a client. A node lists its secrets in the server
+// name, and gets the certificate for the newest of them that this node accepts. Any other client,
+// such as curl, gets the current secret's certificate, with the host names or addresses that it
+// will check.
 func (k *Keyring) certFor(st *state, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	named := strings.Split(strings.ToLower(hello.ServerName), ".")
 	for i, e := range st.chain {
@@ -84,13 +86,15 @@ func (k *Keyring) certFor(st *state, hello *tls.ClientHelloInfo) (*tls.Certifica
 	return st.chain.Current().certificate(k.key, hosts)
 }
 
-// AnyName in Config.Hosts gives a client a certificate for the name that it asks for. A tracker cannot know the names by which
-// others reach it. The certificate reveals no name, and proves no less: each holder of the secret can issue it.
+// AnyName is a wildcard for Config.Hosts: each client gets a certificate for whatever name it asks
+// for. Trackers need this, because they can't know the names by which others reach them. The
+// certificate reveals no name, and it is no weaker as a proof, because every holder of the secret
+// could issue it anyway.
 const AnyName = "*"
 
-// hostsFor returns the hosts that a certificate must name for a client: the name that it asked for,
-// if that is one of this node. A client that asks for an address sends no name in TLS. It gets the
-// address that it has reached, and those of Config.Hosts.
+// hostsFor returns the names and addresses to put into the certificate for a client. A client that
+// asks for one of this node's names gets that name. A client that connects by address sends no name
+// in TLS, so it gets the address that it reached, and the addresses in Config.Hosts.
 func (k *Keyring) hostsFor(hello *tls.ClientHelloInfo) (hosts []string) {
 	if hello.ServerName == "" {
 		if at, err := netip.ParseAddrPort(hello.Conn.LocalAddr().String()); err == nil {
@@ -132,7 +136,7 @@ func (k *Keyring) Client(protocol, node string) *tls.Config {
 			a, _ := e.Secret.issuer()
 			return slices.ContainsFunc(info.AcceptableCAs, a.isNamed)
 		})
-		return k.certificate(st, max(0, accepted)), nil // the server rejects any other with a reason
+		return k.certificate(st, max(0, accepted)), nil // if none matches, the server rejects this one and says why
 	}
 
 	// The key identifies the server, not its name. Therefore VerifyConnection replaces the standard
@@ -183,7 +187,8 @@ func (k *Keyring) PeerOf(c net.Conn) (Peer, error) {
 	return k.verify(t.ConnectionState())
 }
 
-// PeerOfTLS is PeerOf for the state that HTTP servers have of a connection.
+// PeerOfTLS returns the node at the other end of an HTTP request, given the request's TLS field.
+// Like PeerOf, it rejects a node whose secret has expired since the handshake.
 func (k *Keyring) PeerOfTLS(cs *tls.ConnectionState) (Peer, error) {
 	if cs == nil {
 		return Peer{}, errNotTLS

@@ -48,8 +48,8 @@ const (
 	tagText    = "scagent beacon cluster\x00"
 	sealText   = "beacon"
 
-	outerBytes  = 14              // never sealed
-	headerBytes = outerBytes + 10 // up to the length of the address
+	outerBytes  = 14              // size of the header that is never encrypted
+	headerBytes = outerBytes + 10 // offset of the address's length
 	nonceBytes  = 12
 	gcmBytes    = 16
 )
@@ -117,7 +117,7 @@ func isWord(s string, limit int, extra string) bool {
 // codec encodes and decodes the announcements of one cluster. It is constant.
 type codec struct {
 	tag  [tagBytes]byte
-	keys func() [][]byte // the first key seals; nil: announcements are not sealed
+	keys func() [][]byte // the first key encrypts; if nil, announcements aren't encrypted
 }
 
 func newCodec(cluster string, keys func() [][]byte) codec {

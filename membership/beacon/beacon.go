@@ -39,37 +39,40 @@ type Config struct {
 	// Addr is the address at which others reach this node; see SetAddr.
 	Addr netip.AddrPort
 
-	// Keys returns the keys of a cluster with a secret: at least one, each of at least 16 bytes. The first key
-	// seals announcements and any key opens them, so keys can be rotated while the beacon runs. The function is
-	// called for each datagram. nil: announcements are not sealed, and sealed ones are dropped.
+	// Keys returns the keys of a cluster with a secret: at least one, each of at least 16 bytes.
+	// The first key encrypts announcements and any key decrypts them, so keys can be rotated while
+	// the beacon runs. The function is called for each datagram. If it is nil, announcements aren't
+	// encrypted, and encrypted ones are dropped.
 	Keys func() [][]byte
 
 	// Known reports whether a node is a live member of this node's pool. It is called from the receiving
 	// goroutine and must return quickly.
 	Known func(node string) bool
-	// Left reports whether the process with this id and boot has left this node's pool in the last minute. A delayed
-	// call of OnStranger is then omitted. The requirements of Known apply. nil: no process has.
+	// Left reports whether the process with this id and boot has left this node's pool in the last
+	// minute, in which case a delayed call of OnStranger is skipped. Like Known, it must return
+	// quickly. It may be nil.
 	Left func(node, boot string) bool
-	// OnStranger is called for each node of the cluster that is not Known, and not after Close. The Beacon holds
-	// a lock while it calls OnStranger, which must therefore neither block nor call the Beacon.
+	// OnStranger is called for each node of the cluster that is not Known. It isn't called after
+	// Close. The Beacon holds a lock during the call, so OnStranger must neither block nor call the
+	// Beacon.
 	OnStranger func(Heard)
-	// Members returns the size of the pool. Members of a large pool delay their calls of OnStranger, so that they
-	// do not all join a newcomer at once: see the package comment. The
-	// requirements of Known apply. nil: no delay.
+	// Members returns the size of the pool. Members of a large pool delay their calls of
+	// OnStranger, so that they don't all join a newcomer at once. Like Known, it must return
+	// quickly. If it is nil, there is no delay.
 	Members func() int
 
-	// Services returns the services that this node announces to sc-discovery hosts; see the package comment. The
-	// requirements of Known apply. The result is not modified. nil: the node announces no services. With Keys it
-	// is not called.
+	// Services returns the services that this node announces to sc-discovery hosts (see the package
+	// comment). Like Known, it must return quickly. The Beacon doesn't modify the result. If
+	// Services is nil or Keys is set, the node announces no services.
 	Services func() []Service
-	// Network carries the announcements. nil: Multicast().
+	// Network carries the announcements. Default: Multicast().
 	Network Network
-	// Prefer reports whether an interface leads to a LAN. Such interfaces come first if there are
-	// more than a Beacon uses. nil: none do.
+	// Prefer reports whether an interface leads to a LAN. If the host has more interfaces than a
+	// Beacon can use, these are chosen first. It may be nil.
 	Prefer func(name string) bool
-	// Interfaces are the names of the only interfaces to use. Empty: all interfaces.
+	// Interfaces restricts the Beacon to the interfaces with these names. Default: all interfaces.
 	Interfaces []string
-	// Logger receives warnings about temporary failures. nil: no log.
+	// Logger receives warnings about temporary failures. Default: no log.
 	Logger *log.Logger
 }
 
@@ -86,7 +89,7 @@ type Heard struct {
 // Stats are counters since Start. A dropped datagram is counted for the first matching reason, in the order of
 // the fields.
 type Stats struct {
-	Sent       uint64 // announcements, each on all interfaces
+	Sent       uint64 // announcements sent, counted once for all interfaces
 	SendErrors uint64 // announcements and maps that could not be sent on any interface
 	Received   uint64 // datagrams, including copies from several interfaces
 	OffLink    uint64 // dropped: forwarded by a router, or from an address that is not on the link
@@ -106,21 +109,23 @@ type Stats struct {
 type Beacon struct {
 	cfg         Config          // constant
 	codec       codec           // constant
-	ctx         context.Context // ends with Close
+	ctx         context.Context // cancelled by Close
 	cancel      context.CancelFunc
-	wg          sync.WaitGroup // run
+	wg          sync.WaitGroup // the goroutine of Beacon.run
 	addrChanged wake.Signal
 
-	// mu guards the fields below. It is held over no callback but OnStranger and, except in Start, not over I/O.
+	// mu guards the fields below. The only callback that runs with it held is OnStranger, and only
+	// Start holds it during I/O.
 	mu        sync.Mutex
-	own       announcement // the last one of this node
+	own       announcement // this node's last announcement
 	conn      Conn         // nil before Start
 	stats     Stats
-	sightings []storedSighting    // the latest of each node, the oldest first
+	sightings []storedSighting    // the latest sighting of each node, oldest first
 	externals map[string]external // the services of sc-discovery hosts by id, at most maxExternals
 }
 
-// New checks what the node announces, and returns a Beacon, which is inactive until Start.
+// New returns a Beacon, which is inactive until Start. It returns an error if Node, Boot, Name or
+// Addr is invalid.
 func New(cfg Config) (*Beacon, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	cfg.Network = cmp.Or(cfg.Network, Multicast())
@@ -180,7 +185,7 @@ func (b *Beacon) Start(ctx context.Context) error {
 // Close leaves the group and waits for all goroutines. It may be
 // called twice, or before Start.
 func (b *Beacon) Close() error {
-	b.mu.Lock() // a call of Start may be starting them
+	b.mu.Lock() // a concurrent Start may be starting the goroutines
 	b.cancel()
 	b.mu.Unlock()
 

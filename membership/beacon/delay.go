@@ -12,7 +12,8 @@ import (
 // few others act before they notice it.
 
 const (
-	// smallPool is the size up to which the members of a pool join a stranger before it could join them.
+	// smallPool is the size of the largest pool whose members join a newcomer right away, instead
+	// of answering its hello and waiting for it to join them.
 	smallPool = 4
 
 	// maxReplyDelay is the maximum random delay before a member of a small pool answers a hello, and before any
@@ -25,12 +26,14 @@ const (
 	reportGapPerMember = 20 * time.Millisecond
 	maxReportGap       = time.Second
 
-	// strangerPatience is how long a member leaves a stranger to the others, and its longest delay from then on.
-	// The others may be on other networks.
+	// strangerPatience is how long a member waits for other members to join a newcomer. After that,
+	// it is also the longest delay before this member reports the newcomer, because the others may
+	// be on other networks.
 	strangerPatience = 10 * time.Second
 )
 
-// reportDelay returns the delay before a member reports a node that has been a stranger for some time.
+// reportDelay returns a random delay before this member reports a node that is not in the pool.
+// strange is how long that node has been heard without joining.
 func reportDelay(members int, strange time.Duration) time.Duration {
 	others := time.Duration(max(0, min(members-1, membership.MaxMembers)))
 	longest := others * min(others*reportGapPerMember, maxReportGap)
@@ -65,7 +68,7 @@ func (a *alarm) set(d time.Duration) {
 	a.Reset(d)
 }
 
-// advance sets the alarm, unless it is due sooner.
+// advance sets the alarm to go off after d, unless it is already due sooner.
 func (a *alarm) advance(d time.Duration) {
 	if d < time.Until(a.due) {
 		a.set(d)

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// Limits on the effect of received maps.
+// Limits on how much work and memory sc-discovery's maps of services can cost.
 const (
-	maxExternals  = 1000 // further ones are dropped until others expire
-	mapsPerSecond = 1000 // further ones are dropped unread
+	maxExternals  = 1000 // services stored; further ones are dropped until others expire
+	mapsPerSecond = 1000 // maps decoded; further ones are dropped unread
 )
 
 // External is a service of an sc-discovery host. Its fields are not verified.
@@ -32,8 +32,9 @@ type external struct {
 	until time.Time
 }
 
-// updateExternals records the services in a map from an address. An id belongs to that address until the service expires,
-// because a host on two networks is heard twice. It returns false if there was no room for some services.
+// updateExternals records the services that an sc-discovery host announced from an address. Each
+// service's id stays tied to its first address until the service expires, because a host on two
+// networks is heard twice. It returns false if some services were dropped because of maxExternals.
 func (b *Beacon) updateExternals(all []External, from netip.Addr) bool {
 	now := time.Now()
 

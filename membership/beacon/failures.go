@@ -8,11 +8,12 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// sendFailures tracks the address families that cannot send to other hosts. Conn.Send hides them, because it succeeds if any
-// socket does, even that of the loopback interface. The zero value is ready.
+// sendFailures tracks the IP families that can't send to other hosts. Conn.Send hides these
+// failures, because it succeeds if any socket does, even the loopback socket. The zero value is
+// ready to use.
 type sendFailures struct {
 	mu       sync.Mutex
-	byFamily map[string]error // of the last datagram; nil for a family that has sent it
+	byFamily map[string]error // the error for the last datagram; nil for a family that sent it
 }
 
 // record takes the result of each socket for one datagram. It logs a family that has begun to fail on all its interfaces.
@@ -45,7 +46,7 @@ func (f *sendFailures) record(results map[socketKey]error, logger *log.Logger) {
 	}
 }
 
-// ofAllFamilies returns an error if each family has failed to send the last datagram.
+// ofAllFamilies returns an error if the last datagram could be sent over neither IPv4 nor IPv6.
 func (f *sendFailures) ofAllFamilies() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -58,8 +59,9 @@ func (f *sendFailures) ofAllFamilies() error {
 	return cmp.Or(f.byFamily["IPv4"], f.byFamily["IPv6"])
 }
 
-// SendError returns the reason why the last announcement could not be sent to other hosts on any interface, or nil.
-// It is always nil on a Network other than that of this host.
+// SendError returns the reason why the last announcement couldn't be sent to other hosts on any
+// interface, or nil if it was sent. It is always nil unless the Beacon uses the host's real
+// network.
 func (b *Beacon) SendError() error {
 	b.mu.Lock()
 	conn, isOfHost := b.conn.(*multicastConn)

@@ -2,7 +2,7 @@ package beacon
 
 import "time"
 
-// Intervals and lifetimes of maps of services.
+// The timing of the maps of services that are exchanged with sc-discovery hosts (see services.go).
 const (
 	mapInterval     = 3 * time.Second
 	mapTTL          = 7500 * time.Millisecond

@@ -35,7 +35,8 @@ const (
 // 3 s.
 func Multicast() Network { return MulticastPort(Port) }
 
-// MulticastPort is Multicast with a UDP port other than Port. Nodes on different ports do not hear each other.
+// MulticastPort returns the network of this host, using the given UDP port instead of Port. Nodes
+// on different ports don't hear each other.
 func MulticastPort(port uint16) Network { return multicast{port: port} }
 
 type multicast struct{ port uint16 }
@@ -64,7 +65,7 @@ type multicastConn struct {
 	port    uint16          // constant
 	options Options         // constant
 	in      chan Packet     // if full, readers block and the kernel drops datagrams
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup // rescanLoop, netchange.Watch, and a reader per socket
 	stale   wake.Signal    // the interfaces have changed, or something has failed
@@ -86,7 +87,7 @@ type socketKey struct {
 // view holds the addresses of the host's interfaces. It is constant.
 type view struct {
 	own      map[netip.Addr]bool
-	prefixes []netip.Prefix // of the used interfaces
+	prefixes []netip.Prefix // networks of the interfaces in use
 }
 
 func (v *view) isLocal(ip netip.Addr) bool { return ip.IsLoopback() || v.own[ip.WithZone("")] }

@@ -15,8 +15,8 @@ type Network interface {
 // Options are the parameters of Network.Open.
 type Options struct {
 	Addr       netip.AddrPort         // the advertised address of the node
-	Interfaces []string               // names of the only interfaces to use; empty: all
-	Prefer     func(name string) bool // see Config
+	Interfaces []string               // names of the only interfaces to use; if empty, all are used
+	Prefer     func(name string) bool // reports whether an interface leads to a LAN; may be nil
 	Logger     *log.Logger            // not nil
 }
 
@@ -40,6 +40,6 @@ type Packet struct {
 	// MaxBytes+1.
 	Data  []byte
 	From  netip.Addr
-	TTL   int  // received TTL or hop limit; 0: unknown
+	TTL   int  // received TTL or hop limit, or 0 if unknown
 	Local bool // sent by this host
 }

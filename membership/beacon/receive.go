@@ -11,11 +11,12 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// Limits on the effect of received announcements, and on the remembered state.
+// Limits on how often received announcements cause a call of OnStranger, and on what is remembered
+// about their senders.
 const (
-	strangersPerSecond = 20          // reports
-	maxRemembered      = 4096        // nodes
-	nodeTTL            = time.Minute // after the last announcement
+	strangersPerSecond = 20          // calls of OnStranger, for all nodes together
+	maxRemembered      = 4096        // nodes whose last announcement is remembered
+	nodeTTL            = time.Minute // how long a node's last announcement is remembered
 	reportInterval     = time.Second // between reports of the same node
 )
 
@@ -30,7 +31,7 @@ type receiver struct {
 	nodes    *simplelru.LRU // a *lastAnnouncement for each node id; replays of forgotten ones are not detected
 	limit    *rate.Limiter  // for reports
 	maps     *rate.Limiter  // for maps that are decoded
-	conflict bool           // a conflict of ids was logged
+	conflict bool           // a warning about a duplicate id has been logged
 }
 
 // lastAnnouncement is the state of a node as of its newest accepted announcement.
@@ -39,10 +40,10 @@ type lastAnnouncement struct {
 	seq      uint64
 	at       time.Time
 	reported time.Time // last report to OnStranger, which may be pending
-	strange  time.Time // first announcement since the node was last known; zero: it is known
+	strange  time.Time // when it was first heard while not in the pool; zero if it is a member
 }
 
-// supersedes reports whether l is still remembered and at least as new as a.
+// supersedes reports whether a is a replay, because l is at least as new and hasn't expired.
 func (l *lastAnnouncement) supersedes(a *announcement, now time.Time) bool {
 	if now.Sub(l.at) >= nodeTTL {
 		return false
@@ -50,7 +51,8 @@ func (l *lastAnnouncement) supersedes(a *announcement, now time.Time) bool {
 	return membership.OlderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq
 }
 
-// isOverdue reports whether no other member has joined a stranger in time, and the pending report is far away.
+// isOverdue reports whether a node has been heard for strangerPatience without joining the pool,
+// while this member's pending report of it is still more than strangerPatience away.
 func (l *lastAnnouncement) isOverdue(now time.Time) bool {
 	return !l.strange.IsZero() && now.Sub(l.strange) >= strangerPatience && l.reported.Sub(now) > strangerPatience
 }
@@ -71,7 +73,7 @@ type outcome int
 
 const (
 	ignored           outcome = iota
-	fromMember                // a member has announced the pool
+	fromMember                // another member has announced itself, so this node can stay silent
 	helloFromMember           // a member may not know that this node is in its pool
 	helloFromStranger         // a node searches for a pool
 	fromMapReader             // an sc-discovery host reads maps of services
@@ -200,8 +202,9 @@ func (r *receiver) onLinkAddr(ip netip.Addr) bool {
 	return ip.Is6() && ip.IsLinkLocalUnicast() || r.onLink(ip.WithZone(""))
 }
 
-// receiveOwnID handles an announcement with this node's id. It is this node's own, looped back or from an earlier
-// start, or that of another node with the same id.
+// receiveOwnID handles an announcement with this node's id. It is either this node's own
+// announcement, looped back or from an earlier start, or comes from another node that uses the same
+// id.
 func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 	if !membership.OlderBoot(r.b.cfg.Boot, a.boot) {
 		if !from.IsLoopback() {
@@ -236,8 +239,9 @@ func (r *receiver) joinAddr(addr netip.AddrPort, p Packet, trusted bool) (netip.
 	return source, ip.Is4() == p.From.Is4()
 }
 
-// reportLater reports h after a delay, unless it has joined meanwhile. It may also have left again, as a command on a
-// host without an agent does.
+// reportLater reports h to OnStranger after a delay, unless the node has joined in the meantime.
+// That includes a node that joined and has already left again, as a scagent command on a host
+// without an agent does.
 func (r *receiver) reportLater(h Heard, boot string, delay time.Duration) {
 	if delay == 0 {
 		r.report(h)

@@ -9,21 +9,34 @@ import (
 	"unicode/utf8"
 )
 
-// A map of services is a JSON datagram that sc-discovery sends to the same group and port:
+// Every 3 s, each sc-discovery host sends a "map of services" to the same group and port as the
+// announcements. A map is a JSON datagram that is valid for 7.5 s:
 //
 //	{"ID":{"id":"ID","name":"worker","data":{...},"available":true},...}
 //
-// Nodes add "scagent":"NODE" to each of their services. A host that only listens sends an empty map.
+// A host that only listens sends an empty map. A beacon without Keys reads the maps, and Externals
+// returns their services. These hosts aren't reported to OnStranger, because they can't be joined.
+// An id belongs to the address that sent it first, until that address falls silent. A beacon keeps
+// at most 1,000 services, and reads at most 1,000 maps a second.
+//
+// A node also sends a map of its own Services, one for each role, with the id ROLE:NODE. It adds
+// "scagent":"NODE" to each service, which makes other nodes ignore it. The node sends maps for the
+// first 10 s after it starts, and for a minute after it receives any map from an sc-discovery host,
+// even an empty one. A network without such hosts therefore carries no maps, and a network with
+// them carries one small datagram per node every 3 s. A node's map is at most 1,400 bytes long, and
+// data that doesn't fit is omitted. If a beacon can't receive, other hosts see its services only
+// for the first 17 s.
 
 // MaxMapBytes is the maximum size of a received map of services.
 const MaxMapBytes = 8 << 10
 
 const (
 	maxSentMapBytes = 1400 // avoids IP fragmentation
-	maxServiceText  = 256  // bytes of an id or name
+	maxServiceText  = 256  // maximum length of an id or name, in bytes
 )
 
-// Service is a service in the sense of sc-discovery. A node has one for each of its roles.
+// Service is an entry that a node announces to hosts that use sc-discovery. A node has one for each
+// of its roles.
 type Service struct {
 	Name      string          // the role
 	Data      json.RawMessage // any JSON; nil is {}

@@ -25,7 +25,8 @@ const (
 type Sighting struct {
 	Kind Kind
 	From netip.Addr // source address of the announcement, with a zone if it is link-local
-	// Node, Name and Addr are as in Heard. They are empty if the announcement is sealed.
+	// Node, Name and Addr are the node's id, name and address. They are empty if the announcement
+	// wasn't decrypted, or has an unknown version.
 	Node, Name string
 	Addr       netip.AddrPort
 	At         time.Time // time of the last announcement
@@ -37,8 +38,9 @@ type storedSighting struct {
 	datagram string
 }
 
-// repeats reports whether s is the link-local copy of another sighting. A node sends each announcement over IPv4 and IPv6, and
-// nothing else shows that two sealed ones have the same sender.
+// repeats reports whether s is the link-local duplicate of another sighting. A node sends each
+// announcement over both IPv4 and IPv6, and comparing the datagrams is the only way to tell that
+// two encrypted ones have the same sender.
 func (s storedSighting) repeats(other storedSighting) bool {
 	isSame := s.datagram != "" && s.datagram == other.datagram
 	return isSame && s.From.IsLinkLocalUnicast() && !other.From.IsLinkLocalUnicast()
@@ -67,8 +69,8 @@ func (b *Beacon) Sightings() []Sighting {
 	return list
 }
 
-// addSighting records a sighting. It replaces that of the same node or, if there are too many, the
-// oldest one.
+// addSighting records a sighting, replacing any earlier sighting of the same node. If the list is
+// full, it drops the oldest one.
 func (b *Beacon) addSighting(s Sighting, rejected []byte) {
 	s.At = time.Now()
 	b.mu.Lock()

@@ -19,8 +19,8 @@ const sendTTL = 255
 type socket struct {
 	key    socketKey // constant
 	conn   net.PacketConn
-	out4   net.PacketConn   // sends in place of conn; nil for IPv6
-	v4     *ipv4.PacketConn // one of the two is nil
+	out4   net.PacketConn   // used instead of conn for sending; nil for IPv6
+	v4     *ipv4.PacketConn // exactly one of v4 and v6 is set
 	v6     *ipv6.PacketConn
 	group  *net.UDPAddr // constant
 	broken atomic.Bool  // reading failed or the socket was closed
@@ -54,10 +54,12 @@ func openSocket(k socketKey, port uint16) (*socket, error) {
 	return s, nil
 }
 
-// openSender4 opens a socket that sends IPv4 multicast from the address of k. A socket that is bound to the group cannot do
-// that on macOS, which takes the bound address for the source and rejects it with EADDRNOTAVAIL.
+// openSender4 opens a socket that sends IPv4 multicast from k's address. A socket that is bound to
+// the group can't do that on macOS, which uses the bound address as the source and fails with
+// EADDRNOTAVAIL.
 //
-// The socket has a port of its own, because on the port of the group it would take datagrams from the gossip socket.
+// The socket gets a random port, because on the group's port it would steal datagrams from the
+// gossip socket.
 func openSender4(k socketKey) (net.PacketConn, error) {
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: k.src.AsSlice()})
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// amdGPUs returns the GPUs of AMD that have a device, with the numbers that ROCm gives them.
+// amdGPUs returns the AMD GPUs whose device files this process can use, numbered as ROCm numbers
+// them.
 func amdGPUs(root fs.FS) (gpus []GPU) {
 	for n := 0; ; n++ { // the driver numbers its nodes without gaps
 		name := path.Join("sys/class/kfd/kfd/topology/nodes", strconv.Itoa(n), "properties")
@@ -18,17 +19,18 @@ func amdGPUs(root fs.FS) (gpus []GPU) {
 		}
 
 		node := readAMDNode(root, name)
-		isGPU := node["simd_count"] > 0 // the processors of the host are nodes too
+		isGPU := node["simd_count"] > 0 // the host's CPUs are nodes too
 		if isGPU && node.hasDevices(root) {
 			gpus = append(gpus, GPU{Variable: ROCmDevices, Value: strconv.Itoa(len(gpus)), path: name, builtIn: node.isBuiltIn()})
 		}
 	}
 }
 
-// amdNode has the properties of a processor or GPU.
+// amdNode contains the properties that AMD's driver lists for a CPU or GPU.
 type amdNode map[string]uint64
 
-// readAMDNode reads lines with a name and a number. The result is empty for a GPU that the cgroup of the process denies.
+// readAMDNode parses a properties file, in which each line has a name and a number. The result is
+// empty for a GPU to which the process's cgroup denies access.
 func readAMDNode(root fs.FS, name string) amdNode {
 	text, _ := fs.ReadFile(root, name)
 
@@ -40,7 +42,8 @@ func readAMDNode(root fs.FS, name string) amdNode {
 	return node
 }
 
-// hasDevices reports whether the process has the device of the driver and that of the GPU. Old drivers name no device.
+// hasDevices reports whether the process can use both /dev/kfd and the GPU's own render device. It
+// returns true for old drivers, which don't say which device belongs to the GPU.
 func (n amdNode) hasDevices(root fs.FS) bool {
 	minor := n["drm_render_minor"]
 	if minor == 0 {
@@ -49,13 +52,16 @@ func (n amdNode) hasDevices(root fs.FS) bool {
 	return mayUseDevice(root, "dev/kfd") && mayUseDevice(root, fmt.Sprint("dev/dri/renderD", minor))
 }
 
-// maxBuiltInSIMDs is less than the simd_count of the smallest card.
+// maxBuiltInSIMDs is the simd_count up to which a GPU is assumed to be integrated. Even the
+// smallest discrete card has more.
 const maxBuiltInSIMDs = 16
 
-// builtInTargets are the values of gfx_target_version that only processors have: 100303 is gfx1033.
+// builtInTargets lists the values of gfx_target_version that only integrated GPUs have. For
+// example, 100303 means gfx1033.
 var builtInTargets = []uint64{80001, 90002, 90009, 90012, 100303, 100305, 100306, 110003, 110500, 110501, 110502, 110503}
 
-// isBuiltIn reports whether the GPU is part of a processor. The driver has no property that says so for all of them.
+// isBuiltIn reports whether the GPU is integrated into a CPU. It combines several signs, because no
+// single property of the driver identifies all integrated GPUs.
 func (n amdNode) isBuiltIn() bool {
 	sharesNode := n["cpu_cores_count"] > 0
 	isSmall := n["simd_count"] <= maxBuiltInSIMDs

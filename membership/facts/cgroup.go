@@ -69,7 +69,7 @@ type mount struct {
 	root    string // the mounted directory of the file system
 	point   string
 	fsType  string
-	options string // of the file system
+	options string // the file system's options
 }
 
 func parseMount(line string) (m mount, ok bool) {

@@ -19,20 +19,22 @@ type Facts struct {
 	OS       string `json:"os"`                 // as in GOOS: linux, darwin, windows
 	Arch     string `json:"arch"`               // as in GOARCH: amd64, arm64
 	CPUs     int    `json:"cpus"`               // available to this process, at least 1; see CPUs
-	Memory   uint64 `json:"memory,omitempty"`   // of the machine or, if lower, the limit of the agent's cgroup or Slurm allocation, in bytes
+	Memory   uint64 `json:"memory,omitempty"`   // in bytes; the machine's, or the agent's cgroup or Slurm limit if that is lower
 	Hostname string `json:"hostname,omitempty"` // from the kernel, at most 64 bytes
 	Kernel   string `json:"kernel,omitempty"`   // release as printed by uname -r, at most 64 bytes
 
 	Distribution string `json:"distribution,omitempty"` // such as debian
-	Release      string `json:"release,omitempty"`      // of the distribution, such as 12 or 24.04
-	FreeDisk     uint64 `json:"free_disk,omitempty"`    // in bytes, where tasks run; the agent sets it
+	Release      string `json:"release,omitempty"`      // the distribution's version, such as 12 or 24.04
+	FreeDisk     uint64 `json:"free_disk,omitempty"`    // bytes free on the disk where tasks run; set by the agent
 
-	// The offered GPU with the least memory, from GPUReading. The agent sets these.
+	// GPUModel and GPUMemory describe the offered GPU that has the least memory. The agent sets
+	// them from a GPUReading.
 	GPUModel  string `json:"gpu_model,omitempty"`  // such as NVIDIA GeForce RTX 4090, at most 64 bytes
 	GPUMemory uint64 `json:"gpu_memory,omitempty"` // in bytes
 }
 
-// Collect determines the facts. Those that fail, for example because ctx ends, keep their zero values.
+// Collect gathers the facts about this machine. Facts that can't be determined, for example because
+// ctx ends, keep their zero values.
 func Collect(ctx context.Context) Facts {
 	f := Facts{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: CPUs()}
 
@@ -51,7 +53,7 @@ func Collect(ctx context.Context) Facts {
 	}
 
 	name, release := osRelease("/")
-	if name == "" { // gopsutil would run lsb_release on Linux, which slows each start
+	if name == "" { // only as a fallback: on Linux, gopsutil would run lsb_release, which is slow
 		name, _, release, _ = host.PlatformInformationWithContext(ctx) // both stay empty after an error
 	}
 	f.Distribution, f.Release = clean(name), clean(release)

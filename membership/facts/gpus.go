@@ -10,31 +10,34 @@ import (
 
 // GPU is a graphics processor of this host.
 type GPU struct {
-	// Variable and Value select it for a program.
+	// Variable and Value are the environment variable and the entry in it that select this GPU for
+	// a program.
 	Variable, Value string
 
-	card    string // see GPUs.Cards; empty: the same as Value
-	path    string // of its description; empty if no driver describes it
-	power   string // the file with its power state, if a read of path can wake it
-	builtIn bool   // it is part of the processor
+	card    string // the card's name for GPUs.Cards; if empty, Value is used
+	path    string // the file in which the driver describes it; empty if there is none
+	power   string // the file with its power state; set if reading path can wake the card
+	builtIn bool   // it is integrated into the CPU
 	failed  bool   // the result of the last check
 }
 
-// GPUs has the GPUs that a process may give to the programs that it starts. A GPU's number is its index in Offered.
-// After Resize, Offered may list a card several times.
+// GPUs lists the GPUs that a process may give to the programs that it starts. A GPU's number is its
+// index in Offered. After Resize, Offered may list a card several times.
 type GPUs struct {
 	Offered []GPU
 
 	root              fs.FS
-	inherited         map[string]string // the Selectors that the process has
+	inherited         map[string]string // the variables in Selectors that are set for this process
 	spare             []GPU             // offered only after Resize, because they may belong to other Slurm jobs
-	hasNVIDIA, hasAMD bool              // also GPUs that are not offered count
+	hasNVIDIA, hasAMD bool              // the host has GPUs from this vendor, whether or not they are offered
 }
 
-// FindGPUs finds the GPUs that the drivers of NVIDIA and AMD describe below root, the root of the file system. It omits
-// those without a device, and those that the variables of the process hide. lookupEnv is like os.LookupEnv.
+// FindGPUs finds the GPUs that the NVIDIA and AMD drivers describe in root, which is the root of
+// the file system. It omits GPUs whose device file isn't available, and GPUs that the process's
+// environment hides, for example with CUDA_VISIBLE_DEVICES. lookupEnv works like os.LookupEnv.
 //
-// The graphics in a processor count only if there is no card, because a task would run much slower there.
+// Integrated GPUs are included only if there is no discrete card, because a task would run much
+// slower on them.
 func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 	s := &GPUs{root: root, inherited: inheritedSelectors(lookupEnv)}
 
@@ -56,7 +59,8 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 		cards = builtIn
 	}
 
-	// Slurm lists the GPUs of an allocation. Without a list, they may belong to other jobs.
+	// Slurm lists an allocation's GPUs in the environment. Without such a list, the cards may
+	// belong to other jobs.
 	if inSlurm(lookupEnv) && !s.isBounded() {
 		s.spare = cards
 		return s
@@ -66,10 +70,12 @@ func FindGPUs(root fs.FS, lookupEnv func(string) (string, bool)) *GPUs {
 	return s
 }
 
-// Resize offers n GPUs. If n is more than the cards that were found, they are repeated in turn, so that tasks share them.
+// Resize changes the number of offered GPUs to n. If n is more than the number of cards that were
+// found, the cards are repeated in turn, so that tasks share them.
 //
-// If no card was found, the user knows better than the drivers, and the GPUs are those that CUDA_VISIBLE_DEVICES
-// selects. The inherited variables still apply, so the result may then be less than n.
+// If no card was found, Resize trusts the user over the drivers, and offers GPUs that are selected
+// through CUDA_VISIBLE_DEVICES. Inherited variables still restrict the choice, so there may then be
+// fewer than n.
 //
 // Resize may be called once, before the other methods.
 func (s *GPUs) Resize(n int) {
@@ -91,7 +97,8 @@ func (s *GPUs) Resize(n int) {
 	}
 }
 
-// nextUndescribed returns the value of CUDA_VISIBLE_DEVICES for the GPU after those that are offered.
+// nextUndescribed returns the CUDA_VISIBLE_DEVICES entry for one more GPU, when the drivers
+// describe none. ok is false if the inherited variables allow no further GPU.
 func (s *GPUs) nextUndescribed() (value string, ok bool) {
 	next := len(s.Offered)
 
@@ -100,7 +107,7 @@ func (s *GPUs) nextUndescribed() (value string, ok bool) {
 		return strconv.Itoa(next), !s.isBounded()
 	}
 
-	// HIP reads the variable too. On a host with GPUs of AMD alone, its entries mean these.
+	// HIP reads this variable too, so on a host with only AMD GPUs, its entries refer to those.
 	entries := entriesOf(list)
 	if next >= len(entries) || s.hasAMD && !s.hasNVIDIA {
 		return "", false
@@ -124,8 +131,8 @@ func (s *GPUs) Cards() []string {
 	return names
 }
 
-// Working checks the offered GPUs, and returns the numbers of those that have not failed. It must not be called
-// concurrently with itself.
+// Working checks the offered GPUs, and returns the numbers of the GPUs that haven't failed. It must
+// not be called concurrently with itself.
 func (s *GPUs) Working() (numbers []int) {
 	checked := map[string]*GPU{} // by card, so that the GPUs of a card fail together
 	for n, card := range s.Cards() {
@@ -140,8 +147,9 @@ func (s *GPUs) Working() (numbers []int) {
 	return numbers
 }
 
-// check notes whether the driver still describes g. The driver forgets the UUID of a GPU that has fallen off the bus.
-// The check can miss the failure of a MIG instance, or of a GPU that was selected by its index.
+// check sets g.failed if the driver no longer describes g. The driver forgets the UUID of a GPU
+// that has fallen off the bus. The check can miss the failure of a MIG instance, or of a GPU that
+// was selected by its index.
 func (g *GPU) check(root fs.FS) {
 	if g.path == "" || g.sleeps(root) {
 		return
@@ -152,7 +160,7 @@ func (g *GPU) check(root fs.FS) {
 	g.failed = err != nil || lostUUID
 }
 
-// sleeps reports whether the kernel has turned g off to save power. The question does not wake it.
+// sleeps reports whether the kernel has turned g off to save power. Checking this doesn't wake it.
 func (g *GPU) sleeps(root fs.FS) bool {
 	if g.power == "" {
 		return false
@@ -162,9 +170,10 @@ func (g *GPU) sleeps(root fs.FS) bool {
 	return strings.HasPrefix(string(state), "suspend") // "suspended" or "suspending"
 }
 
-// mayUseDevice reports whether a file in /dev exists or can appear. A container sees the descriptions of all GPUs of its
-// host, and has a /dev of its own with only the devices that it was given. In the kernel's /dev, the devices of NVIDIA
-// appear at their first use.
+// mayUseDevice reports whether a file in /dev exists, or can appear later. This matters because a
+// container sees the descriptions of all the host's GPUs, but its own /dev contains only the
+// devices that it was given. In the kernel's /dev (devtmpfs), NVIDIA's devices appear only when
+// they are first used.
 func mayUseDevice(root fs.FS, name string) bool {
 	if _, err := fs.Stat(root, name); err == nil {
 		return true

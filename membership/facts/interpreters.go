@@ -20,7 +20,8 @@ func Interpreters() []string {
 	})
 }
 
-// interpretersOf is Interpreters for a system. installed reports whether a program is in the PATH.
+// interpretersOf returns the known interpreters that are available on the operating system goos.
+// installed reports whether a program is in the PATH.
 func interpretersOf(goos string, installed func(program string) bool) []string {
 	has := func(name string) bool {
 		switch {

@@ -15,7 +15,7 @@ var (
 	nvidiaExcluded = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^GPU Excluded:\s+Yes`) })
 )
 
-// nvidiaGPUs returns the GPUs of NVIDIA that have a device, in the order of the bus.
+// nvidiaGPUs returns the NVIDIA GPUs whose device files this process can use, in bus order.
 func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 	names := nvidiaDescriptions(root)
 
@@ -42,7 +42,7 @@ func nvidiaGPUs(root fs.FS) (gpus []GPU) {
 			path:     name,
 			power:    powerFile(name),
 		}
-		if uuid := nvidiaUUID().FindSubmatch(description); uuid != nil { // the driver knows it from the first use on
+		if uuid := nvidiaUUID().FindSubmatch(description); uuid != nil { // the driver knows the UUID only after the card's first use
 			g.Value = string(uuid[1])
 		}
 		gpus = append(gpus, g)

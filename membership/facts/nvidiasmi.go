@@ -62,7 +62,8 @@ func parseMiB(field string) uint64 {
 	return n << 20
 }
 
-// usedStep is the precision of GPUReading.UsedBytes. An idle card reports a few MiB, which shouldn't affect the order.
+// usedStep is the precision of GPUReading.UsedBytes. An idle card reports a few MiB, which
+// shouldn't affect which card is preferred.
 const usedStep = 256 << 20
 
 // GPUReading is what Read has found out about the offered cards.
@@ -71,14 +72,17 @@ type GPUReading struct {
 	Model       string
 	MemoryBytes uint64
 
-	// UsedBytes is roughly the memory in use, by the names from GPUs.Cards. It omits cards that are asleep or unknown.
+	// UsedBytes is the approximate memory in use on each card, keyed by the names from GPUs.Cards.
+	// It omits cards that are asleep or unknown.
 	UsedBytes map[string]uint64
 
-	// Final means that reading again is of no use, because the only card has been read. Leaving it alone lets it fall asleep.
+	// Final is true if there is no point in calling Read again, because the only offered card has
+	// been read, or no NVIDIA card is offered. Leaving a card alone lets it fall asleep.
 	Final bool
 }
 
-// Read asks nvidia-smi about the offered cards. run is like NvidiaSMI. Read may be called concurrently with Working.
+// Read asks nvidia-smi about the offered cards. run executes that program, and is normally
+// NvidiaSMI. Read may be called concurrently with Working.
 //
 // nvidia-smi wakes every card of the host, so Read doesn't run it while any card is asleep.
 func (s *GPUs) Read(ctx context.Context, run func(context.Context, ...string) ([]byte, error)) (GPUReading, error) {
@@ -134,7 +138,8 @@ func (s *GPUs) offersNVIDIA() bool {
 	return false
 }
 
-// candidates returns the listed cards that g may be. If nvidia-smi doesn't list g, that is one card with unknown memory.
+// candidates returns the cards in nvidia-smi's list that could be g. If g isn't in the list, it
+// returns one card with unknown memory.
 func (s *GPUs) candidates(g *GPU, listed []smiCard) []smiCard {
 	at, err := strconv.Atoi(g.Value)
 	isNumbered := err == nil

@@ -14,8 +14,9 @@ const (
 	lastPython  = 25
 )
 
-// Pythons returns the versions of Python in this process's PATH, such as "3.12". It reads them from the names of the programs,
-// and executes none. It returns nil if python3 or python does not link to such a name, because that may be any version.
+// Pythons returns the versions of Python in this process's PATH, such as "3.12". It reads them from
+// the programs' names, without running any. It returns nil if python3 or python exists but doesn't
+// link to a name with a version, because that program could be any version.
 func Pythons() (versions []string) {
 	var linked []string
 	for _, name := range []string{"python3", "python"} {

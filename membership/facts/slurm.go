@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// slurmCPUs is set only on the nodes of an allocation. SLURM_JOB_ID is also set in the shell of salloc on a login node.
+// slurmCPUs is a variable that Slurm sets only on the nodes of an allocation. SLURM_JOB_ID wouldn't
+// do, because it is also set in salloc's shell on a login node.
 const slurmCPUs = "SLURM_CPUS_ON_NODE"
 
 // InSlurm reports whether this process runs on a node that Slurm has allocated to it.

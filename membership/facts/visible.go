@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// The variables that select GPUs. Each has a list of numbers or UUIDs, and an empty list hides all GPUs.
+// The environment variables that select GPUs. Each contains a list of numbers or UUIDs, and an
+// empty list hides all GPUs.
 //
-// A program for AMD applies two lists. ROCmDevices comes first. HIP then selects among the remaining GPUs by
-// hipDevices or, if that is not set, by CUDADevices. OpenCL uses openCLDevices there.
+// A program for AMD GPUs applies two lists. ROCmDevices comes first. HIP then selects among the
+// remaining GPUs by hipDevices or, if that is not set, by CUDADevices. OpenCL uses openCLDevices as
+// its second list.
 const (
 	CUDADevices   = "CUDA_VISIBLE_DEVICES"
 	ROCmDevices   = "ROCR_VISIBLE_DEVICES"
@@ -21,7 +23,7 @@ const (
 	cudaOrder = "CUDA_DEVICE_ORDER"
 )
 
-// Selectors are the variables of a process that FindGPUs reads.
+// Selectors lists the environment variables that FindGPUs reads.
 var Selectors = []string{CUDADevices, ROCmDevices, hipDevices, openCLDevices, cudaOrder}
 
 func inheritedSelectors(lookupEnv func(string) (string, bool)) map[string]string {
@@ -42,7 +44,7 @@ func (s *GPUs) isBounded() bool {
 	})
 }
 
-// visibleNVIDIA returns the GPUs of all that the inherited list selects.
+// visibleNVIDIA filters all by the inherited CUDA_VISIBLE_DEVICES, if that is set.
 func (s *GPUs) visibleNVIDIA(all []GPU) []GPU {
 	if list, isSet := s.inherited[CUDADevices]; isSet {
 		return selectGPUs(all, list)
@@ -50,7 +52,7 @@ func (s *GPUs) visibleNVIDIA(all []GPU) []GPU {
 	return all
 }
 
-// visibleAMD returns the GPUs of all that the inherited lists select.
+// visibleAMD filters all by the inherited variables that select AMD GPUs.
 func (s *GPUs) visibleAMD(all []GPU) []GPU {
 	first, hasFirst := s.inherited[ROCmDevices]
 	if hasFirst {
@@ -71,10 +73,12 @@ func (s *GPUs) visibleAMD(all []GPU) []GPU {
 	return all
 }
 
-// selectGPUs returns a GPU for each entry of a list, up to the first entry that names no GPU of all.
+// selectGPUs returns a GPU for each entry of a comma-separated list, and stops at the first entry
+// that matches no GPU in all.
 //
-// Each has its entry as its Value. A number must not be translated to a UUID: it counts only the GPUs that the cgroup of
-// the process may open, in an order that only the vendor's library knows.
+// Each GPU's Value is set to its entry. A number must not be translated to a UUID, because it
+// counts only the GPUs that the process's cgroup may open, in an order that only the vendor's
+// library knows.
 func selectGPUs(all []GPU, list string) (selected []GPU) {
 	for _, entry := range entriesOf(list) {
 		g, ok := gpuNamed(all, entry)
@@ -87,7 +91,8 @@ func selectGPUs(all []GPU, list string) (selected []GPU) {
 	return selected
 }
 
-// selectAgain applies the second list of AMD. The GPUs keep their values, which refer to the first list.
+// selectAgain filters all by the second of AMD's two lists, whose entries are indexes into all. The
+// GPUs keep their Values, which refer to the first list.
 func selectAgain(all []GPU, list string) (selected []GPU) {
 	for _, entry := range entriesOf(list) {
 		n, err := strconv.Atoi(entry)
@@ -99,7 +104,7 @@ func selectAgain(all []GPU, list string) (selected []GPU) {
 	return selected
 }
 
-// gpuNamed returns the GPU of all that an entry of a list names.
+// gpuNamed returns the GPU in all that a list entry refers to, by number or by UUID.
 func gpuNamed(all []GPU, entry string) (g GPU, ok bool) {
 	if len(all) == 0 {
 		return GPU{}, false
@@ -123,8 +128,8 @@ func gpuNamed(all []GPU, entry string) (g GPU, ok bool) {
 	return GPU{Variable: all[0].Variable}, isPart || uuidsMissing
 }
 
-// entriesOf returns the different entries of a list. As for the libraries, it ends at an entry that is neither a number
-// nor a UUID, such as -1.
+// entriesOf splits a comma-separated list of GPUs, and drops duplicates. Like the vendors'
+// libraries, it stops at an entry that is neither a number nor a UUID, such as -1.
 func entriesOf(list string) (entries []string) {
 	for entry := range strings.SplitSeq(list, ",") {
 		entry = strings.TrimSpace(entry)
@@ -145,8 +150,8 @@ func isNumber(entry string) bool {
 	return err == nil
 }
 
-// EnvWithoutGPUs returns the variables for a program that was given no GPU. It sees the same GPUs as this process, or
-// with hide none.
+// EnvWithoutGPUs returns the environment variables for a program that was given no GPU. If hide is
+// true, the program sees no GPUs. Otherwise it sees the same GPUs as this process.
 func (s *GPUs) EnvWithoutGPUs(hide bool) map[string]string {
 	if hide {
 		return map[string]string{CUDADevices: "", ROCmDevices: ""}
@@ -164,7 +169,7 @@ func (s *GPUs) EnvOf(numbers []int) map[string]string {
 		}
 	}
 
-	// The list of a vendor is empty if the program has none of its GPUs.
+	// A vendor's list is set but empty if the program gets none of that vendor's GPUs.
 	env := map[string]string{}
 	if s.hasNVIDIA {
 		env[CUDADevices] = strings.Join(values[CUDADevices], ",")
@@ -176,7 +181,7 @@ func (s *GPUs) EnvOf(numbers []int) map[string]string {
 		env[cudaOrder] = order
 	}
 
-	// Without a list of its own, HIP would apply the list for NVIDIA to the GPUs of AMD.
+	// Without its own list, HIP would apply NVIDIA's list to the AMD GPUs.
 	if amd := len(values[ROCmDevices]); amd > 0 && s.hasNVIDIA {
 		env[hipDevices] = firstNumbers(amd)
 	}

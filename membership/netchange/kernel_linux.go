@@ -14,7 +14,8 @@ const groups = unix.RTMGRP_LINK |
 	unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV4_ROUTE |
 	unix.RTMGRP_IPV6_IFADDR | unix.RTMGRP_IPV6_ROUTE
 
-// followKernel passes on the reports of netlink, until ctx ends or netlink fails.
+// followKernel signals changed once at the start, and again for each change that netlink reports,
+// until ctx ends or netlink fails.
 func followKernel(ctx context.Context, changed wake.Signal) {
 	reports, err := subscribe()
 	if err != nil {
@@ -23,7 +24,8 @@ func followKernel(ctx context.Context, changed wake.Signal) {
 	defer reports.Close()
 	defer context.AfterFunc(ctx, func() { reports.Close() })()
 
-	// Only the arrival of a report matters. ENOBUFS stands for reports that the kernel has dropped.
+	// Only the arrival of a report matters, not its contents. ENOBUFS means that the kernel has
+	// dropped some reports.
 	var header [unix.SizeofNlMsghdr]byte
 	for err == nil || errors.Is(err, unix.ENOBUFS) {
 		changed.Send()

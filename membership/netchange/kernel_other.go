@@ -8,5 +8,5 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// followKernel returns at once, because this package reads only the reports of Linux.
+// followKernel returns at once, because this package can follow changes only on Linux.
 func followKernel(context.Context, wake.Signal) {}

@@ -1,5 +1,6 @@
-// Package netchange reports changes of the interfaces, addresses and routes of this host. It is not part of the
-// stable API.
+// Package netchange reports changes to this host's interfaces, addresses and routes. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package netchange
 
 import (
@@ -8,8 +9,9 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// Watch sends the signal at its start and after each change, until ctx ends. If the system does not report changes,
-// the signal is always ready. The receiver must therefore pause between its checks.
+// Watch signals changed once at the start and after each change, until ctx ends. If the system
+// doesn't report changes, Watch signals continuously instead, so the receiver must pause between
+// its checks.
 func Watch(ctx context.Context, changed wake.Signal) {
 	followKernel(ctx, changed)
 

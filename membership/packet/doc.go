@@ -1,5 +1,7 @@
-// Package packet has what the binary messages between nodes share. It is no part of the stable API.
+// Package packet provides helpers for the binary messages between nodes. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// Reader and AppendText read and write fields: numbers as in encoding/binary, and texts after their length in one byte.
-// Window recognizes numbered messages that arrive again.
+// Reader and AppendText read and write fields. Numbers are varints as in encoding/binary, and
+// strings are preceded by their length in one byte. Window detects numbered messages that arrive
+// twice.
 package packet

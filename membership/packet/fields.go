@@ -6,14 +6,14 @@ import (
 	"encoding/json"
 )
 
-// Reader reads fields from the front of Rest, with which they share memory. After the first error, Bad is true,
-// Rest is empty, and the methods return zero values.
+// Reader reads fields from the front of Rest. The byte slices that it returns share memory with
+// Rest. After the first error, Bad is true, Rest is empty, and the methods return zero values.
 type Reader struct {
 	Rest []byte
 	Bad  bool
 }
 
-// Fail reports an error in the message.
+// Fail marks the message as invalid.
 func (r *Reader) Fail() {
 	r.Bad = true
 	r.Rest = nil
@@ -51,15 +51,16 @@ func (r *Reader) Number(limit uint64) uint64 {
 	return v
 }
 
-// Text reads a text after its length.
+// Text reads a string that is preceded by its length in one byte.
 func (r *Reader) Text() string { return string(r.Bytes(uint64(r.Byte()))) }
 
-// AppendText appends the length of s, which is at most 255 bytes, and s.
+// AppendText appends the length of s in one byte, followed by s. s must be at most 255 bytes long.
 func AppendText[T string | []byte](b []byte, s T) []byte {
 	return append(append(b, byte(len(s))), s...)
 }
 
-// JSON is json.Marshal without the escapes for HTML, which would change the data of users.
+// JSON encodes v as json.Marshal does, but doesn't escape HTML characters, because that would alter
+// the user's data.
 func JSON(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

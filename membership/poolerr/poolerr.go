@@ -1,10 +1,11 @@
-// Package poolerr declares the errors of package membership that reach clients of the local API. A client can then
-// compare them without linking memberlist. It is no part of the stable API.
+// Package poolerr declares the errors of package membership that reach clients of the local API, so
+// that a client can compare them without linking memberlist. It is one of scagent's building
+// blocks, and isn't meant for direct use, though its exported names stay compatible.
 package poolerr
 
 import "errors"
 
-// The variables in package membership document these errors.
+// Package membership re-exports these errors under the same names, and documents them.
 var (
 	ErrUnknownMember    = errors.New("no such member")
 	ErrPresent          = errors.New(`it's still alive; hint: to remove it, run "scagent leave" on its host`)

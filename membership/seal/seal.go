@@ -1,31 +1,19 @@
-// Package seal encrypts and authenticates datagrams between the nodes of a pool with a secret, and rejects replays.
-// It is no part of the stable API.
+// Package seal encrypts and authenticates datagrams between the nodes of a pool with a secret, and
+// rejects replays. It is one of scagent's building blocks, and isn't meant for direct use, though
+// its exported names stay compatible.
 //
-// # Format
-//
-// Integers are big-endian.
-//
-//	offset  size  field
-//	0       1     version, now 1
-//	1       4     tag that identifies the key, see Key
-//	5       8     sender: start of SHA-256 of the node's id
-//	13      8     session: larger at each start of the sender
-//	21      8     counter: increases with each datagram, from a random start in each session
-//	29      n     content, encrypted with AES-256-GCM (NIST SP 800-38D)
-//	29+n    16    GCM tag over all of the above and the receiver's address, which is not part of the
-//	              datagram: 16 bytes as in IPv6, then the port as 2 bytes
-//
-// Each session of a sender has its own AES key: HKDF-Expand (RFC 5869) of the Key with "pkt/", sender and
-// session as info. The counter is the nonce. No nonce is therefore used twice with a key, however long a
-// node runs. The random start of the counter separates processes that run in the same session because a
-// state directory was copied.
+// Each start of a sender is a session with its own AES key. The key is derived from the shared Key
+// by HKDF-Expand (RFC 5869), with "pkt/", the sender and the session as info. A counter serves as
+// the nonce, so no nonce is used twice with a key, however long a node runs. The counter starts at
+// a random value, which separates processes that have the same session because a state directory
+// was copied. The layout of a datagram is described in seal.go, above the offsets of its fields.
 //
 // # Replays
 //
-// For each sender, a receiver remembers the newest session, the highest counter and which of the 960
-// counters before it were received, as in RFC 6479. It rejects older and repeated datagrams. After a
-// restart it remembers nothing, so an attacker can replay an old datagram once. A datagram for another
-// receiver is always rejected.
+// For each sender, a receiver remembers the newest session, the highest counter, and which of the
+// 960 counters before it were received, as in RFC 6479. It rejects older and repeated datagrams.
+// After a restart it remembers nothing, so an attacker can replay an old datagram once. A datagram
+// for another receiver is always rejected.
 package seal
 
 import (
@@ -54,11 +42,23 @@ const (
 	// Overhead is the difference in size between a sealed datagram and its content.
 	Overhead = headerBytes + gcmBytes
 
-	maxSenders  = 8192 // remembered; the one silent for longest is forgotten
-	windowWords = 16   // of 64 counters each
+	maxSenders  = 8192 // senders remembered; the one that has been silent longest is forgotten first
+	windowWords = 16   // size of the replay window, in words of 64 counters
 )
 
-// Offsets of the fields of the header.
+// A sealed datagram has this layout. Integers are big-endian.
+//
+//	offset  size  field
+//	0       1     version, currently 1
+//	1       4     tag that identifies the key, see Key
+//	5       8     sender: start of the SHA-256 of the node's id
+//	13      8     session: larger at each start of the sender
+//	21      8     counter: increases with each datagram, from a random start in each session
+//	29      n     content, encrypted with AES-256-GCM (NIST SP 800-38D)
+//	29+n    16    GCM tag
+//
+// The GCM tag covers all of the above and the receiver's address, which is not part of the
+// datagram. The address is encoded as 16 bytes as in IPv6, followed by the port in 2 bytes.
 const (
 	tagOffset     = 1
 	senderOffset  = 5
@@ -118,13 +118,14 @@ func New(node string, session uint64, keys func() []Key) *Sealer {
 	return s
 }
 
-// keyed is the cipher of a session for the key that was used last. A node seals with one key at a time.
+// keyed caches a session's cipher for the most recently used Key. One is enough, because a node
+// seals with one key at a time.
 type keyed struct {
 	cipher.AEAD
 	tag [4]byte
 }
 
-// withKey returns c if it is for the key, and otherwise derives the cipher of the session.
+// withKey returns c if it was derived from k. Otherwise it derives the session's cipher from k.
 func (c keyed) withKey(k *Key, id [8]byte, session uint64) keyed {
 	if c.AEAD != nil && c.tag == k.Tag {
 		return c
@@ -133,7 +134,8 @@ func (c keyed) withKey(k *Key, id [8]byte, session uint64) keyed {
 	return keyed{NewGCM(Expand(k.Secret[:], string(info), 32)), k.Tag}
 }
 
-// Expand is HKDF-Expand with SHA-256 for at most 255 hashes.
+// Expand derives size bytes from key by HKDF-Expand with SHA-256. It panics if size exceeds the
+// length of 255 hashes.
 func Expand(key []byte, info string, size int) []byte {
 	k, err := hkdf.Expand(sha256.New, key, info, size)
 	if err != nil {

@@ -149,7 +149,7 @@ func validHosts(list []json.RawMessage, role string) []Host {
 // parseListedHost parses one host of a list. If optional fields are invalid, it uses only the required ones.
 func parseListedHost(b []byte) (h Host, ok bool) {
 	h.Available = true
-	err := json.Unmarshal(b, &h) // also sets the fields beside one of the wrong type
+	err := json.Unmarshal(b, &h) // if one field has the wrong type, the others are still set
 	if err != nil || h.Validate() != nil {
 		h = Host{Addr: h.Addr, Port: h.Port, Data: h.Data, Available: true}
 	}

@@ -29,10 +29,11 @@ const MaxBodyBytes = 128 << 10
 
 // Config configures a Handler.
 type Config struct {
-	// Members returns the members of the pool with their roles. It is called for each request, from the
-	// request's goroutine. The handler does not modify the result. nil: list only announced hosts.
+	// Members returns the members of the pool with their roles. It is called for each request, from
+	// the request's goroutine. The handler doesn't modify the result. If Members is nil, only
+	// announced hosts are listed.
 	Members func() []Host
-	// Logger receives the log. nil: no log.
+	// Logger receives the log. Default: no log.
 	Logger *log.Logger
 }
 
@@ -64,8 +65,8 @@ func NewHandler(cfg Config) *Handler {
 	}
 }
 
-// Announced returns the announced hosts that have not expired, the longest silent first. Hosts with External
-// set announced a service.
+// Announced returns the announced hosts that haven't expired, least recently announced first.
+// External is set for hosts that announced an sc-discovery service.
 func (h *Handler) Announced() []Host {
 	live := h.table.live()
 	hosts := make([]Host, len(live))
@@ -92,8 +93,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// announce adds the entries that parse finds in a request, and answers with list. code is that of the error for
-// invalid fields.
+// announce handles a POST. It stores the entries that parse finds in the body, and calls list to
+// write the response. code is the error code to send if a field is invalid.
 func (h *Handler) announce(w http.ResponseWriter, r *http.Request, parse func([]byte, netip.AddrPort) ([]*entry, error), code string, list func(http.ResponseWriter)) {
 	if err := h.origin.Check(r); err != nil {
 		fail(w, http.StatusForbidden, "cross_origin", "cross-origin requests can't announce hosts")
@@ -203,18 +204,19 @@ func (h *Handler) list(w http.ResponseWriter) {
 	out.Flush() // fails only if the client is gone
 }
 
-// lastSeen is a service without its data.
+// lastSeen remembers a listed service, without its data, so that it can be listed as unavailable
+// after it departs.
 type lastSeen struct {
 	service  service
-	departed time.Time // zero: it is live
+	departed time.Time // zero while the service is live
 }
 
 // departureTTL is how long a departed service is listed as unavailable. sc-discovery clients detect
 // departures only from such entries, and send a request every 3 s.
 const departureTTL = 4500 * time.Millisecond
 
-// services returns the live and the recently departed services. If two have the same id, a member's takes
-// precedence, then the older announcement.
+// services returns the live and the recently departed services. If two have the same id, a member's
+// service wins, and otherwise the one that was announced earlier.
 func (h *Handler) services() []service {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 
 // Limits on a host.
 const (
-	MaxDataBytes = 64 << 10 // of Host.Data, as JSON without whitespace
-	MaxNameBytes = 256      // of Host.Name and of Host.ID
+	MaxDataBytes = 64 << 10 // maximum size of Host.Data, as JSON without whitespace
+	MaxNameBytes = 256      // maximum length of Host.Name and Host.ID
 	maxAddrBytes = 253
 	maxSlots     = 1 << 20
 )

@@ -23,7 +23,7 @@ type announcement struct {
 	Data      json.RawMessage `json:"data,omitempty"`
 	ID        string          `json:"id,omitempty"`
 	Name      string          `json:"name,omitempty"`
-	Available *bool           `json:"available"` // nil: true
+	Available *bool           `json:"available"` // nil means true
 	Slots     int             `json:"slots,omitempty"`
 }
 

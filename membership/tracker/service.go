@@ -100,8 +100,9 @@ func parseServices(body []byte, source netip.AddrPort) ([]*entry, error) {
 	return all, nil
 }
 
-// entry returns the host entry for a service: with the role that the service is named after, the source address
-// and, if its data has one, the port from there.
+// entry converts an announced service to a host entry. If the service is named after a role, the
+// host gets that role. Its address is the source address, and its port is the port field of the
+// service's data, or else the source port.
 func (s *announcedService) entry(id string, source netip.AddrPort) (*entry, error) {
 	switch {
 	case s == nil:

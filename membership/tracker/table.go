@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TTL is how long an announcement is valid: 2.5 intervals of 3 s.
+// TTL is how long an announcement is valid. Clients repeat theirs every 3 s, and TTL is 2.5 times
+// that.
 const TTL = 7500 * time.Millisecond
 
 // Limits on all announced hosts together. A service counts as a host.
@@ -29,7 +30,7 @@ type table struct {
 type entry struct {
 	key   string // host:port; for services "service " and the id
 	host  Host
-	seen  time.Time // time of host.LastSeen with a monotonic clock reading
+	seen  time.Time // the same time as host.LastSeen, but with a monotonic clock reading
 	rinfo rinfo     // only for services
 	json  []byte    // the encoded host, set by the table
 }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Until polls a condition that no Signal announces. It returns false if the limit passes or ctx ends before that holds.
+// Until calls holds at each interval until it returns true. It returns false if limit passes or ctx
+// ends first. Use it for conditions that no Signal announces.
 func Until(ctx context.Context, interval, limit time.Duration, holds func() bool) bool {
 	end := time.Now().Add(limit)
 	for !holds() {

@@ -1,10 +1,12 @@
-// Package wake wakes goroutines that wait for news. It is no part of the stable API.
+// Package wake provides small helpers for waking goroutines and waiting on channels. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package wake
 
 // Signal wakes the goroutine that receives from it. While nobody receives, several calls of Send count as one.
 type Signal chan struct{}
 
-// New returns a Signal that was not sent.
+// New returns a Signal with no wake-up pending.
 func New() Signal { return make(Signal, 1) }
 
 // Send wakes the receiver. It does not block.

@@ -44,7 +44,8 @@ func Pack(v any) (Data, error) {
 	return Data{Msgpack, b}, err
 }
 
-// FromJSON returns JSON as Data, and the zero Data for an empty b.
+// FromJSON validates and compacts the JSON in b, and returns it as Data. An empty b gives the zero
+// Data.
 func FromJSON(b []byte) (Data, error) {
 	if len(b) == 0 {
 		return Data{}, nil
@@ -91,7 +92,7 @@ func (d Data) MarshalJSON() ([]byte, error) {
 	return []byte("null"), nil
 }
 
-// UnmarshalJSON sets d to JSON, and to the zero Data for null.
+// UnmarshalJSON stores the JSON value b in d. The value null gives the zero Data.
 func (d *Data) UnmarshalJSON(b []byte) (err error) {
 	if string(b) == "null" {
 		*d = Data{}
@@ -101,7 +102,8 @@ func (d *Data) UnmarshalJSON(b []byte) (err error) {
 	return err
 }
 
-// Encoded returns Data that shares b, which it does not check. The caller must not change b afterwards.
+// Encoded wraps the already encoded bytes b as Data, without copying or validating them. The caller
+// must not change b afterwards.
 func Encoded(e Encoding, b []byte) Data { return Data{e, b} }
 
 // EncodingOf returns the encoding of d.

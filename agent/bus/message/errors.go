@@ -2,7 +2,7 @@ package message
 
 import "errors"
 
-// The variables in package bus document these errors.
+// Errors from sending an event. Package bus re-exports them.
 var (
 	ErrNoMatch  = errors.New("no member matches")
 	ErrClosed   = errors.New("the bus is closed")

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxNameBytes is the longest name of an event.
+// MaxNameBytes is the maximum length of an event's name.
 const MaxNameBytes = 128
 
 // ErrBadName is returned for an invalid name of an event, or an invalid pattern.
@@ -31,9 +31,10 @@ func CheckName(s string) error {
 	return nil
 }
 
-// Pattern matches names. The part * stands for any one part of a name, and ** at the end for
-// one or more: build.* matches build.done and not build.linux.done, build.** matches both,
-// neither matches build, and ** matches every name.
+// Pattern matches event names, whose parts are separated by dots. A * stands for any one part, and
+// a final ** for one or more parts. For example, build.* matches build.done but not
+// build.linux.done, build.** matches both, and neither matches build. The pattern ** matches every
+// name.
 type Pattern string
 
 // ParsePattern checks a pattern.

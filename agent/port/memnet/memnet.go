@@ -1,5 +1,6 @@
-// Package memnet has the network in memory of agenttest.Cluster. Its types are part of the stable API, and have the
-// methods of the types of package test/memnet with the same names. Its import path is no part of the stable API.
+// Package memnet provides the in-memory network that agenttest.Cluster uses. Its types have the
+// same methods as the types with the same names in package test/memnet. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 package memnet
 
 import "github.com/scagent/scagent/test/memnet"
@@ -9,7 +10,7 @@ type (
 	host    = memnet.Host
 )
 
-// Network is a network in memory, whose cables can be cut, delayed and made lossy.
+// Network is an in-memory network, whose links can be cut, delayed and made lossy.
 type Network struct{ *network }
 
 // Host is a process on a machine of a Network. It implements port.Network.

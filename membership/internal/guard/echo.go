@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// An echo is a received announcement that this node gossips itself. Each node receives each announcement about as
-// often as it retransmits it, which is 16 times in a pool of a thousand. memberlist ignores echoes, but only after it
-// and the guard have decoded them. The guard therefore recognizes them by their bytes, and drops them first.
+// An echo is a received announcement that this node is already gossiping itself. Each node receives
+// each announcement about as often as it retransmits it, which is 16 times in a pool of a thousand.
+// memberlist ignores echoes, but only after it and the guard have decoded them. To save that work,
+// the guard recognizes them by their bytes, and drops them first.
 
 // echoTime is how long a sent announcement is remembered. It is shorter than the time for which memberlist keeps a
 // dead node. After that time the same announcement would be news again.
@@ -33,7 +34,8 @@ func isDeathReport(message []byte) bool {
 	return len(message) > 0 && MessageType(message[0]) == MsgDead
 }
 
-// noteSent records the announcements and death reports of a packet. It returns those that were not sent lately.
+// noteSent records the announcements and death reports in an outgoing packet, and returns the ones
+// that weren't sent recently.
 func (e *echoes) noteSent(body []byte, now time.Time) (fresh [][]byte) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -14,7 +14,7 @@ const (
 	sourceBurst = 600
 	totalRate   = 10000 // per second
 	totalBurst  = 10000
-	maxSources  = 8192 // remembered; the one silent for longest is forgotten
+	maxSources  = 8192 // sources remembered; the one that has been silent longest is forgotten first
 )
 
 // Limiter limits the rate of packets, per source and in total. A source is an address with port, so

@@ -10,13 +10,13 @@ const (
 	MaxBootChars = 10
 )
 
-// A name in gossip is "<id>.<boot>", so every start of a node has its own name. Restarts,
-// copied disks and hosts with equal names therefore cause no name conflicts in memberlist.
-// A replayed leave message affects only a process that is gone.
+// Name returns the name by which memberlist knows a process, "<id>.<boot>". Because every start of
+// a node has its own name, restarts, copied disks and hosts with equal names cause no name
+// conflicts in memberlist. A replayed leave message affects only a process that is gone.
 
 func Name(id, boot string) string { return id + "." + boot }
 
-// SplitName returns the parts of a name in gossip. ok is false if name is invalid.
+// SplitName splits a name that Name returned into its id and boot. ok is false if name is invalid.
 func SplitName(name string) (id, boot string, ok bool) {
 	if len(name) <= IDChars || name[IDChars] != '.' {
 		return "", "", false

@@ -2,7 +2,7 @@ package guard
 
 import "bytes"
 
-// HasNews reports whether a valid packet has an announcement or an accusation.
+// HasNews reports whether a valid packet contains an announcement, a suspicion or a death report.
 func (g *Guard) HasNews(packet []byte) (found bool) {
 	eachMessage(g.bodyOf(packet), func(m []byte) error { // never fails for a valid packet
 		if isAnnouncement(m) || isSuspicion(m) || isDeathReport(m) {

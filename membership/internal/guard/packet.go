@@ -23,13 +23,19 @@ const (
 	MaxAnnouncedIncarnation = 1<<31 + 1<<30
 )
 
-// CheckPacket checks a packet from a source. It returns the bytes for memberlist, which share memory
-// with b, or a rejection. It returns no bytes if the packet has only echoes, see echo.go.
+// CheckPacket checks a received packet. It returns the bytes to pass to memberlist, which share
+// memory with b, or a Reason for rejecting it. It returns no bytes if the packet contains only
+// echoes (see echo.go).
 //
-// It changes a packet in four ways. It verifies and removes the checksum, and it removes echoes. It also turns memberlist's
-// leave messages into accusations by another node. Leave messages can be forged, and the victim could not refute
-// them, because memberlist does not gossip to nodes that left. It can refute an accusation. Nodes that really
-// leave announce it in a user message. And it turns death reports into suspicions, if their source was cut off.
+// It changes the packet in four ways:
+//
+//   - It verifies and removes the checksum.
+//   - It removes echoes.
+//   - It turns memberlist's leave messages into death reports from another node. A leave message
+//     can be forged, and the victim couldn't refute it, because memberlist doesn't gossip to nodes
+//     that left. The victim can refute a death report. Nodes that really leave announce it in a
+//     user message.
+//   - It turns a death report into a suspicion if the reporting process was recently cut off.
 func (g *Guard) CheckPacket(b []byte, from netip.AddrPort) ([]byte, error) {
 	if len(b) < minPacketBytes || len(b) > MaxPacketBytes {
 		return nil, ReasonSize
@@ -73,7 +79,8 @@ func eachMessage(b []byte, each func([]byte) error) error {
 	return each(b)
 }
 
-// packetMessages has the types of the messages that packets may contain, except user messages.
+// packetMessages maps each type of message that a packet may contain, except user messages, to the
+// struct that it decodes into.
 var packetMessages = map[MessageType]reflect.Type{
 	MsgPing:         reflect.TypeFor[ping](),
 	MsgIndirectPing: reflect.TypeFor[indirectPing](),
@@ -136,7 +143,7 @@ func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
 	return nil
 }
 
-// checkPing ensures that the ack goes to the sender's address in gossip.
+// checkPing rejects a ping unless its ack would go to the sender's own memberlist address.
 func (g *Guard) checkPing(m *ping, from netip.AddrPort) error {
 	if !ValidName(m.Node) || !ValidName(m.SourceNode) {
 		return ReasonName
@@ -164,7 +171,8 @@ func (g *Guard) checkAlive(name string, m *nodeFields) error {
 	return nil
 }
 
-// acceptAlive checks an announcement, and reports it before memberlist reads it.
+// acceptAlive checks an announcement and, if it is valid, reports it to OnState before memberlist
+// reads it.
 func (g *Guard) acceptAlive(name string, m *nodeFields) error {
 	err := g.checkAlive(name, m)
 	if err == nil {
@@ -173,7 +181,7 @@ func (g *Guard) acceptAlive(name string, m *nodeFields) error {
 	return err
 }
 
-// otherName returns a name of the same length that belongs to no node.
+// otherName returns a name that is as long as name, but belongs to no node.
 func otherName(name string) string {
 	if name[0] == 'a' {
 		return "b" + name[1:]
@@ -181,7 +189,9 @@ func otherName(name string) string {
 	return "a" + name[1:]
 }
 
-// ObserveSent reads a packet that memberlist sends.
+// ObserveSent inspects a packet that memberlist is sending. It remembers the announcements, to
+// recognize their echoes, and reports new announcements, deaths and suspicions to OnState and
+// OnFirstSent.
 func (g *Guard) ObserveSent(b []byte) {
 	body := g.bodyOf(b)
 
@@ -195,8 +205,9 @@ func (g *Guard) ObserveSent(b []byte) {
 func (g *Guard) reportFirstSent(message []byte) {
 	var name string
 	if m, ok := announcementOf(message); ok {
-		// The first announcement of a process arrives before the process is known, and its echoes are dropped. So only
-		// the copy that memberlist passes on can report its incarnation.
+		// A process's first announcement arrives before the process is known, and later copies are
+		// dropped as echoes. Its incarnation can therefore be reported only here, when memberlist
+		// passes the announcement on.
 		g.OnState(MsgAlive, m.Node, "", m.Incarnation)
 		name = m.Node
 	} else {

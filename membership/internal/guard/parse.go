@@ -31,11 +31,11 @@ type (
 		Payload []byte
 	}
 	nack       struct{ SeqNo uint32 }
-	accusation struct { // suspect and dead
+	accusation struct { // used for both MsgSuspect and MsgDead
 		Incarnation uint32
 		Node, From  string
 	}
-	nodeFields struct { // of alive and nodeState
+	nodeFields struct { // shared by alive and nodeState
 		Incarnation     uint32
 		Addr, Meta, Vsn []byte
 		Port            uint16
@@ -57,7 +57,8 @@ type (
 	errorReply struct{ Error string }
 )
 
-// msgpackHandle rejects unknown fields, and allocates little memory for a length that the input only announces.
+// msgpackHandle rejects unknown fields, and limits how much memory is allocated up front for a
+// length that the input claims.
 var msgpackHandle = func() *codec.MsgpackHandle {
 	h := &codec.MsgpackHandle{}
 	h.ErrorIfNoField = true
@@ -82,7 +83,7 @@ func parse(b []byte, m any) (n int, err error) {
 	return copy(b, checked), nil
 }
 
-// A new decoder or encoder costs more than the message that it handles.
+// Decoders and encoders are pooled, because creating one costs more than handling a message.
 var (
 	decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes(nil, msgpackHandle) }}
 	encoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), msgpackHandle) }}
@@ -105,7 +106,7 @@ func decodeFields(b []byte, m any) (n int, err error) {
 	return n, nil
 }
 
-// encodeFields returns the map of a message.
+// encodeFields encodes a message's fields as a msgpack map.
 func encodeFields(m any) []byte {
 	const usualBytes = 384
 	b := make([]byte, 0, usualBytes)
@@ -117,7 +118,7 @@ func encodeFields(m any) []byte {
 	return b
 }
 
-// encodeMessage returns a message after a label, which may be empty.
+// encodeMessage returns label, which may be empty, followed by the encoded message.
 func encodeMessage(label []byte, k MessageType, m any) []byte {
 	return slices.Concat(label, []byte{byte(k)}, encodeFields(m))
 }
@@ -151,7 +152,8 @@ func compoundParts(b []byte, each func(part []byte) error) error {
 	return nil
 }
 
-// DeadPacket returns a packet in which the process from declares the process node dead.
+// DeadPacket returns a packet that declares the process named node dead, as reported by the process
+// named from.
 func (g *Guard) DeadPacket(node, from string, incarnation uint32) []byte {
 	return encodeMessage(g.Label, MsgDead, accusation{incarnation, node, from})
 }

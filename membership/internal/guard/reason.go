@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Reason is the reason for rejecting received data. It is also the error.
+// Reason says why received data was rejected. It implements error.
 type Reason string
 
 const (
@@ -39,7 +39,7 @@ const (
 	ReasonRelay        Reason = "packet_to_relay"
 )
 
-// reasons has all of the above.
+// reasons lists every Reason.
 var reasons = []Reason{
 	ReasonSize, ReasonUnsealed, ReasonUnknownKey, ReasonForged, ReasonReplayed, ReasonLabel, ReasonRate,
 	ReasonTotalRate, ReasonType, ReasonForm, ReasonChecksum, ReasonIncarnation, ReasonName, ReasonMeta,

@@ -16,7 +16,7 @@ import (
 const (
 	maxStreams          = 64 // accepted streams
 	maxStreamsPerSource = 32 // accepted streams per address, except loopback
-	MaxUnreadPerSource  = 8  // of these, streams that have not received a first message
+	MaxUnreadPerSource  = 8  // accepted streams per address that are still waiting for their first message
 	maxStreamBytes      = 24 << 20
 	maxStreamStateBytes = 1 << 20
 	StreamHeaderTimeout = 3 * time.Second
@@ -33,10 +33,10 @@ type Stream struct {
 
 	in      *bufio.Reader
 	checked bytes.Buffer     // checked but not read yet
-	err     error            // ends the reading
+	err     error            // once set, Read returns it
 	dialed  bool             // opened by this node: carries a response, without a label
 	nodes   int              // remaining nodes of a push/pull
-	state   io.LimitedReader // the user state that follows them
+	state   io.LimitedReader // the user state that follows the nodes
 	total   int              // bytes passed on
 
 	expiry   *time.Timer // closes the connection
@@ -160,7 +160,7 @@ func (s *Stream) checkFirst() error {
 		return err
 	}
 
-	// memberlist allocates what the headers announce.
+	// memberlist allocates whatever sizes the headers claim, so limit them.
 	switch {
 	case min(header.Nodes, header.UserStateLen, user.UserMsgLen) < 0:
 		return ReasonStreamForm

@@ -18,7 +18,7 @@ import (
 type StreamLimiter struct {
 	guard    *Guard
 	counters *Counters
-	slots    chan struct{} // a token per accepted stream; cap is maxStreams
+	slots    chan struct{} // semaphore for the accepted streams, of size maxStreams
 
 	mu   sync.Mutex
 	open map[*Stream]netip.Addr // the remote addresses of all streams, including dialed ones
@@ -50,7 +50,8 @@ func (l *StreamLimiter) Accepted(ctx context.Context, c net.Conn, lifetime time.
 	return l.track(ctx, newStream(c, l.guard, l.counters, false), lifetime)
 }
 
-// Dialed is like Accepted for a connection that this node opened. Such a stream needs no slot.
+// Dialed wraps a connection that this node opened as a stream that closes itself after lifetime. It
+// needs no slot. If ctx has ended, Dialed closes the connection and returns nil.
 func (l *StreamLimiter) Dialed(ctx context.Context, c net.Conn, lifetime time.Duration) *Stream {
 	return l.track(ctx, newStream(c, l.guard, l.counters, true), lifetime)
 }
