@@ -1,6 +1,8 @@
-// Package backoff computes pauses that double. It is not part of the stable API.
+// Package backoff computes exponentially growing pauses between retries. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// The package has no state and reads no clock. The caller keeps the last pause or a count, and waits in its own way.
+// The package has no state and reads no clock. The caller remembers the last pause or the number of
+// retries, and does the waiting itself.
 package backoff
 
 import (
@@ -14,7 +16,7 @@ type Pauses struct {
 	Max   time.Duration
 }
 
-// Next returns the pause that follows last. For 0 it returns the first one.
+// Next returns the pause that follows last. If last is 0, it returns the first pause.
 func (p Pauses) Next(last time.Duration) time.Duration {
 	if last > p.Max/2 {
 		return p.Max

@@ -1,11 +1,10 @@
-// Package errno recognizes the errors of disks and sockets on all systems.
+// Package errno recognizes disk and socket errors on all operating systems. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// On Windows, package syscall defines ENOSPC, ECONNREFUSED and the like with numbers that the system never returns,
-// so errors.Is does not find them.
+// On Windows, package syscall defines ENOSPC, ECONNREFUSED and the like with numbers that the
+// system never returns, so errors.Is does not match them.
 //
 // The package imports no other package of this module, so every package may import it.
-//
-// The package is no part of the stable API.
 package errno
 
 import (
@@ -15,7 +14,7 @@ import (
 	"syscall"
 )
 
-// onWindows has the numbers with which Windows reports each error.
+// onWindows maps each Unix error to the error numbers that Windows returns instead.
 var onWindows = map[syscall.Errno][]syscall.Errno{
 	syscall.ENOSPC:       {39, 112},          // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
 	syscall.EDQUOT:       {1295},             // ERROR_DISK_QUOTA_EXCEEDED
@@ -28,7 +27,7 @@ var onWindows = map[syscall.Errno][]syscall.Errno{
 // Is is like errors.Is, but also finds the error that this system returns instead of target.
 func Is(err, target error) bool { return isOn(runtime.GOOS, err, target) }
 
-// DiskFull reports whether a disk or the quota of the user is full.
+// DiskFull reports whether err means that a disk is full or the user's quota is exceeded.
 func DiskFull(err error) bool { return Is(err, syscall.ENOSPC) || Is(err, syscall.EDQUOT) }
 
 func isOn(goos string, err, target error) bool {

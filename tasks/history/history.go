@@ -1,6 +1,8 @@
-// Package history has the events in the file of agent.Config.History.
+// Package history defines the events that an agent records in its history file, which is configured
+// with agent.Config.History.
 //
-// It forwards to [github.com/scagent/scagent/tasks/observe/history], which has the documentation.
+// All its names forward to [github.com/scagent/scagent/tasks/observe/history]. See that package for
+// the documentation.
 package history
 
 import (
@@ -22,7 +24,7 @@ type (
 	What = history.What
 )
 
-// The values of Name and What, and the limit of a Log.
+// The values of Name and What, and MaxPending, the number of events that a Log can queue.
 const (
 	Submit         = history.Submit
 	Submitted      = history.Submitted

@@ -8,9 +8,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The value of a call of the package for Python is an answer: a list of a time, one of the words of _worker.py, and a pickle.
+// A call made with the Python package returns its value as an "answer": a JSON list of a time, a
+// status word from _worker.py such as "scagent-returned", and a pickle.
 
-// IsAnswer reports whether a value is an answer, or that of a group. People cannot read it.
+// IsAnswer reports whether value is the encoded result of a call, or a group of calls, made with
+// the Python package. Such a value isn't human-readable.
 func IsAnswer(kind tasks.Kind, value []byte) bool {
 	rest := bytes.TrimLeft(value, "[0123456789")
 	return kind == tasks.Python && (bytes.HasPrefix(rest, []byte(`,"scagent-returned"`)) || namesException(rest))
@@ -20,7 +22,8 @@ func namesException(afterTime []byte) bool {
 	return bytes.HasPrefix(afterTime, []byte(`,"scagent-raised"`)) || bytes.HasPrefix(afterTime, []byte(`,"scagent-broken"`))
 }
 
-// FailIfRaised corrects the outcome of a call in Python from a worker of release 5, for which an exception is a value.
+// FailIfRaised turns the outcome of a Python call into a failure if its value describes an
+// exception. Workers of release 5 report such a call as a success.
 func FailIfRaised(o *tasks.Outcome) {
 	if o.Code != tasks.OK || len(o.Value) == 0 || !namesException(bytes.TrimLeft(o.Value[1:], "0123456789")) {
 		return
@@ -37,12 +40,13 @@ func FailIfRaised(o *tasks.Outcome) {
 	o.Cause = &tasks.Cause{Code: CauseRaised}
 }
 
-// IsPackageFile reports whether an input of a call comes from the package, and not from its user.
+// IsPackageFile reports whether an input file of a call was added by scagent's client package
+// rather than by the user.
 func IsPackageFile(name string) bool {
 	return strings.HasPrefix(name, ".scagent-") || name == "_scagent_entry.py"
 }
 
-// IsOfPythonPackage reports whether t is a call of the package for Python.
+// IsOfPythonPackage reports whether t is a call made with scagent's Python package.
 func IsOfPythonPackage(t *tasks.Task) bool {
 	return t.Kind == tasks.Python && t.Callee != nil && IsPackageFile(t.Callee.File)
 }

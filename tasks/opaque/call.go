@@ -9,18 +9,20 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// The causes of a call that has failed with a value, which describes its exception.
+// The cause codes of a call that failed with an exception. The call's value describes the
+// exception.
 const (
 	CauseRaised   tasks.CauseCode = "raised"
 	CauseNoModule tasks.CauseCode = "no_module" // an import has failed before the function could start
 )
 
-// TracebackHead is the line of standard error before the traceback of such a call, as in _worker.py.
+// TracebackHead is the line that _worker.py prints to standard error before the traceback of a call
+// that raised an exception.
 const TracebackHead = "scagent: the call has raised an exception\n"
 
 const optionsKey = "scagent-call-options"
 
-// Options replace those of the run for one call. Masters up to release 5 ignore them.
+// Options override the job's options for a single call. Masters up to release 5 ignore them.
 type Options struct {
 	Need    *string        `json:"need,omitempty"`
 	Slots   *int           `json:"slots,omitempty"`
@@ -28,19 +30,20 @@ type Options struct {
 	Timeout *time.Duration `json:"timeout_ns,omitempty"`
 }
 
-// SetOptions follows Ask.
+// SetOptions stores per-call options in the metadata of t. Call Ask first.
 func SetOptions(t *tasks.Task, o *Options) {
 	text, _ := json.Marshal(o) // plain fields cannot fail
 	t.Metadata[optionsKey] = string(text)
 }
 
-// SetFunction follows Ask. It names the function that t runs in the end.
+// SetFunction records the name of the function that t ultimately runs, for display. Call Ask first.
 func SetFunction(t *tasks.Task, name string) {
 	t.InputText = tasks.Line(name)
 	t.Metadata[taskmeta.Function] = t.InputText
 }
 
-// OptionsOf returns the options of t. It returns ofRun itself if t has none of its own, and with an error.
+// OptionsOf returns a copy of the job's options, ofRun, with the per-call options of t applied. It
+// returns ofRun itself if t has no per-call options, or if there is an error.
 func OptionsOf(t *tasks.Task, ofRun *tasks.Options) (*tasks.Options, error) {
 	if t.Callee == nil || t.Metadata[optionsKey] == "" {
 		return ofRun, nil

@@ -7,29 +7,36 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A caller that knows a whole graph gives hints about its calls. Agents up to release 7 ignore them.
+// Metadata keys for the hints that a caller can give if it knows the whole graph of calls. Agents
+// up to release 7 ignore them.
 const (
 	singleUseKey = "scagent-single-use"
 	siblingsKey  = "scagent-siblings"
 )
 
-// KeepVariable lets a call keep its value in its process, see package inprocess. It has the name for the value, its largest size,
-// and the first of the two descriptors on which the process serves it. The text of the result then has its size.
+// KeepVariable is the environment variable that lets a call keep its value in the memory of its
+// process (see package inprocess). It contains a name for the value, the maximum size, and the
+// first of the two file descriptors on which the process serves the value. If the call keeps its
+// value, the text of its result gives the size.
 const KeepVariable = "SCAGENT_RESULT_KEEP"
 
-// MarkSingleUse follows Ask. It says that only one call needs the value of t, and that the caller will not fetch it.
+// MarkSingleUse records that only one call needs the value of t, and that the caller will not fetch
+// it. Call Ask first.
 func MarkSingleUse(t *tasks.Task) { t.Metadata[singleUseKey] = "1" }
 
-// MayStayInProcess reports whether the value of t needs no file until another process asks for it.
+// MayStayInProcess reports whether the value of t may stay in memory, without being written to a
+// file until another process asks for it.
 func MayStayInProcess(t *tasks.Task) bool { return ModeOf(t) == Hold && t.Metadata[singleUseKey] != "" }
 
-// SetSiblings follows Ask. One later call needs the values of all tasks with the same label, so they prefer one worker.
+// SetSiblings labels t as one of several tasks whose values are all needed by one later call. Tasks
+// with the same label prefer the same worker. Call Ask first.
 func SetSiblings(t *tasks.Task, label string) { t.Metadata[siblingsKey] = label }
 
-// SiblingsOf returns that label, or "".
+// SiblingsOf returns the label that SetSiblings gave t, or "".
 func SiblingsOf(t *tasks.Task) string { return t.Metadata[siblingsKey] }
 
-// HashSeed returns the value of PYTHONHASHSEED for the processes of an executor. It is never 0, which turns the seed off.
+// HashSeed returns the value of PYTHONHASHSEED for the processes of an executor's job. It is never
+// 0, which would turn hash randomization off.
 func HashSeed(run tasks.ID) string {
 	seed := max(crc32.ChecksumIEEE([]byte(run.String())), 1)
 	return strconv.FormatUint(uint64(seed), 10)

@@ -7,27 +7,29 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A group is a task whose arguments are the argument lists of several short calls. Its value is a list with the values of
-// the first calls, and the caller sends the others again. If a later call fails, a Failure ends the list.
+// groupKey is the metadata key that marks a group, which is a task that makes several short calls.
+// The task's arguments are the argument lists of these calls. Its value lists the values of the
+// calls that were made, and the caller resubmits the rest. If a call after the first fails, the
+// list ends with a Failure.
 //
-// An older worker passes all lists to the function, which then makes only the first call.
+// An older worker passes all the lists to the function, which then makes only the first call.
 
 const groupKey = "scagent-group"
 
-// Failure is the last element in the value of a group.
+// Failure describes a failed call in a group of calls. It is the last element of the group's value.
 type Failure struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
 }
 
-// MarkGroup follows Ask.
+// MarkGroup marks t as a group, which is a task that makes several short calls. Call Ask first.
 func MarkGroup(t *tasks.Task) { t.Metadata[groupKey] = "1" }
 
-// IsGroup reports whether t is a group.
+// IsGroup reports whether t was marked with MarkGroup and contains at least one call.
 func IsGroup(t *tasks.Task) bool { return t.Metadata[groupKey] != "" && len(t.Args) > 0 }
 
-// TaskOfCall is tasks.ParseID for a value of SCAGENT_TASK_ID. For the later calls of a group, _worker.py appends "-1",
-// "-2" and so on to the id of their task.
+// TaskOfCall parses a value of SCAGENT_TASK_ID into a task ID. It ignores the suffix "-1", "-2" and
+// so on, which _worker.py appends for the later calls of a group.
 func TaskOfCall(id string) (tasks.ID, error) {
 	task, position, _ := strings.Cut(id, "-")
 	if _, err := strconv.ParseUint(position, 10, 32); err != nil {

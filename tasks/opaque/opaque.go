@@ -1,7 +1,10 @@
-// Package opaque describes values of calls in Python and Node.js that travel as files. It is not part of the stable API.
+// Package opaque defines how the values of Python and Node.js calls are passed as files, which no
+// agent parses. It is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 //
-// A task asks for that in its metadata, which older agents ignore. The worker then sets Variable for the call. If the
-// function writes that file, it becomes an output, or stays on the worker as a temporary file. No agent parses it.
+// A task asks for this in its metadata, which older agents ignore. The worker then sets the
+// environment variable [Variable] to a file name. If the function writes that file, it is returned
+// as an output, or stays on the worker as a temporary file.
 package opaque
 
 import (
@@ -14,34 +17,40 @@ import (
 )
 
 const (
-	// Variable has ResultName if the worker accepts that file in the work directory.
+	// Variable is the environment variable that the worker sets to ResultName if the call may write
+	// its value to that file in the work directory.
 	Variable   = "SCAGENT_RESULT_FILE"
 	ResultName = ".scagent-result"
 
-	// PartPrefix begins the names of inputs that a call only reads. The worker need not copy them.
+	// PartPrefix is the name prefix of input files that a call only reads. The worker need not copy
+	// them.
 	PartPrefix = ".scagent-part-"
-	// ResultPrefix begins those that are the results of other calls, and have passed through the caller.
+	// ResultPrefix is the name prefix of read-only inputs that are results of other calls, and were
+	// passed on by the caller.
 	ResultPrefix = PartPrefix + "result-"
 
-	// UnpackedVariable has UnpackedName at the start of a process. Release 7 of the package for Python then writes the caller's
-	// modules to the work directory. It lists them in that file, with a NUL after each, so that they are no outputs.
+	// UnpackedVariable is the environment variable that is set to UnpackedName when a process
+	// starts. Release 7 of the Python package then writes the caller's modules to the work
+	// directory. It lists them in that file, each followed by a NUL, so that they aren't mistaken
+	// for outputs.
 	UnpackedVariable = "SCAGENT_UNPACKED_LIST"
 	UnpackedName     = ".scagent-unpacked"
 )
 
-// Mode says what happens to the file of a result.
+// Mode says whether a call's result file is returned or stays on the worker.
 type Mode string
 
 const (
 	Return Mode = "return"
-	Hold   Mode = "hold" // it stays in use until the files of its task are dropped, or its run ends
+	Hold   Mode = "hold" // stays on the worker until the task's files are dropped or its job ends
 
-	// HoldBesideOutputs is Hold for a task with outputs. A worker of release 6 treats it as Return. With Hold, that
-	// worker would lose the file if a pattern matches nothing.
+	// HoldBesideOutputs replaces Hold for a task that also has output patterns. A worker of release
+	// 6 treats it as Return. Given Hold, that worker would lose the file if a pattern matched
+	// nothing.
 	HoldBesideOutputs Mode = "hold-beside-outputs"
 )
 
-// Holds reports whether the file stays on the worker.
+// Holds reports whether the result file stays on the worker in mode m.
 func (m Mode) Holds() bool { return m == Hold || m == HoldBesideOutputs }
 
 // HoldFor returns the mode that leaves the result of t on its worker.
@@ -66,13 +75,16 @@ type Held struct {
 	Holder string   `json:"holder"`
 }
 
-// ModeOf returns "" for a task that returns only JSON.
+// ModeOf returns the mode that Ask set for t, or "" if t returns only JSON.
 func ModeOf(t *tasks.Task) Mode { return Mode(t.Metadata[modeKey]) }
 
-// HasOptionalOutputs reports whether the patterns of t may match no file. Those of an executor apply to all its functions.
+// HasOptionalOutputs reports whether the output patterns of t are allowed to match no file. That is
+// the case for an executor's calls, because its patterns apply to all its functions.
 func HasOptionalOutputs(t *tasks.Task) bool { return t.Callee != nil && ModeOf(t) != "" }
 
-// Ask gives t new metadata, with a mode and with held inputs by their names.
+// Ask requests that t deliver its result as a file, in the given mode. held maps input names to
+// earlier results that are still on their workers. Ask replaces t.Metadata with a copy, which the
+// package's other setters can then modify.
 func Ask(t *tasks.Task, mode Mode, held map[string]Held) {
 	metadata := map[string]string{modeKey: string(mode)}
 	maps.Copy(metadata, t.Metadata)
@@ -84,7 +96,7 @@ func Ask(t *tasks.Task, mode Mode, held map[string]Held) {
 	t.Metadata = metadata
 }
 
-// ForbidHold lets the result of t return, even if it was to stay on the worker.
+// ForbidHold makes t return its result, even if it had asked to leave the result on the worker.
 func ForbidHold(t *tasks.Task) {
 	if ModeOf(t).Holds() {
 		t.Metadata = maps.Clone(t.Metadata)
@@ -92,10 +104,12 @@ func ForbidHold(t *tasks.Task) {
 	}
 }
 
-// HasHeld reports whether t has held inputs.
+// HasHeld reports whether t is a call whose inputs include earlier results that are still on their
+// workers.
 func HasHeld(t *tasks.Task) bool { return t.Callee != nil && t.Metadata[heldKey] != "" }
 
-// AddHeld turns the held inputs of t into own inputs of its call. The caller validates t.
+// AddHeld moves the held results that Ask recorded in the metadata of t to t.Inputs, and lists them
+// in t.Callee.OwnInputs. The caller must validate t afterwards.
 func AddHeld(t *tasks.Task) error {
 	if !HasHeld(t) {
 		return nil

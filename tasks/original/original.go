@@ -1,7 +1,10 @@
-// Package original converts the task objects of strongloop/supercluster, the predecessor
-// of scagent, to tasks.
+// Package original converts the task objects of strongloop/supercluster, the predecessor of
+// scagent, to tasks. Use it to submit existing task objects from a Go program:
 //
-// It accepts the objects unchanged:
+//	object := []byte(`{"type":"file","fileName":"exFile.js","args":["--port",9997]}`)
+//	task, err := original.Task(object, original.InDir("."))
+//
+// It accepts all three types of object unchanged:
 //
 //	{"type":"file","fileName":"exFile.js","args":["--port",9997]}
 //
@@ -12,9 +15,9 @@
 //
 //	{"type":"function","func":"function(a,b){return a+b}","args":[1,2]}
 //
-// The URL of a repository begins with the value of "git_base" if the object has that
-// key, and otherwise with https://github.com/. Numbers among the arguments of programs
-// become strings, as in supercluster. An unknown key is an error.
+// A repository's URL begins with https://github.com/, unless the object gives another prefix in
+// "git_base". Numbers among a program's arguments become strings, as in supercluster. An unknown
+// key is an error.
 package original
 
 import (
@@ -32,7 +35,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// GitHub is the beginning of the URL of a repository if the object has no "git_base".
+// GitHub is the default prefix of repository URLs. An object can override it with "git_base".
 const GitHub = "https://github.com/"
 
 // object is a task object. It has the keys of all three types.
@@ -57,7 +60,8 @@ type command struct {
 	Args []json.RawMessage `json:"args"`
 }
 
-// Is reports whether a JSON object is a task object of supercluster, which has a type.
+// Is reports whether b looks like a supercluster task object, that is, a JSON object with a "type"
+// key.
 func Is(b []byte) bool {
 	var o struct {
 		Type *string `json:"type"`
@@ -65,8 +69,9 @@ func Is(b []byte) bool {
 	return json.Unmarshal(b, &o) == nil && o.Type != nil
 }
 
-// Task converts a task object to a task. For a task of type file, it calls open to read the
-// file, see InDir. Errors wrap tasks.ErrBadTask and are one line.
+// Task converts the supercluster task object b to a task. For an object of type "file", it calls
+// open to read the file. [InDir] returns a suitable function. Errors wrap tasks.ErrBadTask and fit
+// on one line.
 func Task(b []byte, open func(fileName string) (tasks.Content, error)) (tasks.Task, error) {
 	t, err := task(b, open)
 	if err != nil {
@@ -196,9 +201,9 @@ func words(args []json.RawMessage) ([]string, error) {
 	return ws, nil
 }
 
-// InDir returns a function for Task that reads files into memory. Their names may be relative
-// to dir. A file has at most tasks.MaxInlineBytes; a larger one must travel as a blob, see
-// Agent.PutBlob.
+// InDir returns an open function for [Task] that reads files into memory, and resolves relative
+// names against dir. It rejects files larger than tasks.MaxInlineBytes, which must be uploaded with
+// Agent.PutBlob instead.
 func InDir(dir string) func(string) (tasks.Content, error) {
 	return func(name string) (tasks.Content, error) {
 		if !filepath.IsAbs(name) {
@@ -209,8 +214,9 @@ func InDir(dir string) func(string) (tasks.Content, error) {
 	}
 }
 
-// ReadFile reads a file that a task object names. The object may come from another user, so
-// the file must be a regular file of at most limit bytes. Reading another one may block or never end.
+// ReadFile reads a file that a task object refers to. It must be a regular file of at most limit
+// bytes, because the object may come from another user, and reading a special file could block or
+// never end.
 func ReadFile(name string, limit int64) ([]byte, error) {
 	st, err := os.Stat(name)
 	switch {
@@ -226,7 +232,7 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 
-	b, err := io.ReadAll(io.LimitReader(f, limit+1)) // not the size of st, which is 0 for files in /proc
+	b, err := io.ReadAll(io.LimitReader(f, limit+1)) // don't trust st.Size, which is 0 for files in /proc
 	if err == nil && int64(len(b)) > limit {
 		err = fmt.Errorf("fileName %.200q has more than %d bytes; hint: send it as a task of kind file with a blob", name, limit)
 	}

@@ -1,5 +1,6 @@
-// Package outputs shows the three lists of output patterns in a task as one list, in which each pattern has a mode.
-// It is not part of the stable API.
+// Package outputs presents a task's three lists of output patterns as one list, in which each
+// pattern has a mode. It is one of scagent's building blocks, and isn't meant for direct use,
+// though its exported names stay compatible.
 package outputs
 
 import (
@@ -13,8 +14,8 @@ type Mode uint8
 
 // The modes.
 const (
-	Plain  Mode = iota // the files return, with a suffix if the task fails
-	Always             // the files return, and keep their names even if the task fails
+	Plain  Mode = iota // the files are downloaded, and get a suffix if the task fails
+	Always             // the files are downloaded, and keep their names even if the task fails
 	Temp               // the files stay on the worker, for later jobs
 
 	modeCount
@@ -26,7 +27,7 @@ type Pattern struct {
 	Mode Mode
 }
 
-// List has patterns of any mode.
+// List is a list of output patterns, whose modes may differ.
 type List []Pattern
 
 // fieldsOf returns the field of t for each mode.
@@ -45,7 +46,7 @@ func Of(t *tasks.Task) List {
 	return l
 }
 
-// Add appends patterns to those of t. It does not write to arrays that t shares with its copies.
+// Add appends the patterns in l to t. It doesn't modify slices that t may share with its copies.
 func Add(t *tasks.Task, l List) {
 	for mode, field := range fieldsOf(t) {
 		*field = append(slices.Clip(*field), l.Globs(Mode(mode))...)

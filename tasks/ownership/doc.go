@@ -1,8 +1,11 @@
-// Package ownership decides which jobs belong to a user. It is not part of the stable API.
+// Package ownership decides which jobs belong to a user. It is one of scagent's building blocks,
+// and isn't meant for direct use, though its exported names stay compatible.
 //
-// A job shows its owner as USER@HOST, with the name that the host had at the submission. That name is not an identity: a
-// laptop gets another one in each network, and another host may then get the old one. So an agent remembers the names of
-// its host, and a job belongs to a user if it has one of these names and was submitted through that node.
+// A job records its owner as USER@HOST, using the host's name at the time of submission. That name
+// is not an identity: a laptop may get a different name on each network, and another host may then
+// get the old one. So an agent remembers all the names that its host has had. A job belongs to a
+// user if its owner has one of these names and it was submitted through that agent.
 //
-// A hash cannot be compared with several names. Keys that cover the owner therefore use the first name of the host.
+// A hash cannot be compared with several names, so keys that include the owner always use the
+// earliest name of the host.
 package ownership

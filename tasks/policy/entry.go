@@ -12,21 +12,24 @@ const (
 	Refuse = "refuse"
 )
 
-// entry is a way into a task, with the policy's setting for it.
+// entry is the policy's setting for one way of accessing a running task: scagent exec or scagent
+// forward.
 type entry struct {
-	key   string // in the policy; also the name of the command
+	key   string // the key in the policy file, which is also the command's name
 	value string
-	code  string // of a refusal
+	code  string // the Refusal code if access is denied
 }
 
 func (p *Policy) execEntry() entry { return entry{"exec", p.Exec, ExecNotAllowed} }
 
 func (p *Policy) forwardEntry() entry { return entry{"forward", p.Forward, ForwardNotAllowed} }
 
-// CheckExec returns a *Refusal if this worker runs no further commands inside its tasks.
+// CheckExec returns a *Refusal if the policy forbids running extra commands inside tasks with
+// scagent exec.
 func (p *Policy) CheckExec() error { return p.checkEntry(p.execEntry()) }
 
-// CheckForward returns a *Refusal if this worker forwards no connections to its loopback.
+// CheckForward returns a *Refusal if the policy forbids forwarding connections to the worker's
+// loopback interface with scagent forward.
 func (p *Policy) CheckForward() error { return p.checkEntry(p.forwardEntry()) }
 
 func (p *Policy) checkEntry(e entry) error {

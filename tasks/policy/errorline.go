@@ -17,7 +17,8 @@ func decode(b []byte, p *Policy) (*json.Decoder, error) {
 	return d, d.Decode(p)
 }
 
-// errorLine returns the line of b that has caused an error of decode; 0 if it is not known.
+// errorLine returns the number of the line in b that caused err, an error from decode, or 0 if it
+// is unknown.
 func errorLine(b []byte, err error) int {
 	var wrongType *json.UnmarshalTypeError
 	if errors.As(err, &wrongType) {
@@ -32,11 +33,12 @@ func errorLine(b []byte, err error) int {
 	return line
 }
 
-// maxKeyTries bounds the work of unknownKeyLine.
+// maxKeyTries limits how many occurrences of a key unknownKeyLine examines.
 const maxKeyTries = 100
 
-// unknownKeyLine returns the line of the key, in quotes, that err rejects. The error has no position, and the same key
-// can be valid in another object. The rejected one is the last whose renaming changes the error.
+// unknownKeyLine returns the line number of the unknown key that err reports. key includes its
+// quotes. The error has no position, and the same key can be valid in another object, so the
+// function renames each occurrence in turn, starting with the last, until the error changes.
 func unknownKeyLine(b, key []byte, err error) int {
 	end := len(b)
 	for range maxKeyTries {

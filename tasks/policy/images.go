@@ -18,8 +18,9 @@ const (
 // anonymousSchemes are the schemes with which git uses neither the files nor the keys of the host.
 var anonymousSchemes = []string{"https", "http", "git"}
 
-// GitSchemes returns the schemes of the repositories that the worker clones; empty: any. The worker's git runs
-// outside the image of a task, so require narrows the default.
+// GitSchemes returns the URL schemes that the worker may clone from. An empty list allows any
+// scheme. If the policy requires images, the default is limited to https, http and git, because the
+// worker runs git outside the task's image.
 func (p *Policy) GitSchemes() []string {
 	if p.Images == RequireImages && len(p.Git.Schemes) == 0 {
 		return slices.Clone(anonymousSchemes)
@@ -27,7 +28,8 @@ func (p *Policy) GitSchemes() []string {
 	return p.Git.Schemes
 }
 
-// validateImages also rejects the settings that would open the host to tasks in spite of require.
+// validateImages checks p.Images. If images are required, it also rejects settings that would still
+// give tasks access to the host.
 func (p *Policy) validateImages() error {
 	switch p.Images {
 	case "", AllowImages, RefuseImages:

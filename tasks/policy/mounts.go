@@ -15,15 +15,17 @@ func (p *Policy) validateMounts() error {
 	return nil
 }
 
-// ResolveMount returns the path to which the directory of a mount leads. The error is a *Refusal unless the policy allows
-// both. The path has no links, and the caller must mount it without following any. ResolveMount may block as long as
-// the file system does.
+// ResolveMount resolves the symbolic links in dir, a directory that a task wants to mount. It
+// returns a *Refusal unless the policy allows both dir and the resolved path. The caller must mount
+// the resolved path without following any links. ResolveMount may block as long as the file system
+// does.
 func (p *Policy) ResolveMount(dir string) (string, error) {
 	if p.Images == RequireImages && len(p.Mounts) == 0 {
 		return "", &Refusal{MountNotAllowed, `this worker allows mounts only of directories listed under "mounts" in its policy`}
 	}
 
-	// The name comes first, so that the error does not tell which other directories exist.
+	// Check the path before touching the disk, so that errors don't reveal which other directories
+	// exist.
 	dir = filepath.Clean(dir)
 	if list := p.listWithout(dir, filepath.Clean); list != "" {
 		return "", &Refusal{MountNotAllowed, fmt.Sprintf("this worker allows mounts only under %s", list)}
@@ -40,7 +42,8 @@ func (p *Policy) ResolveMount(dir string) (string, error) {
 	return resolved, nil
 }
 
-// listWithout returns the text of a list that applies to mounts and excludes dir, or "".
+// listWithout checks dir against p.Mounts and p.Dirs. It returns the first list that doesn't allow
+// dir, formatted for a message, or "" if both allow it.
 func (p *Policy) listWithout(dir string, resolve func(string) string) string {
 	for _, list := range [][]string{p.Mounts, p.Dirs} {
 		if !allowsDir(list, dir, resolve) {

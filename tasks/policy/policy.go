@@ -1,8 +1,11 @@
-// Package policy has the limits that a worker sets for tasks, whatever a master requests. They come from a file and
-// from flags on the worker's own host. It is no part of the stable API, except for the types that this exposes.
+// Package policy defines the limits that a worker sets for tasks, whatever a master requests. They
+// come from a file and from flags on the worker's own host. Some of its types appear in scagent's
+// API. Apart from those, it is one of scagent's building blocks, and isn't meant for direct use,
+// though its exported names stay compatible.
 //
-// The file is one JSON object. All keys are optional; without them everything is allowed and nothing
-// is limited. An unknown key is an error. An empty list is like a missing one, see Warnings.
+// The file contains one JSON object. All keys are optional, and without them everything is allowed
+// and nothing is limited. An unknown key is an error. An empty list is treated like a missing one,
+// which [Warnings] points out.
 //
 //	{
 //	  "kinds": ["command", "js"],        kinds of tasks; default: all. "command" includes python and node
@@ -18,31 +21,31 @@
 //	  "limits": {
 //	    "wall_seconds": 3600,            run time of an attempt
 //	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL
-//	    "memory_bytes": 1073741824,      data of a process, RLIMIT_DATA; at least 16 MiB
-//	    "processes": 512,                of the task's user in all, RLIMIT_NPROC
-//	    "open_files": 1024,              of a process, RLIMIT_NOFILE; at least 16
-//	    "file_bytes": 1073741824,        of a file that a process writes, RLIMIT_FSIZE
-//	    "output_bytes": 67108864         of each of stdout and stderr; the rest is dropped,
-//	                                     and the task has failed
+//	    "memory_bytes": 1073741824,      data size per process, RLIMIT_DATA; at least 16 MiB
+//	    "processes": 512,                total for the task's user, RLIMIT_NPROC
+//	    "open_files": 1024,              per process, RLIMIT_NOFILE; at least 16
+//	    "file_bytes": 1073741824,        size of a file that a process writes, RLIMIT_FSIZE
+//	    "output_bytes": 67108864         for each of stdout and stderr; the rest is dropped,
+//	                                     and the task fails
 //	  },
 //	  "git": {
 //	    "schemes": ["https", "ssh"],     default: all; "file" works only if "kinds" allows "command"
 //	    "hosts": ["github.com", "*.example.org"],  default: all
 //	    "credentials": "store --file=/etc/scagent/git"   credential helper for https; default:
 //	                                     none. It is used only if the pool has a secret. Tasks
-//	                                     can ask it too
+//	                                     can query it too
 //	  },
 //	  "env": {
 //	    "allow": ["CI", "APP_*"],        variables that a task may set; default: all
 //	    "refuse": ["LD_*"]               variables that it may not set
 //	  },
-//	  "dirs": ["/srv/work"],             directories that -dir and -mount may name, with those below;
-//	                                     default: all
+//	  "dirs": ["/srv/work"],             directories that -dir and -mount may use, including their
+//	                                     subdirectories; default: all
 //	  "mounts": ["/srv/work/data"]       the same for -mount alone; default: all, but none with require
 //	}
 //
-// Limits of memory, processes, files and file size need linux. The commands of a task, also those of
-// a git task, can set any variable themselves. So env only prevents mistakes.
+// The limits on memory, processes, open files and file size work only on Linux. A task's commands,
+// including those in a git task, can set any variable themselves, so "env" only prevents mistakes.
 package policy
 
 import (
@@ -58,7 +61,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxFileBytes bounds a policy file.
+// MaxFileBytes is the maximum size of a policy file.
 const MaxFileBytes = 1 << 20
 
 // Policy says what tasks may do. The zero Policy allows everything.
@@ -73,20 +76,22 @@ type Policy struct {
 	SlotRequired bool `json:"slot_required,omitempty"`
 	HideGPUs     bool `json:"hide_gpus,omitempty"`
 
-	// Images is "allow", "refuse" or "require"; empty: allow. With require, no program of a task runs outside
-	// an image.
+	// Images says whether tasks may use container images: "allow" (the default), "refuse" or
+	// "require". With "require", no program of a task runs outside an image.
 	Images string `json:"images,omitempty"`
-	// Mounts has the directories that tasks may see in their images, with those below. Dirs applies too.
-	// Empty: all, but none if images are required.
+	// Mounts lists the directories that tasks may mount in their images, including subdirectories.
+	// A mount must also be allowed by Dirs. An empty list allows every directory, or none if images
+	// are required.
 	Mounts []string `json:"mounts,omitempty"`
 
-	// Exec and Forward are "allow" or "refuse". They decide whether submitters may run further commands inside tasks,
-	// and connect to the worker's loopback. Empty: allow, unless images or slots are required. Both need the kind command.
+	// Exec and Forward decide whether submitters may run extra commands inside tasks, and connect
+	// to the worker's loopback interface. Each is "allow" or "refuse". The default is to allow,
+	// unless images or slots are required. Both also need Kinds to allow command tasks.
 	Exec    string `json:"exec,omitempty"`
 	Forward string `json:"forward,omitempty"`
 }
 
-// Limits bound an attempt; 0 is no bound.
+// Limits restricts the resources of an attempt. A value of 0 means no limit.
 type Limits struct {
 	WallSeconds  float64 `json:"wall_seconds,omitempty"`
 	GraceSeconds float64 `json:"grace_seconds,omitempty"`
@@ -103,7 +108,7 @@ func (l Limits) Wall() time.Duration { return time.Duration(l.WallSeconds * floa
 // Grace returns GraceSeconds as a duration; 0 is no limit.
 func (l Limits) Grace() time.Duration { return time.Duration(l.GraceSeconds * float64(time.Second)) }
 
-// Git says which repositories may be cloned; empty: any.
+// Git says which repositories may be cloned. An empty list places no restriction.
 type Git struct {
 	Schemes []string `json:"schemes,omitempty"`
 	Hosts   []string `json:"hosts,omitempty"`
@@ -118,7 +123,8 @@ type Env struct {
 	Refuse []string `json:"refuse,omitempty"`
 }
 
-// Refusal says why this worker does not run a task: a stable word, and one sentence.
+// Refusal is an error that says why this worker won't run a task. Code is a stable identifier for
+// programs, and Text is a sentence for people.
 type Refusal struct{ Code, Text string }
 
 // Codes of refusals.
@@ -240,8 +246,8 @@ func (p *Policy) Validate() error {
 	return p.validateImages()
 }
 
-// Allows reports whether the worker runs tasks of the kind. A function in Python or Node.js can do all that a command
-// can, so one entry stands for the three kinds.
+// Allows reports whether the worker runs tasks of kind k. A Python or Node.js function can do
+// anything that a command can, so the "command" entry in Kinds covers all three.
 func (p *Policy) Allows(k tasks.Kind) bool {
 	if k.HasCallee() {
 		k = tasks.Command
@@ -286,7 +292,8 @@ func (p *Policy) allowsVariable(name string) bool {
 // mistakes: a task that may run commands can create a link later.
 func (p *Policy) CheckDir(t *tasks.Task) error { return p.checkDir(t.Dir, resolveLinks) }
 
-// resolveLinks returns a path without links, or the path itself if it leads nowhere.
+// resolveLinks returns path with its symbolic links resolved, or just cleaned if they can't be
+// resolved.
 func resolveLinks(path string) string {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		return real
@@ -294,7 +301,8 @@ func resolveLinks(path string) string {
 	return filepath.Clean(path)
 }
 
-// allowsDir reports whether a list is empty, or has dir or a directory above it. resolve applies to the list alone.
+// allowsDir reports whether list is empty, or contains dir or one of its ancestors. resolve is
+// applied to the entries of list, but not to dir.
 func allowsDir(list []string, dir string, resolve func(string) string) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(allowed string) bool {
 		rel, err := filepath.Rel(resolve(allowed), dir)

@@ -1,15 +1,18 @@
-// Package programs names the programs that a command needs from its worker. It is not part of the stable API.
+// Package programs works out which programs a command needs on its worker. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// A shell starts even if a program of its line is missing, and a pipe hides that failure. So the submitter finds the
-// programs of the line and of its scripts' #! lines ([Needed]), and records those that it has itself ([Expect]).
-// A worker that lacks one declines the task if the master allows that, see tasks.Attempt.MayDecline.
-// Otherwise it runs the line, and reports the program in tasks.Cause.MissingProgram.
-// A task with streamed standard input is never declined, because part of the stream would be lost.
+// A shell starts even if a program in its command is missing, and a pipe hides that failure. So the
+// submitter finds the programs in the command and in the #! lines of its scripts ([Needed]), and
+// records the ones that it has itself ([Expect]). A worker that lacks one of them declines the task
+// if the master allows that (tasks.Attempt.MayDecline). Otherwise it runs the command, and reports
+// the program in tasks.Cause.MissingProgram. A task with streamed standard input is never declined,
+// because part of the stream would be lost.
 //
-// On request ([AskForBuilds]) a worker also reports which builds of the programs it has.
+// On request ([AskForBuilds]), a worker also reports which builds of the programs it has.
 //
-// The shell is such a program too. A worker finds out whether a line needs bash ([BashSyntax]). Only the submitter knows
-// which parts of it are inputs ([KeepShell]), and whether it was written on Unix ([MarkUnixLines]).
+// A command may also need a particular shell. The worker detects whether it needs bash
+// ([BashSyntax]). But only the submitter knows which parts of the command are inputs ([KeepShell]),
+// and whether it was written on Unix ([MarkUnixLines]).
 //
-// All requests are metadata, which older agents pass on and ignore.
+// All these requests are stored in the task's metadata, which older agents pass on and ignore.
 package programs

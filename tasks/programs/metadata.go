@@ -9,13 +9,15 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// Expect records those programs of Needed that the worker should have. It does not change other copies of t.
+// Expect records in t the programs that the worker should have, a subset of the result of Needed.
+// It does not change other copies of t.
 func Expect(t *tasks.Task, names []string) {
 	set(t, taskmeta.Programs, strings.Join(names, " "))
 }
 
-// Expected returns the programs of Expect. It omits those that the line no longer calls, because a retry may replace it.
-// locate is that of Needed.
+// Expected returns the programs that Expect recorded in t. It omits programs that the command no
+// longer calls, because a retry may replace the command. locate returns the file for a script's
+// relative path, or "".
 func Expected(t *tasks.Task, locate func(script string) string) []string {
 	recorded := strings.Fields(t.Metadata[taskmeta.Programs])
 	if len(recorded) == 0 {
@@ -24,7 +26,8 @@ func Expected(t *tasks.Task, locate func(script string) string) []string {
 	return slices.DeleteFunc(NeededBy(t, t.Shell, locate), func(name string) bool { return !slices.Contains(recorded, name) })
 }
 
-// NeededBy is Needed with the shell that t has chosen. line is t.Shell, with or without its inputs.
+// NeededBy returns the programs that t needs, as found by Needed, together with the shell in
+// t.Interpreter, if any. line is t.Shell, with or without its inputs.
 func NeededBy(t *tasks.Task, line string, locate func(script string) string) []string {
 	names := Needed(line, t.Argv, locate)
 	if line != "" && plainName.MatchString(t.Interpreter) && !slices.Contains(names, t.Interpreter) {

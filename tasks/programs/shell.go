@@ -10,12 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// noBashSyntax is the value of taskmeta.BashSyntax for a line of sh.
+// noBashSyntax is the value of taskmeta.BashSyntax for a command that doesn't need bash.
 const noBashSyntax = "none"
 
 // The values of taskmeta.NeedsUnix.
 const (
-	forShellLine = "shell" // a retry may replace that line
+	forShellLine = "shell" // t.Shell needs Unix, but a retry may replace it
 	forOtherLine = "other"
 )
 
@@ -30,9 +30,10 @@ func BashSyntax(t *tasks.Task) []string {
 	return shell.BashSyntax(strings.ReplaceAll(t.Shell, tasks.SlotMark, "1"))
 }
 
-// RecordBashSyntax gives t to bash if its line needs that for a reason that workers do not look for. line is t.Shell without its
-// inputs. If echo would print something else in bash, t keeps its shell, and RecordBashSyntax returns the construct that this
-// misreads. It does not change other copies of t.
+// RecordBashSyntax marks t to run with bash if its command uses bash syntax that workers don't
+// detect themselves. line is t.Shell without its inputs. If switching to bash would change what
+// echo prints, t keeps its shell, and the function returns the first construct that this shell
+// would misread. It does not change other copies of t.
 func RecordBashSyntax(t *tasks.Task, line string) (misread string) {
 	line = strings.ReplaceAll(line, tasks.SlotMark, "1")
 	if t.Interpreter != "" || t.Metadata[taskmeta.BashSyntax] != "" || len(shell.BashSyntax(line)) > 0 {
@@ -54,22 +55,25 @@ func RecordBashSyntax(t *tasks.Task, line string) (misread string) {
 	return ""
 }
 
-// KeepShell gives t the shell of its template, whose constructs of bash are given. It records them only if an input
-// would change the shell, as -e does in "echo {}". It does not change other copies of t.
+// KeepShell makes sure that t runs in the same shell as the command template from which it was
+// made. constructs lists the bash syntax in the template. It is recorded only if an input would
+// change the choice of shell, as the input -e does in "echo {}". KeepShell does not change other
+// copies of t.
 func KeepShell(t *tasks.Task, constructs []string) {
 	if looksLikeBash := len(BashSyntax(t)) > 0; looksLikeBash != (len(constructs) > 0) {
 		set(t, taskmeta.BashSyntax, cmp.Or(strings.Join(constructs, "\n"), noBashSyntax))
 	}
 }
 
-// NeedsBash reports whether any line of t needs bash.
+// NeedsBash reports whether any shell command of t needs bash, including its setup and its -pre and
+// -post commands.
 func NeedsBash(t *tasks.Task) bool {
 	isOfBash := func(line string) bool { return len(shell.BashSyntax(line)) > 0 }
 	return len(BashSyntax(t)) > 0 || slices.ContainsFunc(otherLines(t), isOfBash)
 }
 
-// MarkUnixLines records whether cmd would misread a line of t, which was written on Unix. line is t.Shell without its inputs.
-// It does not change other copies of t.
+// MarkUnixLines records whether Windows' cmd.exe would misread any shell command of t, a task that
+// was written on Unix. line is t.Shell without its inputs. It does not change other copies of t.
 func MarkUnixLines(t *tasks.Task, line string) {
 	switch {
 	case slices.ContainsFunc(otherLines(t), shell.NeedsUnix):
@@ -79,13 +83,15 @@ func MarkUnixLines(t *tasks.Task, line string) {
 	}
 }
 
-// NeedsUnix reports whether t still has a line that MarkUnixLines has found.
+// NeedsUnix reports whether t still contains a command that MarkUnixLines found to need a Unix
+// shell.
 func NeedsUnix(t *tasks.Task) bool {
 	reason := t.Metadata[taskmeta.NeedsUnix]
 	return reason == forOtherLine || reason == forShellLine && t.Shell != ""
 }
 
-// LineOfStep returns the line of -pre or -post, which submitters send as a call of sh. For other commands it returns "".
+// LineOfStep returns the shell command of a -pre or -post step, which submitters send as "sh -c
+// COMMAND". It returns "" if argv has another form.
 func LineOfStep(argv []string) string {
 	if len(argv) == 3 && argv[0] == "sh" && argv[1] == "-c" {
 		return argv[2]
@@ -93,7 +99,7 @@ func LineOfStep(argv []string) string {
 	return ""
 }
 
-// otherLines returns the lines that run before and after the command of t.
+// otherLines returns the shell commands of t's setup and of its -pre and -post steps.
 func otherLines(t *tasks.Task) (lines []string) {
 	if t.Setup != nil {
 		lines = append(lines, t.Setup.Line)

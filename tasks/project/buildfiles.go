@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// MaxBuildDepth is how many directories below the top of a project build files are looked for, as in out/build/debug.
+// MaxBuildDepth is how many directory levels below the top of a project are searched for build
+// files. It is enough for out/build/debug.
 const MaxBuildDepth = 3
 
 // IsBuildFile reports whether a base name belongs to a file in which a tool records the project's
@@ -36,6 +37,7 @@ func SetPathStoredIn(t *tasks.Task, file string) {
 // PathStoredIn returns the file that SetPathStoredIn has recorded, or "".
 func PathStoredIn(t *tasks.Task) string { return t.Metadata[pathStoredInKey] }
 
-// UsesPath reports whether a task with a project is likely to go wrong if its copy is at another path, because the
-// command or a build file contains the path. Unlike with NeedsPath, a worker that can't mount may still run the task.
+// UsesPath reports whether a task is likely to go wrong if its project is copied to a different
+// path, because its command or a build file contains the original path. This is weaker than
+// NeedsPath: a worker that can't mount the project at that path may still run the task.
 func UsesPath(t *tasks.Task) bool { return PathStoredIn(t) != "" || NeedsPath(t) }

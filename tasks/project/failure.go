@@ -7,13 +7,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A failed task changes nothing, unless it has tasks.Task.Always. But its changes can wait with the job.
+// The changes of a failed task aren't applied to the project unless tasks.Task.Always is set, but
+// they can be stored with the job.
 
-// KeptChanges is the name of the output that has them. It is a regular file with a tree, in which no content travels apart.
-// So releases up to 7 do not take it for results.
+// KeptChanges is the name of the output that contains a failed task's changes to its project. It is
+// a regular file containing a tree with all its file contents included, so that releases up to 7
+// don't mistake it for results.
 const KeptChanges = ".scagent-changes"
 
-// MaxKeptBytes bounds the kept changes of a job.
+// MaxKeptBytes limits the total size of the changes that are kept from a job's failed tasks.
 const MaxKeptBytes = 64 << 20
 
 // StoringStep is the step that a worker reports when the program of a cancelled task has stopped, and KeptChanges is all
@@ -23,14 +25,16 @@ const StoringStep = "stores the changes of the cancelled task"
 // IsKeptChanges reports whether an output is KeptChanges.
 func IsKeptChanges(f tasks.OutputFile) bool { return f.Name == KeptChanges }
 
-// HasResults reports whether some outputs have more than KeptChanges, for which nobody has asked.
+// HasResults reports whether outputs contains any file other than KeptChanges, which the user
+// didn't ask for.
 func HasResults(outputs []tasks.OutputFile) bool {
 	return slices.ContainsFunc(outputs, func(f tasks.OutputFile) bool { return !IsKeptChanges(f) })
 }
 
 const keepsChangesKey = "scagent-keep-changes"
 
-// KeepChanges lets a task return KeptChanges if it fails.
+// KeepChanges makes t return its changes to the project if it fails, in an output named
+// KeptChanges.
 func KeepChanges(t *tasks.Task) {
 	metadata := map[string]string{keepsChangesKey: "1"}
 	maps.Copy(metadata, t.Metadata)

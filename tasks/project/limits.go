@@ -14,7 +14,7 @@ import (
 // The limits of a project, and of the changes of one task.
 const (
 	DefaultMaxBytes = 2 << 30
-	MaxFiles        = 200_000 // and as many directories
+	MaxFiles        = 200_000 // the same limit applies to directories
 )
 
 // Size is the size of a project, of a part of it, or of the changes of a task.
@@ -24,7 +24,7 @@ type Size struct {
 	Bytes int64
 }
 
-// Add counts an entry.
+// Add counts one directory, or one file of the given size.
 func (s *Size) Add(isDir bool, bytes int64) {
 	if isDir {
 		s.Dirs++
@@ -34,20 +34,22 @@ func (s *Size) Add(isDir bool, bytes int64) {
 	s.Bytes += bytes
 }
 
-// Without returns s less a part of it.
+// Without returns the size that remains when part is subtracted from s.
 func (s Size) Without(part Size) Size {
 	return Size{Files: s.Files - part.Files, Dirs: s.Dirs - part.Dirs, Bytes: s.Bytes - part.Bytes}
 }
 
-// Load returns the share that s has of its nearest limit. Above 1 it is too large. maxBytes may be 0 for the default.
+// Load returns s as a fraction of the limit to which it is closest, so a value above 1 means that s
+// is too large. A maxBytes of 0 means DefaultMaxBytes.
 func (s Size) Load(maxBytes int64) float64 {
 	return max(float64(max(s.Files, s.Dirs))/MaxFiles, float64(s.Bytes)/float64(cmp.Or(maxBytes, DefaultMaxBytes)))
 }
 
-// HasTooManyEntries reports whether no limit of bytes admits s.
+// HasTooManyEntries reports whether s exceeds MaxFiles files or directories, in which case a higher
+// byte limit wouldn't help.
 func (s Size) HasTooManyEntries() bool { return max(s.Files, s.Dirs) > MaxFiles }
 
-// Limit names the limit that s exceeds, as in "2.0 GiB".
+// Limit describes the limit that s exceeds, as in "2.0 GiB" or "200,000 files".
 func (s Size) Limit(maxBytes int64) string {
 	switch {
 	case s.Files > MaxFiles:
@@ -58,7 +60,8 @@ func (s Size) Limit(maxBytes int64) string {
 	return humanize.IBytes(uint64(cmp.Or(maxBytes, DefaultMaxBytes)))
 }
 
-// String returns a text such as "12 MiB in 340 files". It names the directories only if they are many.
+// String returns a text such as "12 MiB in 340 files". It mentions directories only if there are
+// many.
 func (s Size) String() string {
 	text := fmt.Sprintf("%s in %s %s", humanize.IBytes(uint64(s.Bytes)), humanize.Comma(int64(s.Files)), tasks.Plural(s.Files, "file", "files"))
 	if s.Dirs > MaxFiles/10 {
@@ -77,7 +80,7 @@ func SetMaxBytes(t *tasks.Task, maxBytes int64) {
 	t.Metadata = metadata
 }
 
-// MaxBytesOf returns the limit of SetMaxBytes, or 0.
+// MaxBytesOf returns the limit that SetMaxBytes recorded in t, or 0.
 func MaxBytesOf(t *tasks.Task) int64 {
 	maxBytes, _ := strconv.ParseInt(t.Metadata[maxBytesKey], 10, 64) // 0 without the key
 	return max(maxBytes, 0)

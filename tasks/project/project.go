@@ -1,11 +1,16 @@
-// Package project has the rules on which the submitter and the worker of a tasks.Project agree. It is not part of the stable API.
+// Package project defines the conventions that the submitter and the worker share for a
+// tasks.Project, the directory that -project copies to workers. It is one of scagent's building
+// blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// The files of a project are stored as a few trees, its parts; package listing lets only their new files travel. Each is an input with a reserved name. Together they have the
-// entries in the order of Compare, without hard links. So an edit changes one part, and a worker finds a sent file
-// without reading the others. The other inputs of the task cover the entries of the parts.
+// A project's files are stored in a few tree archives, called parts, and package listing makes sure
+// that only their new files are transferred. Each part is an input of the task with a reserved
+// name. Together the parts list the entries in the order of [Compare], without hard links. So an
+// edit changes only one part, and a worker can find a file without reading the other parts. The
+// task's other inputs override entries of the same name in the parts.
 //
-// The result is a tree with the new and changed entries. It begins with a tree.Former for each sent entry that the task has
-// replaced or removed. So the receiver needs no record of what it has sent.
+// The result is a tree with the new and changed entries. It begins with a tree.Former for each
+// uploaded entry that the task has replaced or removed, so the receiver needs no record of what it
+// sent.
 package project
 
 import (
@@ -21,20 +26,24 @@ import (
 
 const partPrefix = ".scagent-project-"
 
-// BytecodeCache is the name of the directories that never travel, in either direction.
+// BytecodeCache is the name of Python's bytecode directories, which are never uploaded or
+// downloaded.
 const BytecodeCache = "__pycache__"
 
-// Environment is the directory in the HOME of a setup that has the caller's Python with its packages. It may have gigabytes, so
-// the processes of a worker share it.
+// Environment is the directory, in a setup's HOME, that contains the caller's Python and its
+// packages. It may take up gigabytes, so a worker's processes share it.
 const Environment = ".scagent-venv"
 
-// PartName returns the name of the input for a part.
+// PartName returns the reserved input name for a part, which is one of the archives that store a
+// project's files.
 func PartName(index int) string { return partPrefix + strconv.Itoa(index) }
 
-// IsPart reports whether an input of a task with a project is a part.
+// IsPart reports whether in, an input of a task with a project, is one of the archives that store
+// the project's files.
 func IsPart(in tasks.Input) bool { return strings.HasPrefix(in.Name, partPrefix) }
 
-// Divide separates the parts of a task from its other inputs.
+// Divide splits the inputs of t into the parts (the archives that store its project) and the other
+// inputs.
 func Divide(t *tasks.Task) (parts []*tasks.Content, others []tasks.Input) {
 	if t.Project == nil {
 		return nil, t.Inputs
@@ -50,7 +59,7 @@ func Divide(t *tasks.Task) (parts []*tasks.Content, others []tasks.Input) {
 	return parts, others
 }
 
-// AllParts returns the parts of a task and those of its setup.
+// AllParts returns the project archives of t, followed by the project archives of its setup.
 func AllParts(t *tasks.Task) []*tasks.Content {
 	parts, _ := Divide(t)
 	if t.Setup == nil {
@@ -61,10 +70,12 @@ func AllParts(t *tasks.Task) []*tasks.Content {
 	return append(parts, ofSetup...)
 }
 
-// Family names all versions of the project of a task, and their results. A host looks among these for the files that it needs.
+// Family returns a key that is shared by all versions of t's project and by their results. A host
+// searches the members of a family for the files that it needs.
 func Family(t *tasks.Task) string { return t.Owner + "\n" + t.Project.Path }
 
-// ResultName returns the path of an output in its project, or "" for the tree that has the smaller files.
+// ResultName returns the path of the output f within the project. It returns "" for the tree that
+// bundles the smaller files, and for KeptChanges.
 func ResultName(f *tasks.OutputFile) string {
 	if f.Mode == tasks.TreeMode || IsKeptChanges(*f) {
 		return ""
@@ -72,7 +83,8 @@ func ResultName(f *tasks.OutputFile) string {
 	return f.Name
 }
 
-// StartOf returns the directory in the work directory in which any task starts, or "".
+// StartOf returns the directory in which t starts, relative to its work directory. It returns "" if
+// t has no project.
 func StartOf(t *tasks.Task) string {
 	if t.Project == nil {
 		return ""
@@ -96,7 +108,8 @@ func Compare(a, b string) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// RepositoryOf returns the beginning of a name up to its first .git, or "".
+// RepositoryOf returns the prefix of the path name up to and including its first .git element, or
+// "" if there is none.
 func RepositoryOf(name string) string {
 	end := -1
 	for element := range strings.SplitSeq(name, "/") {
@@ -124,7 +137,8 @@ func spellsGit(name string) bool {
 
 const requiresPathKey = "scagent-project-path"
 
-// RequirePath keeps a task from the workers that cannot show the path. Nobody can see the paths in a pickle.
+// RequirePath restricts t to workers that can mount the project at its original path. It is for
+// tasks in which scagent can't detect the path, such as calls with a pickle.
 func RequirePath(t *tasks.Task) {
 	metadata := map[string]string{requiresPathKey: "1"}
 	maps.Copy(metadata, t.Metadata)
@@ -134,7 +148,8 @@ func RequirePath(t *tasks.Task) {
 // RequiresPath reports whether RequirePath was called.
 func RequiresPath(t *tasks.Task) bool { return t.Project != nil && t.Metadata[requiresPathKey] != "" }
 
-// NeedsPath reports whether a task requires the path of its project, or has it in its command, its setup or a variable.
+// NeedsPath reports whether t needs its project at the original path, either because RequirePath
+// was called, or because the path appears in its command, its setup or a variable.
 func NeedsPath(t *tasks.Task) bool {
 	if RequiresPath(t) {
 		return true
@@ -159,7 +174,8 @@ func NeedsPath(t *tasks.Task) bool {
 	})
 }
 
-// withoutQuoting lets a path match however a shell line quotes it.
+// withoutQuoting strips quotes and backslashes, so that a path matches however a shell command
+// quotes it.
 var withoutQuoting = strings.NewReplacer(`\`, "", `'`, "", `"`, "")
 
 func hasPath(text, path string) bool { return strings.Contains(text, withoutQuoting.Replace(path)) }

@@ -14,16 +14,18 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// A master without room keeps a result without its files, and lists them by their hashes. A submitter that has these files
-// claims the result. For a detached job it also sends them, because others may fetch them.
+// A master that is short of space keeps a result without its files, and lists only their hashes. A
+// submitter that still has these files can claim the result, so that the task needn't run again.
+// For a detached job it also uploads the files, because others may fetch them.
 
-// Miss says why a task would run.
+// Miss explains why a task would run instead of reusing a stored result.
 type Miss struct {
 	Reason Reason             // may be empty
-	Files  []tasks.OutputFile // if there are any, a claim gets the result
+	Files  []tasks.OutputFile // if set, a submitter that has these files can claim the result
 }
 
-// ClaimOf returns a digest of the files of a Miss, or "" if there are none.
+// ClaimOf returns a digest of Miss.Files, with which a submitter that has these files claims the
+// stored result. It returns "" if there are no files.
 func ClaimOf(files []tasks.OutputFile) string {
 	if len(files) == 0 {
 		return ""
@@ -36,16 +38,18 @@ func ClaimOf(files []tasks.OutputFile) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// SetClaim notes that the submitter of t has some files.
+// SetClaim records in t that its submitter has the files of an earlier result. claim comes from
+// ClaimOf.
 func SetClaim(t *tasks.Task, claim string) { set(t, taskmeta.ResultHere, claim) }
 
-// ClaimIn returns the claim of SetClaim, or "".
+// ClaimIn returns the claim that SetClaim recorded in t, or "".
 func ClaimIn(t *tasks.Task) string { return t.Metadata[taskmeta.ResultHere] }
 
-// resultFilePrefix begins the names of the inputs that carry claimed files. As inputs, they reach the keepers and stay there.
+// resultFilePrefix is the name prefix of the inputs that carry the files of a claimed result. They
+// are sent as inputs so that they reach the keepers and are stored there.
 const resultFilePrefix = ".scagent-result-"
 
-// AddResultFiles gives t the contents that it claims.
+// AddResultFiles attaches the files of a claimed result to t, as extra inputs.
 func AddResultFiles(t *tasks.Task, contents []tasks.Content) {
 	t.Inputs = slices.Clip(t.Inputs)
 	for i, c := range contents {
@@ -55,7 +59,7 @@ func AddResultFiles(t *tasks.Task, contents []tasks.Content) {
 
 func isResultFile(in tasks.Input) bool { return strings.HasPrefix(in.Name, resultFilePrefix) }
 
-// HasResultFiles reports whether t has contents of AddResultFiles.
+// HasResultFiles reports whether t has a claim and inputs that were added by AddResultFiles.
 func HasResultFiles(t *tasks.Task) bool {
 	return ClaimIn(t) != "" && slices.ContainsFunc(t.Inputs, isResultFile)
 }
@@ -67,17 +71,19 @@ func DropResultFiles(t *tasks.Task) {
 	}
 }
 
-// absentMode marks an input of Absent. No release runs a task with this mode.
+// absentMode is the file mode bit with which Absent marks an input. No release runs a task that has
+// an input with this bit.
 const absentMode = uint32(fs.ModeIrregular)
 
-// Absent returns a file of an earlier job whose content only the submitter has. It counts for a key as the file itself would.
+// Absent returns a stand-in for in, a file from an earlier job whose content only the submitter
+// has. The stand-in gives the same reuse key as the file itself.
 func Absent(in tasks.Input) tasks.Input {
 	in.Mode |= absentMode
 	in.Content = *bySum(&in.Content)
 	return in
 }
 
-// CheckPresent returns an error if t has an input of Absent.
+// CheckPresent returns an error if an input of t or its setup is a stand-in created by Absent.
 func CheckPresent(t *tasks.Task) error {
 	for _, in := range slices.Concat(t.Inputs, cmp.Or(t.Setup, &tasks.Setup{}).Inputs) {
 		if in.Mode&absentMode != 0 {

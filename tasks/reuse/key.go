@@ -1,4 +1,6 @@
-// Package reuse decides which tasks are equal for tasks.Options.Reuse. It is not part of the stable API.
+// Package reuse decides which tasks are equal, so that tasks.Options.Reuse can return a stored
+// result instead of running a task again. It is one of scagent's building blocks, and isn't meant
+// for direct use, though its exported names stay compatible.
 package reuse
 
 import (
@@ -17,11 +19,13 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// ReadTree describes a tree that is no placeholder.
+// ReadTree is a function that reads a packed tree and returns its description. It is never called
+// for a placeholder.
 type ReadTree func(*tasks.Content) (*digest.Tree, error)
 
-// Sum returns the sum of all that a task gets, without its occurrence and the contents of the files of earlier jobs.
-// It covers secrets, so only a keyed hash of it may be stored or sent.
+// Sum returns a hash of everything that a task is given, except for its occurrence number (see
+// SetOccurrence) and the contents of files from earlier jobs. The hash covers secrets, so only a
+// keyed hash of it may be stored or sent.
 func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
 	t := withoutIncidentals(s.Task)
 	t.Content = bySum(t.Content)
@@ -43,7 +47,7 @@ func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
 
 	text := fmt.Appendf(nil, "%q %q %q %t ", sorted(on), sorted(s.Target.Except), s.Target.Where, s.Target.Trusted)
 	text = fmt.Appendf(text, "%q %q %d\n", ownership.InKeys(&s.Options), s.Options.Need, s.Options.Slots)
-	if programs.NeedsBash(&s.Task) { // releases up to 8 have stored what sh made of the line
+	if programs.NeedsBash(&s.Task) { // don't reuse results of releases up to 8, which ran such commands with sh
 		text = append(text, "bash\n"...)
 	}
 	return sha256.Sum256(wire.AppendTask(text, &t)), nil
@@ -63,7 +67,8 @@ var incidentalMetadata = []string{
 	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
 }
 
-// withoutIncidentals removes what only names, schedules or delivers a task. So a new field is part of the key by default.
+// withoutIncidentals returns t without the fields that only affect how it is named, scheduled or
+// delivered. Because it lists the exceptions, a new field is part of the key by default.
 func withoutIncidentals(t tasks.Task) tasks.Task {
 	DropResultFiles(&t)
 
@@ -79,7 +84,7 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 	t.Depth = 0
 	t.Bound = false
 
-	// The options have these two.
+	// Sum takes these two from the options.
 	t.Owner = ""
 	t.Need = ""
 
@@ -107,7 +112,7 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 	if t.Checkpoint != nil {
 		t.Checkpoint = &tasks.Checkpoint{Paths: t.Checkpoint.Paths}
 	}
-	if t.Image != nil && t.Image.Digest != "" { // its variants follow the platforms of the pool
+	if t.Image != nil && t.Image.Digest != "" { // its variants depend on the platforms in the pool
 		t.Image = &tasks.Image{Digest: t.Image.Digest}
 	}
 	return t
@@ -122,7 +127,8 @@ func bySum(c *tasks.Content) *tasks.Content {
 	return &placeholder
 }
 
-// filesBySum returns files and a tree with placeholders, and without times.
+// filesBySum returns files and the tree packed with their contents replaced by placeholders, and
+// with modification times cleared.
 func filesBySum(files []tasks.Input, packed *tasks.Content, read ReadTree) ([]tasks.Input, *tasks.Content, error) {
 	if packed != nil && !digest.IsPlaceholder(packed) {
 		described, err := read(packed)
@@ -148,5 +154,6 @@ func filesBySum(files []tasks.Input, packed *tasks.Content, read ReadTree) ([]ta
 	return files, packed, nil
 }
 
-// Copy returns a deep copy of t, which keeps its placeholders when t gets its files.
+// Copy returns a deep copy of t. The copy keeps its placeholders when the real files are later
+// filled into t.
 func Copy(t *tasks.Task) (tasks.Task, error) { return wire.DecodeTask(wire.AppendTask(nil, t)) }

@@ -13,12 +13,14 @@ import (
 	"github.com/scagent/scagent/tasks/tree"
 )
 
-// MaxListedEntries bounds the tree of a result that can be claimed. A task must have room for an input for each.
+// MaxListedEntries is the maximum number of entries in the tree of a result that can be claimed. A
+// task must be able to take one input for each entry.
 const MaxListedEntries = 5000
 
 var errLongListing = errors.New("the result has too many files for a listing")
 
-// List returns outputs that can replace a packed one: a tree without contents, and each of its files by its hash.
+// List converts a packed output tree to a listing that can be stored in its place. The listing
+// consists of the hash of each file, and the tree without file contents.
 func List(ctx context.Context, packed io.Reader) ([]tasks.OutputFile, error) {
 	var skeleton bytes.Buffer
 	w := tree.NewWriter(&skeleton) // a buffer gives no errors

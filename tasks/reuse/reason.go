@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// Reason says why a task has run. It is the value of tasks.Cause.NotReused.
+// Reason says why a task ran instead of reusing a result. It is the value of tasks.Cause.NotReused.
 type Reason string
 
-// A command finds these reasons by comparing a task with its last run.
+// The submitting command finds these reasons by comparing a task with the last time it ran.
 const (
 	New        Reason = "new"
 	Input      Reason = "input"
@@ -38,7 +38,7 @@ const (
 	Tags        Reason = "tags"
 )
 
-// reasonTexts has the words after the number 1, and after other numbers.
+// reasonTexts gives the singular and plural wording of each reason, to follow a count.
 var reasonTexts = map[Reason][2]string{
 	New:         {"is new", "are new"},
 	Input:       {"input changed", "inputs changed"},
@@ -64,7 +64,8 @@ func has(what string) [2]string { return [2]string{"has " + what, "have " + what
 // SetReason notes why the submitter expects t to run.
 func SetReason(t *tasks.Task, r Reason) { set(t, taskmeta.NotReused, string(r)) }
 
-// ReasonOf returns the reason of SetReason, or "" for one that this release does not know.
+// ReasonOf returns the reason that SetReason recorded in t, or "" if there is none or this release
+// doesn't know it.
 func ReasonOf(t *tasks.Task) Reason { return Reason(t.Metadata[taskmeta.NotReused]).ifKnown() }
 
 func (r Reason) ifKnown() Reason {
@@ -92,13 +93,13 @@ func (t *Tally) AddRun(r Reason) {
 	}
 }
 
-// HasReasons reports whether any run had one.
+// HasReasons reports whether a reason is known for any of the tasks that ran.
 func (t *Tally) HasReasons() bool { return len(t.reasons) > 0 }
 
 // String returns a line such as "197 reused, 3 ran: 2 inputs changed, 1 is new".
 func (t *Tally) String() string { return t.line("%d reused, %d ran") }
 
-// Forecast is String for a dry run.
+// Forecast returns the summary for a dry run, such as "197 reused, 3 would run".
 func (t *Tally) Forecast() string { return t.line("%d reused, %d would run") }
 
 func (t *Tally) line(format string) string {

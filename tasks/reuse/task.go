@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
 
-// Check returns an error if the contents of a submission do not say what its task gets.
+// Check returns an error if the result of s can't be reused, because it depends on something that
+// isn't part of the submission, such as the files in -dir. The error wraps tasks.ErrBadOptions.
 func Check(s *tasks.Submission) error {
 	t, o := &s.Task, &s.Options
 
@@ -51,7 +52,7 @@ func isCommit(ref string) bool {
 	return err == nil && (len(id) == 20 || len(id) == 32)
 }
 
-// LacksFiles reports whether t has a placeholder.
+// LacksFiles reports whether any file of t is a placeholder for content that was not sent.
 func LacksFiles(t *tasks.Task) bool {
 	lacks := func(files []tasks.Input, others ...*tasks.Content) bool {
 		isPlaceholder := func(in tasks.Input) bool { return digest.IsPlaceholder(&in.Content) }
@@ -60,33 +61,34 @@ func LacksFiles(t *tasks.Task) bool {
 	return lacks(t.Inputs, t.Tree, t.Stdin, t.Content) || t.Setup != nil && lacks(t.Setup.Inputs, t.Setup.Tree)
 }
 
-// Occurrences counts the equal tasks of a list.
+// Occurrences counts how often each distinct task has appeared in a list.
 type Occurrences map[[16]byte]uint32
 
-// Next returns how many tasks with this sum have come before.
+// Next counts a task with this sum, and returns how many such tasks came before it.
 func (o Occurrences) Next(sum digest.Sum) uint32 {
 	short := [16]byte(sum[:])
 	o[short]++
 	return o[short] - 1
 }
 
-// SetOccurrence tells t apart from the n equal tasks before it.
+// SetOccurrence records that n equal tasks precede t in its list, so that each of them gets its own
+// key.
 func SetOccurrence(t *tasks.Task, n uint32) { set(t, taskmeta.Occurrence, fmt.Sprint(n)) }
 
 // SetIndex makes the index of t a part of its key. Only then does the task get SCAGENT_INDEX.
 func SetIndex(t *tasks.Task, index uint32) { set(t, taskmeta.ArrayIndex, fmt.Sprint(index)) }
 
-// SetKey stores the key of t.
+// SetKey stores the reuse key in the metadata of t.
 func SetKey(t *tasks.Task, key tasks.ID) { set(t, taskmeta.ReuseKey, hex.EncodeToString(key[:])) }
 
-// KeyOf returns the key of SetKey, or zero.
+// KeyOf returns the reuse key that SetKey stored in t, or the zero ID.
 func KeyOf(t *tasks.Task) (key tasks.ID) {
 	stored, _ := hex.DecodeString(t.Metadata[taskmeta.ReuseKey])
 	copy(key[:], stored)
 	return key
 }
 
-// set changes a copy of the metadata, which other tasks may share.
+// set sets a key in the metadata of t. It copies the map first, because other tasks may share it.
 func set(t *tasks.Task, key, value string) {
 	metadata := map[string]string{}
 	maps.Copy(metadata, t.Metadata)
@@ -94,13 +96,14 @@ func set(t *tasks.Task, key, value string) {
 	t.Metadata = metadata
 }
 
-// SetTags notes a digest of the tags on the pinned commit of t. It is no part of the key, which results of release 6 would
-// then miss. A master compares it with that of the result.
+// SetTags records a digest of the git tags on the commit to which t is pinned. The digest isn't
+// part of the key, because results stored by release 6 would then no longer match. Instead, the
+// master compares it with the digest in the stored result.
 func SetTags(t *tasks.Task, digest string) {
 	set(t, taskmeta.GitRefs, t.Metadata[taskmeta.GitRefs]+"/"+digest)
 }
 
-// TagsOf returns the digest of SetTags, or "".
+// TagsOf returns the digest that SetTags recorded in t, or "".
 func TagsOf(t *tasks.Task) string {
 	_, digest, _ := strings.Cut(t.Metadata[taskmeta.GitRefs], "/")
 	return digest

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
-// WorkOf returns the parts of a task that decide whether a checkpoint fits it. A new field counts if it counts for the key.
+// WorkOf returns t reduced to the fields that decide whether it can resume from a checkpoint. A new
+// field is included if it is part of the reuse key.
 func WorkOf(t tasks.Task) tasks.Task {
 	work := withoutIncidentals(t)
 	restoreStoredParts(&work, &t)
@@ -21,7 +22,8 @@ func WorkOf(t tasks.Task) tasks.Task {
 	return work
 }
 
-// restoreStoredParts adds the incidental parts that the digests of stored checkpoints cover. This list never grows.
+// restoreStoredParts copies back to work the incidental fields of t that are covered by the digests
+// in existing checkpoints. Never add to this list.
 func restoreStoredParts(work, t *tasks.Task) {
 	work.InputText = t.InputText
 	work.By = t.By

@@ -1,7 +1,9 @@
-// Package startup delays the background work of a part until the whole agent is built. It is not part of the stable API.
+// Package startup delays a component's background work until the whole agent has been constructed.
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
-// A part restores its state in its constructor, with the same code that it runs later. That code starts goroutines and
-// timers, and these call other parts, which may not exist yet.
+// A component restores its state in its constructor, with the same code that it runs later. That
+// code starts goroutines and timers, which call other components that may not exist yet.
 package startup
 
 import (
@@ -34,7 +36,8 @@ func (g *Group) AfterFunc(d time.Duration, f func()) *time.Timer {
 	})
 }
 
-// delay keeps f for Start, unless that was called. It reports whether it did.
+// delay queues f to run at Start and returns true. If Start has already been called, it returns
+// false.
 func (g *Group) delay(f func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -1,10 +1,12 @@
-// Package taskerr declares the errors of the master and the blob store that reach clients of the local API. A client
-// can then compare them without linking bbolt. It is no part of the stable API.
+// Package taskerr declares the errors of the master and the blob store that reach clients of the
+// local API, so that a client can check for them without linking bbolt. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 package taskerr
 
 import "errors"
 
-// The variables in packages master and blob document these errors.
+// These errors are documented where packages master and blob export them, such as master.ErrClosed
+// and blob.ErrNotFound.
 var (
 	ErrMasterClosed = errors.New("the agent is shutting down")
 	ErrBlobDamaged  = errors.New("the file was damaged on its agent's disk, and there is no intact copy")
@@ -15,5 +17,6 @@ var (
 	ErrStoreClosed  = errors.New("blob store is closed")
 )
 
-// ErrDeposed is the error of a write at a keeper that no longer leads.
+// ErrDeposed is returned for a write on a keeper that is no longer the leader. The write may or may
+// not have been stored.
 var ErrDeposed = errors.New("the keepers lost their leader, so the request may or may not have been stored; hint: check with: scagent tasks")

@@ -1,7 +1,27 @@
-// Package tree packs directories for tasks.Task.Tree, and unpacks those that tasks return.
+// Package tree packs directories for tasks.Task.Tree, and unpacks the directories that tasks
+// return. A tree is a stream that contains a directory's files, much like a tar archive.
 //
-// It forwards to [github.com/scagent/scagent/tasks/store/tree], which has the documentation. The names here are part of
-// the stable API.
+// To pack the directory dir under the name "src":
+//
+//	var packed bytes.Buffer
+//	w := tree.NewWriter(&packed)
+//	if err := tree.NewPacker(w).Add(dir, "src"); err != nil {
+//		return err
+//	}
+//	if err := w.Close(); err != nil {
+//		return err
+//	}
+//
+// To unpack a tree below root, an *os.Root:
+//
+//	u := tree.NewUnpacker(root)
+//	if err := u.Unpack(ctx, &packed, "."); err != nil {
+//		return err
+//	}
+//	return u.Finish()
+//
+// The names here are part of the stable API. They forward to
+// [github.com/scagent/scagent/tasks/store/tree], which documents their fields and methods.
 package tree
 
 import (
@@ -17,11 +37,11 @@ type (
 	Entry = tree.Entry
 	// Glob finds files by patterns.
 	Glob = tree.Glob
-	// Links remembers the files that have several names.
+	// Links remembers the files that have several hard links.
 	Links = tree.Links
 	// Packer adds files and directories to a tree.
 	Packer = tree.Packer
-	// PathError is the error about one entry.
+	// PathError is an error that concerns one entry of a tree.
 	PathError = tree.PathError
 	// Reader reads the entries of a tree.
 	Reader = tree.Reader
@@ -49,26 +69,32 @@ func NewUnpacker(root *os.Root) *Unpacker { return tree.NewUnpacker(root) }
 // NewWriter returns a Writer of a tree to w.
 func NewWriter(w io.Writer) *Writer { return tree.NewWriter(w) }
 
-// Excluded forwards to [tree.Excluded].
+// Excluded reports whether one of the patterns, written as for Packer.Exclude, matches a file.
+// below is the file's path relative to the packed directory.
 func Excluded(patterns []string, below string) bool { return tree.Excluded(patterns, below) }
 
-// HasHoles forwards to [tree.HasHoles].
+// HasHoles reports whether a file is sparse, meaning that it uses less disk space than its size. It
+// always returns false on systems other than Linux.
 func HasHoles(st os.FileInfo) bool { return tree.HasHoles(st) }
 
-// IsPattern forwards to [tree.IsPattern].
+// IsPattern reports whether a path, or one element of a path, contains glob characters.
 func IsPattern(name string) bool { return tree.IsPattern(name) }
 
-// LeadsInside forwards to [tree.LeadsInside].
+// LeadsInside reports whether a symbolic link called name, with the given target, points inside the
+// directory to which name is relative. It doesn't access the file system.
 func LeadsInside(name, target string) bool { return tree.LeadsInside(name, target) }
 
-// Linked forwards to [tree.Linked].
+// Linked reports whether a file has more than one hard link.
 func Linked(st fs.FileInfo) bool { return tree.Linked(st) }
 
-// Matched forwards to [tree.Matched].
+// Matched returns the length of the first prefix of the path name that matches one of the patterns.
+// The prefix is the file itself or a directory above it. If nothing matches, Matched returns
+// len(name).
 func Matched(patterns []string, name string) int { return tree.Matched(patterns, name) }
 
-// Matches forwards to [tree.Matches].
+// Matches reports whether pattern matches the path name, or a directory above it.
 func Matches(pattern, name string) bool { return tree.Matches(pattern, name) }
 
-// MkdirAll forwards to [tree.MkdirAll].
+// MkdirAll creates dir and its parents below root with exactly the mode ParentMode, whatever the
+// umask. It doesn't change existing directories.
 func MkdirAll(root *os.Root, dir string) error { return tree.MkdirAll(root, dir) }

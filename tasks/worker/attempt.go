@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// attempt is an attempt that the worker has accepted. Worker.mu guards its fields, except
-// where they say otherwise.
+// attempt is one execution of a task that the worker has accepted. Worker.mu guards its fields,
+// unless their comments say otherwise.
 type attempt struct {
-	// constant from the start on
+	// These fields are constant once the attempt has started.
 	w                  *Worker
 	master, masterName string // id and name of the node that offered it
 	key                wire.Key
@@ -22,61 +22,63 @@ type attempt struct {
 	priority           int16 // orders the waiting attempts of one owner and master
 	slots              int
 	timeout            time.Duration
-	needs              tasks.Resources // beside slots
-	share              *share          // nil: it needs neither resources nor the number of its slot
+	needs              tasks.Resources // the resources that it needs in addition to slots
+	share              *share          // the resources that it holds; nil if it needs no resources and no slot number
 	spec               string          // hash of the task, for the history
-	account            *account        // of its owner; nil for an outcome of an earlier start
+	account            *account        // its owner's fair-share account; nil if restored after a restart
 	terms              wire.Terms
 	atMostOnce         bool
 	durable            bool // the master has the task on disk
 	whole              bool // it takes all slots
 
 	phase       wire.AttemptPhase
-	isAbandoned bool // see AbandonFunctions
-	loans       int  // calls for which its function waits, see Lend
+	isAbandoned bool // Close doesn't wait for it; see AbandonFunctions
+	loans       int  // the number of calls that its function is waiting for; see Lend
 	stop        stop
-	suspicion   suspicion              // see BeginStop
-	wantsInputs bool                   // Worker.inputs knows it
+	suspicion   suspicion              // whether it caused the agent to stop; see BeginStop
+	wantsInputs bool                   // it is registered with the prefetcher, Worker.inputs
 	discards    bool                   // its output is discarded
-	keys        keysState              // of its terminal
-	fellSilent  bool                   // its last link has ended by silence
+	keys        keysState              // the state of its terminal's input stream
+	fellSilent  bool                   // its last link ended because the master went silent
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	sawFullDisk atomic.Bool            // its standard error has reported a full disk
-	wasDetached atomic.Bool            // after its offer
-	wasOrphaned atomic.Bool            // the link of its offer has ended
+	wasDetached atomic.Bool            // its job was detached after the offer
+	wasOrphaned atomic.Bool            // the link on which it was offered has ended
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
-	out         atomic.Pointer[output] // nil until it writes; most functions never do
+	out         atomic.Pointer[output] // nil until it writes output, which most functions never do
 
 	hasGoroutine atomic.Bool                     // Worker.run has begun
-	missingTemp  atomic.Pointer[tasks.TempError] // for an input that its holder has not supplied
-	gathered     atomic.Bool                     // see Worker.gatherTemp
+	missingTemp  atomic.Pointer[tasks.TempError] // set if a temporary input couldn't be fetched from its holder
+	gathered     atomic.Bool                     // Worker.gatherTemp has already run for it
 
 	began       time.Time       // when it started; for registered functions, sendStarted sets it
-	kill        chan struct{}   // closed once; see tasks.Attempt; nil for registered functions
+	kill        chan struct{}   // closed once, to kill it (tasks.Attempt.Kill); nil for registered functions
 	stall       *time.Timer     // calls checkStall after a stop
 	result      wire.Result     // when finished: the outcome
 	files       []tasks.Content // when finished: the files of the outcome, which the worker keeps
-	stored      *stored         // when finished: the place in the outbox; nil: it is not there
-	expire      *time.Timer     // runs while link is nil
-	preparation *preparation    // nil unless it runs, and may need one
-	aside       *postponement   // nil while it has its slots
+	stored      *stored         // when finished: its entry in the outbox, or nil
+	expire      *time.Timer     // gives the attempt up; runs while link is nil
+	preparation *preparation    // nil unless it has started and may need preparation
+	aside       *postponement   // set while it is postponed and has given up its slots
 	checkpoints *checkpoints    // nil unless its task has a checkpoint; constant
 	ctx         runContext
 
-	entered  atomic.Bool   // by Exec
-	door     process.Door  // for Exec; it has its own lock
+	entered  atomic.Bool   // Exec has been used on it
+	door     process.Door  // lets Exec run commands in it; has its own lock
 	finished chan struct{} // closed when it no longer runs; nil until watchRunning
 
-	// constant from the start on
+	// These fields are constant once the attempt has started.
 	task   *tasks.Task // without Packed; other attempts may share it
 	packed []byte      // the arguments of a function
 }
 
-// unknownTask is the task of the attempts of an earlier start. It is constant.
+// unknownTask stands in for the task of an attempt that was restored from the journal after a
+// restart. It must not be modified.
 var unknownTask tasks.Task
 
-// forgetLocked removes an attempt that does not run.
+// forgetLocked removes an attempt that isn't running, and releases its files, output and stored
+// outcome.
 func (w *Worker) forgetLocked(a *attempt) {
 	a.stopExpiry()
 	w.forgetInputsLocked(a)
@@ -98,7 +100,8 @@ func (w *Worker) forgetLocked(a *attempt) {
 // stallLimit is how long a stopped attempt may wait for a master that reads no output.
 const stallLimit = 5 * time.Second
 
-// endLocked ends the context of a running attempt.
+// endLocked cancels the context of a running attempt, and starts checking whether its output has
+// stalled.
 func (a *attempt) endLocked(why *tasks.StopError) {
 	a.ctx.stop(why)
 	a.out.Load().stalled() // checkStall looks for progress since this call
@@ -129,7 +132,8 @@ func (a *attempt) timeUp(d time.Duration) {
 	}
 }
 
-// stopLocked asks a running attempt to stop. It may have been stopped before, see stop.add.
+// stopLocked asks a running attempt to stop. If it is already stopping, stop.add decides how the
+// causes combine.
 func (a *attempt) stopLocked(cause stopCause, r tasks.StopReason) {
 	if a.phase != wire.Running {
 		return
@@ -170,8 +174,10 @@ func (w *Worker) dropLocked(a *attempt) {
 	}
 }
 
-// giveUpLocked is dropLocked, but a running attempt with a checkpoint stays until its master has answered its copies.
-// The master may have ended the task, and a retry continues from them. giveUpLocked reports whether a stays for that.
+// giveUpLocked stops or removes an attempt that its master no longer wants, and reports whether the
+// worker still keeps it. It keeps a running attempt with a checkpoint until the master has
+// responded to the saved copies, because the master may have ended the task and a retry would
+// resume from them. Any other attempt is handled by dropLocked.
 func (w *Worker) giveUpLocked(a *attempt) (stays bool) {
 	maySave := a.phase == wire.Running && a.checkpoints != nil
 	if !maySave || a.stop.isDropped() {
@@ -184,7 +190,7 @@ func (w *Worker) giveUpLocked(a *attempt) (stays bool) {
 	return true
 }
 
-// stdout and stderr are an attempt as the writer of one of its streams.
+// stdout and stderr adapt an attempt to an io.Writer for the corresponding output stream.
 type (
 	stdout attempt
 	stderr attempt
@@ -221,7 +227,7 @@ func (a *attempt) output() *output {
 	return a.out.Load()
 }
 
-// discardOutput discards the output that is kept, and all that a writes from now on.
+// discardOutput discards the buffered output of a, and everything that it writes from now on.
 func (a *attempt) discardOutput() {
 	a.discards = true
 	a.out.Load().discard()

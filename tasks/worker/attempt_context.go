@@ -12,16 +12,16 @@ import (
 // for its end, or asks for a value. Most small functions do neither.
 type runContext struct {
 	mu     sync.Mutex
-	ctx    context.Context // made by standard; nil until then
+	ctx    context.Context // created lazily by the method standard
 	cancel context.CancelCauseFunc
-	cause  error // why the attempt was stopped; nil: it was not
+	cause  error // why the attempt was stopped, or nil
 
-	deadline time.Time     // zero: none; constant while the attempt runs, like timeout
-	timeout  time.Duration // that ends at the deadline
+	deadline time.Time     // zero if there is none; constant while the attempt runs, like timeout
+	timeout  time.Duration // the duration that ends at deadline
 	attempt  *attempt      // likewise constant; see Lend
 }
 
-// standard returns the same context as one of package context, and makes it at the first call.
+// standard returns the equivalent context from package context, creating it on first use.
 func (c *runContext) standard() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -49,7 +49,7 @@ func (c *runContext) standard() context.Context {
 	return c.ctx
 }
 
-// stop ends the context. The first cause counts.
+// stop cancels the context. Only the first cause is recorded.
 func (c *runContext) stop(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,10 +6,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// minReportedDelay is the shortest preparation that a result reports. The records of small tasks stay small.
+// minReportedDelay is the shortest preparation time that is reported in a result. Omitting shorter
+// ones keeps the records of small tasks small.
 const minReportedDelay = 20 * time.Millisecond
 
-// noteStart completes the outcome of an attempt whose runner was called at a time, with the start of its program and what came before.
+// noteStart records in o when the program started, and how the time before that was divided between
+// setup and fetching. called is when the runner was called.
 func noteStart(o *tasks.Outcome, called time.Time, setup time.Duration) {
 	if o.Started.IsZero() {
 		o.Started = called

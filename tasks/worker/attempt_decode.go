@@ -7,17 +7,20 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// sharedCall is the task of all calls that differ only in their arguments. It is constant. A tasks.Task is larger than
-// the rest of an attempt, and its checks take longer than a small function.
+// sharedCall is a decoded task that is shared by function calls which differ only in their
+// arguments. Sharing pays, because a tasks.Task is larger than the rest of an attempt, and
+// validating it takes longer than a small function. It must not be modified.
 type sharedCall struct {
 	shape wire.Shape
 	task  *tasks.Task
 }
 
-// maxShapeBytes bounds the shape of a sharedCall, which stays in memory after its attempts.
+// maxShapeBytes limits the encoded size of a sharedCall without its arguments, because it stays in
+// memory after its attempts end.
 const maxShapeBytes = 1 << 10
 
-// decode sets the task and the arguments of a. It returns why the task cannot be read or run.
+// decode decodes spec into the task and arguments of a. It returns an error if the task cannot be
+// read or run.
 func (w *Worker) decode(a *attempt, spec []byte) error {
 	if last := w.lastCall.Load(); last != nil {
 		if packed, ok := last.shape.Match(spec); ok {
@@ -43,7 +46,7 @@ func (w *Worker) decode(a *attempt, spec []byte) error {
 		t.Grace = min(t.Grace, w.cfg.MaxGrace)
 	}
 
-	// Metadata mostly differs from call to call.
+	// Don't cache a task with metadata, which usually differs from call to call.
 	mayRepeat := !usesDisk(&t) && len(t.Metadata)+len(t.Args) == 0
 	if mayRepeat && len(spec)-len(a.packed) <= maxShapeBytes {
 		w.lastCall.Store(&sharedCall{shape: wire.ShapeOf(spec), task: &t})
@@ -51,10 +54,11 @@ func (w *Worker) decode(a *attempt, spec []byte) error {
 	return nil
 }
 
-// runnerView is an attempt as its runner gets it. A goroutine uses the same one for all its attempts.
+// runnerView holds the tasks.Attempt that is passed to a runner. A goroutine reuses one runnerView
+// for all the attempts that it runs.
 type runnerView struct {
 	tasks.Attempt
-	call tasks.Task // see taskOf
+	call tasks.Task // reused by taskOf for function calls
 }
 
 // taskOf returns the task of a with its arguments.

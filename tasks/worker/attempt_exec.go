@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The errors of Exec. No command was started.
+// Exec returns these errors if it could not start the command.
 var (
 	ErrNotRunning = errors.New("the task isn't running on this worker")
 	ErrNoProcess  = errors.New("the task is a function, which has no directory; note: exec works with command, file, git, python and node tasks")
@@ -24,9 +24,11 @@ const (
 	programPoll = 50 * time.Millisecond
 )
 
-// Exec runs a further command inside the running attempt of a task, and returns when its processes have ended. The command
-// takes no slot, and is killed when the task's program ends. The cause of ctx says how to stop it, see tasks.StopReason.
-// Without a running attempt, it enters the kept directory of a failed one. The caller checks the rights.
+// Exec runs an extra command inside the running attempt of a task, and returns when the command's
+// processes have ended. The command takes no slot, and is killed when the task's program ends. If
+// ctx is cancelled, its cause says how to stop the command (see tasks.StopReason). If the task
+// isn't running, Exec uses the kept directory of a failed attempt. The caller must check
+// permissions.
 func (w *Worker) Exec(ctx context.Context, task tasks.ID, v *process.Visit) (tasks.Outcome, error) {
 	out, err := w.visitRunning(ctx, task, v)
 	if errors.Is(err, ErrNotRunning) {
@@ -35,7 +37,8 @@ func (w *Worker) Exec(ctx context.Context, task tasks.ID, v *process.Visit) (tas
 	return out, err
 }
 
-// visitRunning enters the running attempt of a task as soon as its program runs.
+// visitRunning runs a command inside the running attempt of a task. It waits up to programWait for
+// the attempt's program to start.
 func (w *Worker) visitRunning(ctx context.Context, task tasks.ID, v *process.Visit) (tasks.Outcome, error) {
 	a := w.watchRunning(task)
 	if a == nil {
@@ -66,7 +69,8 @@ func (w *Worker) visitRunning(ctx context.Context, task tasks.ID, v *process.Vis
 	}
 }
 
-// visit runs a command behind a door. Its only error is process.ErrShut.
+// visit runs the command v through door, and converts the result to an outcome. The only error that
+// it returns is process.ErrShut.
 func visit(ctx context.Context, door *process.Door, v *process.Visit) (tasks.Outcome, error) {
 	ex, err := door.Enter(ctx, v)
 	switch {
@@ -80,7 +84,8 @@ func visit(ctx context.Context, door *process.Door, v *process.Visit) (tasks.Out
 	return ex.Outcome(ctx), nil
 }
 
-// hasDoor reports whether the attempts of a kind have a directory and a process.
+// hasDoor reports whether attempts of this kind have a directory and a process, so that Exec can
+// enter them.
 func hasDoor(kind tasks.Kind) bool { return kind != tasks.Function && kind != tasks.JS }
 
 // Ended returns a channel that is closed when the running attempt of a task has ended, or ErrNotRunning.
@@ -92,7 +97,8 @@ func (w *Worker) Ended(task tasks.ID) (<-chan struct{}, error) {
 	return a.finished, nil
 }
 
-// watchRunning returns the newest running attempt of a task, or nil. Its field finished is constant from now on.
+// watchRunning returns the newest running attempt of a task, or nil. It makes sure that the
+// attempt's finished channel exists, so the caller may use that field without the lock.
 func (w *Worker) watchRunning(task tasks.ID) (newest *attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,7 +118,8 @@ func (w *Worker) watchRunning(task tasks.ID) (newest *attempt) {
 	return newest
 }
 
-// noteVisit prevents the reuse of an outcome that a further command may have changed.
+// noteVisit marks an outcome as not reusable if Exec ran a command in the attempt, which may have
+// changed the result.
 func (a *attempt) noteVisit(o *tasks.Outcome) {
 	if a.entered.Load() && a.task.Metadata[taskmeta.ReuseKey] != "" {
 		cause := o.Cause.OrZero()

@@ -50,7 +50,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	a.result = result
 	a.files = files
 	a.checkpoints.endLocked(o)
-	if w.closed && (a.stop.isGivenUp() || a.isIncompleteSuccess(o)) { // Close may have come since complete
+	if w.closed && (a.stop.isGivenUp() || a.isIncompleteSuccess(o)) { // Close may have been called since w.complete
 		a.stop.add(byDrop, tasks.StopKill)
 	}
 
@@ -79,7 +79,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 		return next
 	}
 
-	if next != nil { // it does not wait until the output has left
+	if next != nil { // don't make the next attempt wait for this one's output
 		w.start(next)
 	}
 	w.report(a, l)
@@ -105,8 +105,8 @@ func (w *Worker) deliverLocked(a *attempt) (unsent bool) {
 	return false
 }
 
-// complete sets the fields of an outcome that the runner does not set. If the attempt was stopped
-// because the worker ends, complete replaces the outcome.
+// complete fills in the fields of an outcome that the runner does not set. If the attempt was
+// stopped because the worker is shutting down, complete replaces the outcome.
 func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	if o.Finished.IsZero() {
 		o.Finished = time.Now()
@@ -145,10 +145,10 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	o.StdoutBytes, o.StderrBytes = a.out.Load().totals()
 }
 
-// interrupted makes o the outcome of an attempt that was stopped because the worker ends or is vacated.
-// Masters of an older version do not know tasks.FaultStopped. They read from tasks.Busy that the
-// attempt was not started, and retry the task elsewhere. A task that must not be retried gets
-// another code.
+// interrupted replaces o with the outcome for an attempt that was stopped because the worker is
+// shutting down or being vacated. The code is normally tasks.Busy, because older masters don't know
+// tasks.FaultStopped. They take Busy to mean that the attempt never started, and retry the task
+// elsewhere. A task that must not be retried gets a different code.
 func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	w.mu.Lock()
 	suspected := a.suspicion
@@ -175,7 +175,7 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 		code = tasks.Stopped
 	}
 
-	// The saved files are the result of a task that fails here. Other outcomes have no files.
+	// Keep the saved files only if the task fails here for good, in which case they are its result.
 	saved := o.Outputs
 	if code != tasks.Lost && code != tasks.Stopped {
 		for i := range saved {
@@ -222,8 +222,8 @@ func (w *Worker) fileValue(o *tasks.Outcome, kind tasks.Kind) {
 	}
 }
 
-// encode returns the message for an outcome, and the files that it names by hash. If the
-// outcome is too large for a message, the attempt has failed.
+// encode returns the result message for o, and the files that the message refers to by hash. If the
+// outcome is too large for a message, encode replaces it with a failure.
 func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Content) {
 	r, err := wire.NewResult(k, o)
 	if err != nil {
@@ -242,7 +242,7 @@ func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Cont
 	return r, filesOf(o)
 }
 
-// filesOf returns the files of an outcome whose contents are not inside it.
+// filesOf returns the output files of o that are stored as blobs rather than inline.
 func filesOf(o *tasks.Outcome) (files []tasks.Content) {
 	for i := range o.Outputs {
 		if c := o.Outputs[i].Content; c.Blob != "" {
@@ -265,8 +265,8 @@ func (w *Worker) report(a *attempt, l *wire.Link) {
 	w.changed.Broadcast() // Drain may wait for a replay
 }
 
-// sendOutcomeLocked sends the outcome on l, after all output and checkpoints. It does so once for each link,
-// since a second outcome could overtake output.
+// sendOutcomeLocked sends the outcome on l, after all output and checkpoints. It sends it only once
+// per link, since a second copy could overtake output.
 func (a *attempt) sendOutcomeLocked(l *wire.Link) {
 	if a.sentOn == l || a.checkpoints.waitsLocked() {
 		return

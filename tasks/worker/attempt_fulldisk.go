@@ -26,13 +26,16 @@ func usesDisk(t *tasks.Task) bool {
 	return t.Kind != tasks.Function || t.Content != nil || t.Ship != ""
 }
 
-// callWithBudget is callRunner as an attempt of Config.Budget. If the attempt fails on a full disk, the caches give way.
+// callWithBudget calls the runner with the attempt registered in the disk budget, Config.Budget. If
+// the attempt fails because the disk is full, it evicts cached data to free space, and records that
+// in the outcome's Cause.
 func (w *Worker) callWithBudget(ctx context.Context, a *attempt, at *runnerView, timeout time.Duration) tasks.Outcome {
 	if w.cfg.Budget == nil || !usesDisk(a.task) {
 		return w.callRunner(ctx, a, at, timeout)
 	}
 
-	// A master that has restarted reports the end of a run only to the workers that got a new offer.
+	// Don't tie an orphaned attempt to its job. A master that has restarted reports the end of a
+	// job only to workers that got a new offer.
 	var run budget.RunID
 	if a.terms.Batch && !a.wasOrphaned.Load() {
 		run = budget.RunID{Master: a.master, Run: a.run}

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/internal/kept"
 )
 
-// callKeeping is callWithBudget. It keeps the directory of a failed attempt if the task asks for that.
+// callKeeping calls the runner, and keeps the attempt's directory after a failure if the task asks
+// for that.
 func (w *Worker) callKeeping(ctx context.Context, a *attempt, at *runnerView, timeout time.Duration) tasks.Outcome {
 	if a.task.KeepFailed == 0 {
 		return w.callWithBudget(ctx, a, at, timeout)
@@ -22,7 +23,8 @@ func (w *Worker) callKeeping(ctx context.Context, a *attempt, at *runnerView, ti
 	return w.failed.Run(ctx, a.key.Task, a.run, a.task, call)
 }
 
-// visitKept is Exec in the directory of a failed task. No attempt ends the command, so Config.MaxRun does.
+// visitKept runs a command in the kept directory of a failed task. There is no running attempt
+// whose end would stop the command, so Config.MaxRun limits it instead.
 func (w *Worker) visitKept(ctx context.Context, task tasks.ID, v *process.Visit) (tasks.Outcome, error) {
 	door, leave := w.failed.Enter(task)
 	if door == nil {

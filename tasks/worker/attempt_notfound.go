@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// noteNotFound sets tasks.Cause.NotFound.
+// noteNotFound records in the Cause of a successful outcome which programs its standard error
+// reported as not found.
 func (a *attempt) noteNotFound(o *tasks.Outcome) {
 	out := a.out.Load()
 	if out == nil || o.Code != tasks.OK {
@@ -23,11 +24,12 @@ func (a *attempt) noteNotFound(o *tasks.Outcome) {
 	}
 
 	cause := o.Cause.OrZero()
-	cause.NotFound = strings.TrimSpace(strings.Join(names, " ") + " " + cause.NotFound) // those of its setup
+	cause.NotFound = strings.TrimSpace(strings.Join(names, " ") + " " + cause.NotFound) // keep the setup's names too
 	o.Cause = &cause
 }
 
-// hasProgram reports whether the task certainly could start a program. Its message was then about something else of that name.
+// hasProgram reports whether the task certainly could have run the program name. If so, a "not
+// found" message was about something else with that name.
 func (a *attempt) hasProgram(name string) bool {
 	if _, hasOwnPath := a.task.Env["PATH"]; hasOwnPath || a.task.Image != nil || strings.ContainsAny(name, `/\`) {
 		return false
@@ -37,7 +39,8 @@ func (a *attempt) hasProgram(name string) bool {
 	return err == nil && isPublic(file)
 }
 
-// isPublic reports whether any user may reach and run a file. Tasks may have another user than the agent.
+// isPublic reports whether every user may reach and execute file. Tasks may run as a different user
+// from the agent.
 func isPublic(file string) bool {
 	for ; file != filepath.Dir(file); file = filepath.Dir(file) {
 		if info, err := os.Stat(file); err != nil || info.Mode()&0o001 == 0 {

@@ -63,7 +63,7 @@ func (w *Worker) readyLocked(a *attempt) {
 	}
 }
 
-// sendStarted sends start messages for the fresh attempts that still run.
+// sendStarted sends start messages for the recently started attempts that are still running.
 func (w *Worker) sendStarted() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -144,11 +144,12 @@ func (w *Worker) awaitHandover() (a *attempt) {
 	return a
 }
 
-// ended is the cause of the context of an attempt whose runner has returned.
+// ended is the cause with which an attempt's context is cancelled after its runner has returned.
 var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 
-// run runs an attempt and reports its outcome. It returns the next attempt to run, or nil. The runner gets
-// the attempt in forRunner, which the next run on this goroutine uses again.
+// run runs an attempt and reports its outcome. It returns the next attempt to run, or nil.
+// forRunner is the memory in which the attempt is passed to the runner, and is reused by the next
+// call on this goroutine.
 func (w *Worker) run(a *attempt, forRunner *runnerView) *attempt {
 	a.hasGoroutine.Store(true)
 	a.ctx.attempt = a
@@ -236,7 +237,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		at.MemoryBytes = s.memoryBytes
 	}
 
-	// Small functions have no files, and end before this is allocated.
+	// Avoid allocating the closure for small functions, which have no files.
 	if usesDisk(a.task) {
 		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a, c) }
 	}
@@ -288,7 +289,8 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 	return o
 }
 
-// keepTemp stores a temporary file of a program that has ended. A stop comes too late for that, so only a kill interrupts it.
+// keepTemp stores a temporary output of a program that has ended. It is too late for an ordinary
+// stop to matter, so only a kill interrupts it.
 func (w *Worker) keepTemp(ctx context.Context, a *attempt, path string) (tasks.Content, error) {
 	untilKilled, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
@@ -304,7 +306,7 @@ func (w *Worker) keepTemp(ctx context.Context, a *attempt, path string) (tasks.C
 	return w.cfg.KeepTemp(untilKilled, path)
 }
 
-// label names the files of an outcome in the list of the caches.
+// label gives the blobs of an outcome's files readable names in the list of cache entries.
 func (w *Worker) label(a *attempt, files []tasks.OutputFile) {
 	for _, f := range files {
 		if isTree := f.Name == "."; isTree {

@@ -21,8 +21,9 @@ func mergeSecrets(t *tasks.Task) {
 	maps.Copy(t.Env, t.SecretEnv)
 }
 
-// runMasked calls a runner, and masks the task's secrets in its error and its standard error, which lists quote.
-// Standard output is the result of the task, and stays as it is.
+// runMasked calls a runner, and masks the task's secrets in its error text and its standard error,
+// both of which are quoted in task lists. Standard output is the task's result, so it is left
+// unchanged.
 func runMasked(ctx context.Context, r Runner, at *tasks.Attempt) tasks.Outcome {
 	secrets := at.Task.SecretEnv
 	if len(secrets) == 0 {

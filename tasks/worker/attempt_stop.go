@@ -6,42 +6,47 @@ import "github.com/scagent/scagent/tasks"
 type stopCause uint8
 
 const (
-	byCancel   stopCause = iota + 1 // a request of its master
-	byTimeout                       // its time limit
-	byMove                          // Move
-	byGiveUp                        // its master is gone or does not want it, and may still want its checkpoint
-	byDrop                          // nobody wants anything of it
+	byCancel   stopCause = iota + 1 // its master asked for it
+	byTimeout                       // it reached its time limit
+	byMove                          // Move returned it to its master before its program started
+	byGiveUp                        // its master is gone or does not want it, but may still want its checkpoint
+	byDrop                          // nobody wants its outcome or its checkpoint
 	byShutdown                      // BeginStop or Stop
 	byVacate                        // Vacate
 	byClose                         // Close
 
-	byCancelAfterVacate // only stop.add sets it
+	byCancelAfterVacate // Vacate, and then a cancellation; set only by stop.add
 )
 
-// delivery says what the master gets of an attempt that has ended.
+// delivery says what is sent to the master when an attempt has ended.
 type delivery uint8
 
 const (
 	sendOutcome delivery = iota
 	sendCopies           // only the checkpoint: the attempt was given up, or has died with its agent
-	dropOutcome          // nothing, in place of sendOutcome
-	dropCopies           // nothing, in place of sendCopies
+	dropOutcome          // nothing is sent, where sendOutcome would have applied
+	dropCopies           // nothing is sent, where sendCopies would have applied
 )
 
-// stop is the cause of an attempt's stop, with its consequences. It is zero until the attempt is stopped.
+// stop records why an attempt is being stopped, and what follows from that. It is the zero value
+// until the attempt is stopped.
 type stop struct {
 	cause    stopCause
-	reason   tasks.StopReason // that the runner gets
-	killed   bool             // its grace is over
+	reason   tasks.StopReason // the reason that the runner is given
+	killed   bool             // its grace period is over
 	delivery delivery
 }
 
-// add records a cause with its reason for the runner. If causes meet, these rules apply:
+// add records a cause for stopping the attempt, with the reason to give the runner. If there are
+// several causes, these rules apply:
 //
-//   - The first cause and its reason count.
-//   - The cancellation of a task replaces a cause of the worker: the task will not run again, so its outcome keeps the files.
-//   - Only tasks.StopKill shortens the grace, because a master repeats its request on each new link.
-//   - byGiveUp and byDrop reduce the delivery. byClose drops it too, unless the cause is the worker's: then it undoes a drop.
+//   - The first cause and its reason win.
+//   - Cancelling the task overrides a stop for the worker's sake. The task will not run again, so
+//     its outcome keeps its files.
+//   - Only tasks.StopKill cuts the grace period short, because a master repeats its request on each
+//     new link.
+//   - byGiveUp and byDrop reduce what is sent to the master. byClose sends nothing either, unless
+//     the attempt was stopped for the worker's sake, in which case it undoes an earlier drop.
 func (s *stop) add(cause stopCause, reason tasks.StopReason) {
 	cancelsTask := cause == byCancel && reason != tasks.StopSuperfluous
 	switch {
@@ -84,8 +89,9 @@ func (s *stop) isForWorker() bool {
 // beganWithVacate reports whether the first cause was byVacate.
 func (s *stop) beganWithVacate() bool { return s.cause == byVacate || s.cause == byCancelAfterVacate }
 
-// isGivenUp reports whether the master gets at most the checkpoint, see sendCopies.
+// isGivenUp reports whether the attempt was given up, so that the master gets at most its
+// checkpoint.
 func (s *stop) isGivenUp() bool { return s.delivery == sendCopies || s.delivery == dropCopies }
 
-// isDropped reports whether the master gets nothing.
+// isDropped reports whether nothing at all will be sent to the master.
 func (s *stop) isDropped() bool { return s.delivery == dropOutcome || s.delivery == dropCopies }

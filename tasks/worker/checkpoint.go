@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// CheckpointStore has the copies of checkpoints until their masters have fetched them.
+// CheckpointStore stores copies of checkpoints until their masters have fetched them.
 type CheckpointStore interface {
 	// Take stores the data of r, about size bytes, under its hash. After an error it has stored nothing.
 	Take(ctx context.Context, r io.Reader, size int64) (tasks.Content, error)
@@ -24,20 +24,22 @@ type CheckpointStore interface {
 // maxCheckpointRetry is the longest wait before a copy is reported again to a master that could not store it.
 const maxCheckpointRetry = time.Minute
 
-// checkpoints brings the copies of an attempt's checkpoint to its master. The outcome of the attempt waits for them, so
-// that the next attempt starts from the last one. Worker.mu guards it. The methods that end in Locked accept nil, which
-// stands for a task without a checkpoint.
+// checkpoints sends the saved copies of an attempt's checkpoint to its master. The attempt's
+// outcome waits for them, so that the next attempt resumes from the last one. Worker.mu guards it.
+// The methods that end in Locked accept a nil receiver, which stands for a task without a
+// checkpoint.
 type checkpoints struct {
 	a *attempt // constant
 
-	// waiting has at most two copies. The master may be fetching the first, which a slow link would never complete
-	// if each new copy replaced it.
+	// waiting holds at most two copies that the master has yet to respond to. The master may be
+	// fetching the first, and on a slow link it would never finish if each new copy replaced that
+	// one.
 	waiting    []tasks.CheckpointCopy
-	reportedOn *wire.Link  // the link that has the report of the first copy, and owes the answer
-	retry      *time.Timer // runs after the answer CheckpointFailed
-	latest     string      // hash of the newest copy; at first that of the restored one
+	reportedOn *wire.Link  // the link on which waiting[0] was reported and an answer is due
+	retry      *time.Timer // reports the copy again after the master answered CheckpointFailed
+	latest     string      // hash of the newest copy; initially the one that the attempt resumed from
 	recorded   string      // hash of the copy that has a record in the journal, see checkpoint_record.go
-	problem    string      // of Report, since the newest copy
+	problem    string      // the last problem passed to Report since the newest copy
 	succeeded  bool        // the attempt has an outcome that needs no checkpoint
 
 	parts savedParts
@@ -92,7 +94,8 @@ func (c *checkpoints) take(ctx context.Context, r io.Reader, size int64, last bo
 	return w.cfg.Checkpoints.Take(ctx, r, size)
 }
 
-// add makes a copy that the store has taken the newest one.
+// add makes taken, which is already in the store, the newest copy, and queues it for the master. It
+// discards a copy that is unchanged or no longer wanted.
 func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	w := c.a.w
 	w.mu.Lock()
@@ -115,12 +118,13 @@ func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
 	c.latest = taken.Blob
 	c.parts.latest = taken.Results
 	c.waiting = append(c.waiting, taken)
-	if !last { // the outcome decides whether the last one is needed, see endLocked
+	if !last { // for the last copy, endLocked decides from the outcome whether it is needed
 		c.sendLocked()
 	}
 }
 
-// hasRoomForCopy reports whether a copy of size bytes leaves a running program the room to write its next checkpoint.
+// hasRoomForCopy reports whether storing a copy of size bytes would leave the running program
+// enough disk space to write its next checkpoint.
 func (w *Worker) hasRoomForCopy(size int64) bool {
 	if w.cfg.Cache == nil {
 		return true
@@ -143,8 +147,9 @@ func (c *checkpoints) Report(problem string) {
 	c.sendProblemLocked()
 }
 
-// sendProblemLocked sends the problem, if there is one. It is repeated on each new link, and after each copy that the
-// master has kept, because the master then forgets it.
+// sendProblemLocked tells the master why a checkpoint could not be saved, if there is such a
+// problem. It is sent again on each new link, and after each copy that the master has kept, because
+// the master then forgets it.
 func (c *checkpoints) sendProblemLocked() {
 	if c != nil && c.problem != "" && c.a.link != nil {
 		c.a.link.SendCheckpointProblem(c.a.key, c.problem)
@@ -154,7 +159,8 @@ func (c *checkpoints) sendProblemLocked() {
 // waitsLocked reports whether there is a copy that the master has not answered.
 func (c *checkpoints) waitsLocked() bool { return c != nil && len(c.waiting) > 0 }
 
-// sendLocked reports the first copy, unless the attempt's link has that report.
+// sendLocked reports the first waiting copy to the master, unless it has already been reported on
+// the current link.
 func (c *checkpoints) sendLocked() {
 	if !c.waitsLocked() {
 		return
@@ -186,8 +192,9 @@ func (c *checkpoints) keepFirstLocked(n int) {
 	}
 }
 
-// endLocked is called when the runner has returned with an outcome. Without a link, the copies of a success stay,
-// because the master may have ended the task and ignore that outcome.
+// endLocked is called when the runner has returned with outcome o. A success makes the waiting
+// copies unnecessary. They are still kept if there is no link, because the master may have ended
+// the task and would then ignore that outcome.
 func (c *checkpoints) endLocked(o *tasks.Outcome) {
 	if c == nil {
 		return
@@ -197,10 +204,11 @@ func (c *checkpoints) endLocked(o *tasks.Outcome) {
 	if c.a.link != nil {
 		c.dropAfterSuccessLocked()
 	}
-	c.sendLocked() // the outcome does not wait for the timer of a retry
+	c.sendLocked() // don't make the outcome wait for the retry timer
 }
 
-// dropAfterSuccessLocked discards the copies of an attempt that has succeeded. Its master waits for the outcome.
+// dropAfterSuccessLocked discards the waiting copies if the attempt has succeeded. It is called
+// when the master is waiting for the outcome.
 func (c *checkpoints) dropAfterSuccessLocked() {
 	if c != nil && c.succeeded {
 		c.keepFirstLocked(0)
@@ -226,8 +234,9 @@ func (c *checkpoints) continueLocked() {
 	}
 }
 
-// CheckpointAnswered handles a master's answer to the report of a copy. A copy that the master could not store is offered again
-// only while the attempt runs, so a final save that does not fit is discarded.
+// CheckpointAnswered handles a master's answer to the report of a checkpoint copy. A copy that the
+// master could not store is offered again only while the attempt is running, so a final copy that
+// doesn't fit is discarded.
 func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answer wire.CheckpointAnswer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

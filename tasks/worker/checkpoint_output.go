@@ -12,12 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The output in a checkpoint has the format of a spool. The next attempt begins with it, so its output is that of the whole task.
+// A checkpoint stores the attempt's output in the spool format. The next attempt replays it first,
+// so that its output covers the whole task.
 
 const (
-	// maxBytesInPipes is more than the pipes of both streams and their readers hold.
+	// maxBytesInPipes is an upper bound on the output that can be buffered in the pipes of both
+	// streams and in their readers.
 	maxBytesInPipes = 512 << 10
-	// delayedWrite is the duration from which a write counts as delayed.
+	// delayedWrite is how long a write must block to be considered delayed.
 	delayedWrite = 10 * time.Millisecond
 )
 
@@ -43,7 +45,7 @@ func (o *output) isDelayedLocked(s wire.Stream) bool {
 	return !o.writeBegan[s].IsZero() && time.Since(o.writeBegan[s]) >= delayedWrite
 }
 
-// wasDelayedSince reports whether a write is delayed, or was so after a time.
+// wasDelayedSince reports whether a write is currently delayed, or a delayed write ended after at.
 func (o *output) wasDelayedSince(at time.Time) bool {
 	if o == nil {
 		return false
@@ -74,8 +76,9 @@ func (c *checkpoints) PrintedAt() time.Time {
 	return o.writtenAt
 }
 
-// AwaitOutput implements workdir.ResultSaver. A write that waits for the master leaves later output in the program's pipes.
-// That has arrived when no write has waited for a while, or when more has arrived than pipes hold.
+// AwaitOutput waits for the output that is still in the program's pipes, where it piles up while a
+// write is blocked on the master. It returns when no write has been delayed for lag, or when more
+// output has been read than the pipes can hold. It implements workdir.ResultSaver.
 func (c *checkpoints) AwaitOutput(ctx context.Context, lag time.Duration) {
 	stdout, stderr := c.a.out.Load().totals()
 	enough := stdout + stderr + maxBytesInPipes
@@ -119,7 +122,8 @@ func (c *checkpoints) KeepOutput(ctx context.Context, last bool) (tasks.Content,
 	return c.KeepPart(ctx, io.MultiReader(blocks...), spooledBytes, last)
 }
 
-// snapshot returns the output of one moment: the first bytes of the spool's file, and the pieces that follow them.
+// snapshot returns a consistent view of the output so far, as the first spooledBytes of the spool
+// file followed by pieces. isWhole is false if some output is no longer kept.
 func (o *output) snapshot() (sp *spool, spooledBytes int64, pieces []piece, isWhole bool) {
 	o.spilling.Lock()
 	defer o.spilling.Unlock()
@@ -166,7 +170,8 @@ func (c *checkpoints) ReplayOutput(ctx context.Context, r io.Reader) error {
 	return context.Cause(ctx)
 }
 
-// inOrder is an io.ReaderAt for a caller that skips nothing.
+// inOrder adapts an io.Reader to io.ReaderAt for a caller that reads sequentially. It ignores the
+// offset.
 type inOrder struct{ io.Reader }
 
 func (r inOrder) ReadAt(b []byte, _ int64) (int, error) { return io.ReadFull(r, b) }

@@ -8,11 +8,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// savedParts has the blobs of tasks.CheckpointResults. The worker holds one only until its master has it.
+// savedParts tracks the blobs of an attempt's tasks.CheckpointResults. The worker keeps each blob
+// only until the master has it.
 type savedParts struct {
 	held     []tasks.Content
-	atMaster []tasks.Content          // as far as the worker knows
-	latest   *tasks.CheckpointResults // of the newest copy
+	atMaster []tasks.Content          // the blobs that the master has, as far as the worker knows
+	latest   *tasks.CheckpointResults // the results in the newest copy
 	isSaving bool                     // the runner is making a copy, which may use any of held
 }
 
@@ -28,7 +29,9 @@ func (c *checkpoints) setSaving(isSaving bool) {
 	c.sweepPartsLocked()
 }
 
-// sweepPartsLocked discards the parts that no waiting copy has. The next start needs those of a recorded one.
+// sweepPartsLocked discards the blobs that no waiting copy refers to. It does nothing while a copy
+// is being saved, or after Close if a copy is in the journal, because the worker will need its
+// blobs after a restart.
 func (c *checkpoints) sweepPartsLocked() {
 	if c.parts.isSaving || c.a.w.closed && c.recorded != "" {
 		return

@@ -10,20 +10,23 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// While the master is away, the newest copy of a checkpoint has a record in the journal. So it survives a restart of the
-// worker, which then reports it before the end of its attempt.
+// While the master is disconnected, the newest copy of a checkpoint is recorded in the journal, so
+// that it survives a restart of the worker. The restarted worker reports the copy before it reports
+// the end of the attempt.
 
-// kindCheckpoint is the kind of these records. Each is outcomeVersion, and msgpack of a checkpointRecord.
+// kindCheckpoint is the journal kind for checkpoint records. Each record is the byte outcomeVersion
+// followed by a checkpointRecord in msgpack.
 const kindCheckpoint journal.Kind = 17
 
-// checkpointRecord is a copy that its master has not answered. Fields may be added to it.
+// checkpointRecord is the journal record of a checkpoint copy that the master has not responded to.
+// Fields may be added to it.
 type checkpointRecord struct {
 	Task     tasks.ID
 	N        uint32
 	Master   string // node id
 	Detached bool   // see wire.Terms
 	Copy     tasks.CheckpointCopy
-	Parts    []tasks.Content `codec:",omitempty"` // those of its results that the worker has
+	Parts    []tasks.Content `codec:",omitempty"` // the blobs of Copy.Results that the worker stores
 }
 
 // checkpointRecordID returns the journal's id for the copy of an attempt.
@@ -43,8 +46,8 @@ func (c *checkpoints) needsRecordLocked() bool {
 	return c.a.durable && cfg.Journal != nil && cfg.Sync != nil
 }
 
-// record writes the newest copy to the disk, and then its record, if it needs one. After an error, the copy only
-// waits as long as this agent runs.
+// record makes the newest copy survive a restart, if necessary, by syncing it to disk and then
+// writing its journal record. After an error, the copy is kept only until this agent exits.
 func (c *checkpoints) record() {
 	a, w := c.a, c.a.w
 	w.mu.Lock()
@@ -78,7 +81,8 @@ func (c *checkpoints) record() {
 	c.recorded = newest.Blob
 }
 
-// logUnrecorded logs why a copy or its record is not on the disk. err may be nil.
+// logUnrecorded logs why a copy or its record could not be written to disk. It does nothing if err
+// is nil.
 func (c *checkpoints) logUnrecorded(err error) {
 	if a := c.a; err != nil {
 		a.w.cfg.log().Warn("worker: a checkpoint cannot be written, so it does not survive a restart of this agent",
@@ -86,7 +90,8 @@ func (c *checkpoints) logUnrecorded(err error) {
 	}
 }
 
-// discardLocked discards a copy, with its record. The next start needs a recorded copy that is left at Close.
+// discardLocked discards a copy and its journal record. After Close it leaves a recorded copy in
+// place, because the worker will need it after a restart.
 func (c *checkpoints) discardLocked(content *tasks.Content) {
 	w := c.a.w
 	if content.Blob == c.recorded {
@@ -100,7 +105,8 @@ func (c *checkpoints) discardLocked(content *tasks.Content) {
 	w.cfg.Checkpoints.Discard(content)
 }
 
-// restoreCheckpointsLocked reads the copies of earlier starts from the journal, after the outcomes.
+// restoreCheckpointsLocked loads the checkpoint copies that were in the journal when the worker
+// started. Call it after the outcomes have been restored.
 func (w *Worker) restoreCheckpointsLocked() error {
 	if w.cfg.Checkpoints == nil {
 		return nil
@@ -130,7 +136,8 @@ func (w *Worker) restoreCheckpointsLocked() error {
 	})
 }
 
-// reviveDeadLocked adds the attempt of a record, which has died with its agent and has left no outcome.
+// reviveDeadLocked recreates the attempt for rec, which died with its agent and left a checkpoint
+// but no outcome.
 func (w *Worker) reviveDeadLocked(rec *checkpointRecord) *attempt {
 	a := &attempt{
 		task:    &unknownTask,

@@ -1,27 +1,29 @@
-// Package worker runs the attempts that masters offer to this node. It is no part of the stable API, except for the
-// types that this exposes.
+// Package worker runs the task attempts that masters offer to this node. Some of its types appear
+// in scagent's API. Apart from those, it is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 //
-// A Worker has slots. It starts an offered attempt at once if enough slots are free.
-// Otherwise the attempt waits in a queue, in which the owner with the fewest slots is next
-// (slots_fairshare.go). The Runner of the task's kind runs the attempt. Its output streams back on the link,
-// see output. Its outcome is kept until the master has acknowledged it. The slots stay in use
-// until the runner has returned. attempt_stop.go has the causes for which an attempt is stopped, and their precedence.
+// An attempt is one execution of a task, and a link is the connection to a master. A [Worker]
+// checks each offered task against its policy (Config.Check), and starts the attempt at once if
+// enough slots are free. Otherwise the attempt is queued, and the owner who is using the fewest
+// slots goes next (slots_fairshare.go). The [Runner] for the task's kind runs the attempt, and its
+// slots stay in use until the runner returns. Output is streamed back over the link (output.go),
+// and the outcome is kept until the master acknowledges it. attempt_stop.go lists the reasons for
+// stopping an attempt, and their precedence.
 //
-// The worker does not know where a task came from. It checks the task against its policy
-// (Config.Check) before it accepts an attempt. Each master counts resources such as GPUs for its
-// own tasks, and the worker counts them again for all masters. The master gets a start message only
-// if the attempt still runs after a millisecond.
+// The worker does not know where a task came from. Each master counts resources such as GPUs for
+// its own tasks, and the worker counts them again across all masters. The master gets a start
+// message only if the attempt is still running after a millisecond.
 //
 // # Topics
 //
-// The name of a file begins with its topic, if that has several files:
+// Files on the same topic share a name prefix:
 //
-//	attempt     the run of one attempt, its stop and its outcome; scagent exec
-//	slots       the queue, the shares of owners, resources, loans to the calls of functions
+//	attempt     running one attempt, stopping it, and its outcome; scagent exec
+//	slots       the queue, fair shares, resources, lending slots to nested calls
 //	input       fetching inputs, ahead of time or on demand
 //	prepare     the time before a program starts
-//	output      standard output and error; the spool
-//	checkpoint  copies on their way to the master
+//	output      standard output and error; the spool on disk
+//	checkpoint  sending checkpoints to the master
 //	orphan      attempts without a link to their master
 //	shutdown    attempts while the agent stops
 //	host        a host that is vacated, paused or unavailable
@@ -29,57 +31,59 @@
 //
 // # Files
 //
-// A master announces the tasks that it will probably offer next. Package prefetch fetches their inputs, and those of
-// queued attempts, while other attempts run. The files that an attempt has made stay in the store until the ack, and
-// the master fetches them after the slots are free. It limits how many wait. Files have connections of their own, so
-// no message waits behind them.
+// A master announces the tasks that it will probably offer next. Package prefetch downloads the
+// inputs of announced and queued tasks while other attempts run. An attempt's output files stay in
+// the store until the outcome is acknowledged. The master fetches them after the slots are freed,
+// and limits how many are waiting. Files use their own connections, so they never delay a message.
 //
-// The copies of a checkpoint travel in the same way while the attempt runs, and its outcome waits for the last one (checkpoint.go).
-// An agent that stops waits for that copy up to 30 s beyond the grace of the task. Without a link, the worker keeps the
-// newest copy. If the job does not survive a restart of its master, the copy stays only as long as an outcome.
+// Checkpoints are transferred in the same way while the attempt runs, and its outcome waits for the
+// last one (checkpoint.go). A stopping agent waits for that transfer for up to 30 seconds beyond
+// the task's grace period. Without a link, the worker keeps the newest checkpoint. If the job won't
+// survive a restart of its master, the checkpoint is kept only as long as an outcome.
 //
-// # The user of the host
+// # When the host's user needs the machine
 //
-// List describes the running attempts of all masters. Vacate sends them back to their masters, which run the
-// tasks elsewhere, and rejects all offers until Reopen. After SetAvailable(false), only forced
-// attempts start.
+// List describes the running attempts of all masters. Vacate sends them back to their masters,
+// which run the tasks elsewhere, and rejects all offers until Reopen. After SetAvailable(false),
+// only forced attempts start.
 //
 // # When a link breaks
 //
-// Attempts continue. On the next link, the master names the attempts that it still wants, and
-// the worker stops the others. It sends again the output that the master has not received, and
-// the outcomes that were not acknowledged. If the master has the task on disk, it may restart and lack all output.
-// So the worker keeps that output until the ack, in a spool on its disk (output_replay.go).
+// Attempts continue. On the next link, the master lists the attempts that it still wants, and the
+// worker stops the others. The worker resends missing output and unacknowledged outcomes. A master
+// that has stored the task on disk may restart and lose all output, so the worker spools that
+// output to its own disk until the outcome is acknowledged (output_replay.go).
 //
 // If the master does not come back, the worker gives up these attempts after Config.Lease:
 //
 //   - queued attempts,
-//   - running attempts of at-most-once tasks, unless their terms have a longer lease (orphan_lease.go),
-//   - attempts whose caller waits (Task.Awaited), with their outcomes.
+//   - running attempts of at-most-once tasks, unless their terms have a longer lease
+//     (orphan_lease.go),
+//   - attempts whose caller is waiting (Task.Awaited), and their outcomes.
 //
-// Other attempts of detached jobs run to their end. Their output goes to the spool and then to a bounded overflow,
-// and their outcomes wait for Config.KeepDetached. The worker stops the remaining attempts, and
-// drops their outcomes, after Config.KeepOutcome, or later if the master waits longer (orphan.go).
-// Expel ends all attempts of a master at once.
+// Other attempts of detached jobs run to completion. Their output goes to the spool and then to a
+// bounded overflow buffer, and their outcomes are kept for Config.KeepDetached. The worker stops
+// all remaining attempts and drops their outcomes after Config.KeepOutcome, or later if the master
+// waits longer (orphan.go). Expel ends all attempts of a master at once.
 //
 // # When this agent is killed
 //
-// Running attempts are lost. Outcomes survive if the master has the task on disk
-// (Offer.Durable): the worker writes them to its journal, with the output that is not in
-// the spool, and keeps them until the ack or for Config.Retain. After a restart it
-// sends them on the next link from the master. That includes attempts that the master has
-// given up, since their outcomes may make another attempt unnecessary.
+// Running attempts are lost. Outcomes survive if the master has stored the task on disk
+// (Offer.Durable). The worker writes them to its journal, with any output that is not in the spool,
+// and keeps them until they are acknowledged or Config.Retain expires. After a restart, it sends
+// them on the master's next link. That includes attempts that the master has given up on, since
+// their outcomes may make another attempt unnecessary.
 //
-// The worker sends the result without waiting for the write. If it is killed before the write
-// ends, the outcome is lost, unless the master has received it by then. When the disk is full,
-// outcomes are kept in memory only, like those of other tasks. When the stored outcomes exceed
-// their bounds, the oldest is removed from the disk. If there is no link to its master, it is
-// dropped from memory too, unless its job is detached. An outcome that names files is written after its
-// files, and only if its ack takes more than a second. Retain does not apply to it, since the files take room.
+// The worker sends a result without waiting for the write. If it is killed before the write
+// completes, the outcome is lost unless the master has already received it. When the disk is full,
+// outcomes are kept only in memory. When the stored outcomes exceed their limits, the oldest is
+// removed from disk. If its master isn't connected and its job isn't detached, it is dropped from
+// memory too. An outcome with files is written after those files, and only if it isn't acknowledged
+// within a second. Retain does not apply to it, since the files take up space.
 //
 // # Goroutines
 //
-// Each running attempt has a goroutine, which afterwards runs the next queued attempt. Messages are
-// handled on the goroutine of their link, and never block. Close waits for all goroutines, except for a
-// runner that ignores its context. Its error then names the task, and the function if it is one.
+// Each running attempt has a goroutine, which goes on to run the next queued attempt. Messages are
+// handled on their link's goroutine, and never block. Close waits for all goroutines, except for a
+// runner that ignores its context. Its error then lists the task, and the function if there is one.
 package worker

@@ -6,11 +6,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// unavailableText is the reason for a rejection by a worker that was set unavailable, or pauses.
+// unavailableText is the reason that an unavailable or paused worker gives when it rejects an
+// attempt.
 const unavailableText = "the worker is unavailable"
 
-// SetAvailable decides whether the worker starts attempts that are not forced. If not, it rejects those in its queue.
-// Running attempts continue. Masters learn the state from Load.
+// SetAvailable sets whether the worker takes new work. An unavailable worker starts only forced
+// attempts, and rejects the others in its queue. Running attempts continue. Masters learn the state
+// from Load.
 func (w *Worker) SetAvailable(available bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -20,7 +22,9 @@ func (w *Worker) SetAvailable(available bool) {
 	w.rejectExcludedLocked()
 }
 
-// SetPaused is like SetAvailable(!paused), for a host whose own user needs it. Neither call undoes the other.
+// SetPaused sets whether the worker is paused because the host's own user needs the machine. Like
+// an unavailable worker, a paused one starts only forced attempts. SetPaused and SetAvailable are
+// independent, so neither undoes the other.
 func (w *Worker) SetPaused(paused bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,8 +57,9 @@ func (w *Worker) excludesLocked(a *attempt) bool {
 	return w.onlyForcedLocked() && !a.mayBeForced() && !w.hasCallerLocked(a)
 }
 
-// mayBeForced reports whether a may start on an unavailable worker. An older master does not say which tasks are forced,
-// but only a task that names its worker can be.
+// mayBeForced reports whether a may start on an unavailable worker. Older masters don't say which
+// tasks are forced, so for them it accepts any task that was submitted to a specific worker, since
+// no other task can be forced.
 func (a *attempt) mayBeForced() bool {
 	if a.terms.Stated {
 		return a.terms.Forced

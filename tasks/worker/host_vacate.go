@@ -7,17 +7,19 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The user of a host may need it at once. The worker then sends its attempts back, and rejects new ones until Reopen.
-// Masters see a worker that drains. Drain and Resume are independent of this state.
+// A host's user may need the machine back at once. The worker then returns its attempts to their
+// masters, and rejects new ones until Reopen. To masters it looks like a draining worker, but Drain
+// and Resume are independent of this state.
 
 // Vacated counts the attempts that Vacate has stopped.
 type Vacated struct {
 	Stopped    int
-	AtMostOnce int // of Stopped; their tasks fail, because they must not start twice
+	AtMostOnce int // how many of Stopped are at-most-once, so that their tasks fail
 }
 
-// Vacate rejects new and queued attempts, and asks the running ones to stop, as Stop does. It does not wait for them.
-// Attempts of the task spare continue, because a task that asks for this would otherwise run again and again.
+// Vacate rejects new and queued attempts, and asks the running ones to stop, as Stop does. It does
+// not wait for them. Attempts of the task with the ID spare continue, because a task that itself
+// vacates the worker would otherwise be rerun forever.
 func (w *Worker) Vacate(spare tasks.ID) (v Vacated) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,12 +58,13 @@ func (w *Worker) Reopen() {
 // rejectsAllLocked reports whether the worker accepts no attempts.
 func (w *Worker) rejectsAllLocked() bool { return w.draining || w.vacated }
 
-// declineGrantLocked gives up an at-most-once attempt whose grant arrives after Vacate or SetAvailable. A master
-// ignores a rejection at this step. It reads from the result that the attempt has not started, and queues the task again.
+// declineGrantLocked gives up an at-most-once attempt whose permission to start arrives after
+// Vacate or SetAvailable. A master ignores rejections at this stage, so the worker sends a result
+// which says that the attempt never started. The master then queues the task again.
 func (w *Worker) declineGrantLocked(l *wire.Link, a *attempt) {
 	w.dropLocked(a)
 
-	r, _ := wire.NewResult(a.key, &tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: wire.VacatedText, Cause: vacated}) // it fits
+	r, _ := wire.NewResult(a.key, &tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: wire.VacatedText, Cause: vacated}) // too small to fail
 	l.SendResult(r)
 }
 

@@ -5,11 +5,13 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Holdings are the cached contents of a worker, as masters learn of them. The methods must return quickly.
+// Holdings gives access to the worker's cached files, so that masters can learn about them. Its
+// methods must return quickly.
 type Holdings interface {
-	// Inventory returns up to most of the contents, the most recently used first.
+	// Inventory lists the cached files, the most recently used first. It returns no more than most.
 	Inventory(most int) []hints.Key
-	// CacheResult keeps a file of Config.Keep as the content with a hash, also after its release.
+	// CacheResult caches an output file from Config.Keep under its hash, so that it remains
+	// available after it is released.
 	CacheResult(name, hash string)
 }
 
@@ -20,7 +22,8 @@ func (w *Worker) AskInventory(l *wire.Link, most int) {
 	}
 }
 
-// Hashed caches an output file, because a later task may have it as an input.
+// Hashed handles the master's report of an output file's hash. It caches the file under that hash,
+// because a later task may need it as an input.
 func (w *Worker) Hashed(_ *wire.Link, name, hash string) {
 	if w.cfg.Holdings != nil {
 		w.cfg.Holdings.CacheResult(name, hash)

@@ -9,7 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// withKin returns the context for the download of an input. A part of a project takes its files from earlier parts and results.
+// withKin returns the context for downloading the input c. If c is one of the archives of t's
+// project, the context lets the download reuse files from earlier versions of the project and from
+// their results.
 func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Context {
 	if t.Project == nil {
 		return ctx
@@ -25,12 +27,13 @@ func withKin(ctx context.Context, t *tasks.Task, c *tasks.Content) context.Conte
 	return blob.WithKin(ctx, blob.Kin{Family: project.Family(t), Siblings: parts})
 }
 
-// kinOf is withKin for package prefetch.
+// kinOf returns withKin bound to t, in the form that package prefetch expects.
 func kinOf(t *tasks.Task) func(context.Context, *tasks.Content) context.Context {
 	return func(ctx context.Context, c *tasks.Content) context.Context { return withKin(ctx, t, c) }
 }
 
-// relateResults keeps the results of a project for its next version, which has these files.
+// relateResults registers the result files of a project task with the blob store, so that
+// downloading the project's next version, which will contain these files, can reuse them.
 func (w *Worker) relateResults(t *tasks.Task, files []tasks.OutputFile) {
 	if t.Project == nil || w.cfg.Relate == nil {
 		return

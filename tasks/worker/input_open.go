@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// open returns contents that are inside the task, or fetches them from the master by their hash.
+// open returns a reader for c. It reads inline content from the task itself, and fetches other
+// content from the master by its hash.
 func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.ReadCloser, error) {
 	if c.Blob == "" {
 		return io.NopCloser(bytes.NewReader(c.Inline)), nil
@@ -48,7 +49,8 @@ func (a *attempt) lostInputWithLink(o *tasks.Outcome) bool {
 	return o.Code == tasks.Internal && o.Fault == tasks.FaultStart && a.inputCutOff.Load()
 }
 
-// lacksTemp reports whether an attempt could not start because the holder of an input has not supplied it.
+// lacksTemp reports whether an attempt could not start because a temporary input couldn't be
+// fetched from the worker that holds it.
 func (a *attempt) lacksTemp(o *tasks.Outcome) bool {
 	isUnprepared := o.Code == tasks.Internal || o.Code == tasks.SetupFailed
 	return isUnprepared && a.missingTemp.Load() != nil

@@ -10,7 +10,7 @@ import (
 // Announce fetches the inputs of a task that a master will probably offer, if the worker would accept it. An empty spec
 // withdraws the announcement.
 func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
-	if len(spec) == 0 { // the id may be that of a run
+	if len(spec) == 0 { // the id may identify a job that has ended
 		w.endRun(budget.RunID{Master: l.Peer().Node, Run: id})
 	}
 	if w.inputs == nil {
@@ -25,7 +25,7 @@ func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 
 	t, err := wire.DecodeTask(spec)
 	if err != nil {
-		return // the offer is rejected with the reason
+		return // the offer will be rejected with this error
 	}
 
 	w.mu.Lock()
@@ -39,8 +39,9 @@ func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
 	}
 }
 
-// inputsOf returns the contents of t that each attempt opens, in that order. It leaves out setups, images and shipped
-// programs, since a worker that has prepared them does not need their contents.
+// inputsOf returns the blobs that every attempt of t opens, in the order in which it opens them. It
+// leaves out setups, images and shipped programs, since a worker that has already prepared them
+// doesn't need their blobs.
 func inputsOf(t *tasks.Task) (cs []tasks.Content) {
 	add := func(c *tasks.Content) {
 		if c != nil && c.Blob != "" && c.Size >= 0 {
@@ -59,7 +60,7 @@ func inputsOf(t *tasks.Task) (cs []tasks.Content) {
 	return cs
 }
 
-// wantInputsLocked has the inputs of a fetched.
+// wantInputsLocked asks the prefetcher to download the inputs of a.
 func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 	if w.inputs == nil {
 		return
@@ -71,7 +72,8 @@ func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
 	}
 }
 
-// forgetInputsLocked is called when a has ended, or will not start.
+// forgetInputsLocked tells the prefetcher that the inputs of a are no longer needed, because a has
+// ended or will not start.
 func (w *Worker) forgetInputsLocked(a *attempt) {
 	if a.wantsInputs {
 		a.wantsInputs = false

@@ -11,14 +11,15 @@ import (
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
 
-// maxMeteredMasters bounds speedMeter.unsent, in which masters that have left would otherwise stay.
+// maxMeteredMasters limits the size of speedMeter.unsent, which would otherwise accumulate entries
+// for masters that have left.
 const maxMeteredMasters = 64
 
 // speedMeter measures downloads, so that a master can estimate how soon this worker would have the inputs of a task.
 // The master cannot see that itself: inputs arrive ahead of their tasks, and from other workers.
 type speedMeter struct {
 	mu     sync.Mutex
-	unsent map[string]downloads // by id of a master
+	unsent map[string]downloads // the downloads not yet reported, by master id
 }
 
 type downloads struct {
@@ -26,7 +27,7 @@ type downloads struct {
 	took  time.Duration
 }
 
-// metered returns open with a measurement of its downloads.
+// metered wraps open so that it measures the speed of its downloads.
 func (w *Worker) metered(open prefetch.OpenFunc) prefetch.OpenFunc {
 	return func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 		if !w.lacks(c) {

@@ -20,7 +20,7 @@ func (w *Worker) openStdin(ctx context.Context, a *attempt) (in io.ReadCloser, d
 	}
 
 	if held, isHeld := in.(*blob.Held); isHeld {
-		held.KeepForRun(context.Background()) // for no run
+		held.KeepForRun(context.Background()) // this context has no job, so it isn't kept for one
 	}
 	return in, func() {
 		in.Close()

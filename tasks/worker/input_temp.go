@@ -8,7 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Package prefetch fills a link with larger files, and gets fewer files in one round trip.
+// Temporary inputs of up to maxGatheredBytes are fetched in bulk if a task has at least
+// minGatheredFiles of them. Package prefetch handles the other cases well: larger files saturate
+// the link, and fewer files take only one round trip.
 const (
 	maxGatheredBytes = 64 << 10
 	minGatheredFiles = 17
@@ -16,7 +18,8 @@ const (
 
 func isSmallTemp(c tasks.Content) bool { return c.Holder != "" && c.Size <= maxGatheredBytes }
 
-// gatheredInputsOf returns the inputs of t and of its setup that travel as trees.
+// gatheredInputsOf returns the small temporary inputs of t and its setup, which are fetched in bulk
+// as trees. It returns nil if there are fewer than minGatheredFiles.
 func gatheredInputsOf(t *tasks.Task) (files []tasks.Content) {
 	inputs := t.Inputs
 	if t.Setup != nil {
@@ -34,7 +37,7 @@ func gatheredInputsOf(t *tasks.Task) (files []tasks.Content) {
 	return files
 }
 
-// singleInputsOf is inputsOf without those that travel as trees.
+// singleInputsOf returns the inputs of t that are fetched one at a time rather than in bulk.
 func singleInputsOf(t *tasks.Task) []tasks.Content {
 	if gatheredInputsOf(t) == nil {
 		return inputsOf(t)
@@ -42,7 +45,8 @@ func singleInputsOf(t *tasks.Task) []tasks.Content {
 	return slices.DeleteFunc(inputsOf(t), isSmallTemp)
 }
 
-// gatherTemp fetches all small temporary inputs of a, when it misses the first.
+// gatherTemp fetches all small temporary inputs of a in bulk, the first time that one of them is
+// missing.
 func (w *Worker) gatherTemp(ctx context.Context, a *attempt, missing *tasks.Content) {
 	if w.cfg.GatherTemp == nil || !isSmallTemp(*missing) {
 		return
@@ -52,7 +56,8 @@ func (w *Worker) gatherTemp(ctx context.Context, a *attempt, missing *tasks.Cont
 	}
 }
 
-// separateTempDirs moves the directories that a runner has collected to TempDirs. Older masters take them for files.
+// separateTempDirs moves the directories in o.Temp to o.TempDirs, because older masters would
+// mistake them for files.
 func separateTempDirs(o *tasks.Outcome) {
 	collected := o.Temp
 	o.Temp = nil

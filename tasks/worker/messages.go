@@ -25,7 +25,8 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	w.accept(l, []offered{w.readOffer(l, o)})
 }
 
-// Offers is Offer for a burst.
+// Offers handles a burst of offers. Like Offer, it accepts each attempt into a slot or the queue,
+// or rejects it.
 func (w *Worker) Offers(l *wire.Link, burst *wire.Burst) {
 	offers := make([]offered, 0, wire.MaxBurst)
 	for o := range burst.Offers {
@@ -40,7 +41,8 @@ type offered struct {
 	err     error // why its task cannot be read or run
 }
 
-// readOffer does the part of an offer that needs no lock.
+// readOffer creates the attempt for an offer and decodes its task. This is the part of handling an
+// offer that needs no lock.
 func (w *Worker) readOffer(l *wire.Link, o *wire.Offer) offered {
 	master := l.Peer()
 	a := &attempt{
@@ -72,7 +74,8 @@ func (w *Worker) readOffer(l *wire.Link, o *wire.Offer) offered {
 	a.checkpoints = newCheckpoints(a)
 	a.whole = a.slots == tasks.AllSlots
 
-	// A share has the number of the slot and the resources. Plain functions use neither, and save the allocation.
+	// A share holds the slot number and the resources. Plain functions use neither, so skip the
+	// allocation for them.
 	needsShare := a.task.Kind != tasks.Function || a.task.UsesSlot || a.needs != nil
 	if needsShare {
 		a.share = &share{env: w.cfg.Env}
@@ -97,7 +100,7 @@ func (w *Worker) accept(l *wire.Link, offers []offered) {
 	}
 	w.mu.Unlock()
 
-	for _, o := range starting { // without the lock, since a short task ends almost at once, and then needs the lock
+	for _, o := range starting { // unlocked, because a short task ends almost at once and then needs the lock
 		w.start(o.attempt)
 	}
 }
@@ -137,7 +140,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		w.queue.push(a)
 		w.watchHoldersLocked()
 		w.wantInputsLocked(a, prefetch.Queued)
-		if w.queue.needy > 0 || a.task.Depth > 0 { // slots may be free behind attempts that wait for resources, or lent
+		if w.queue.needy > 0 || a.task.Depth > 0 { // a may fit in slots that are lent, or left free by attempts waiting for resources
 			w.startQueuedLocked()
 		}
 		return false
@@ -182,7 +185,7 @@ func (w *Worker) rejectLocked(l *wire.Link, k wire.Key, c tasks.Code, text strin
 	l.SendReject(k, c, text)
 }
 
-// Grant starts an at-most-once attempt.
+// Grant handles the master's permission to start an at-most-once attempt.
 func (w *Worker) Grant(l *wire.Link, k wire.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -198,7 +201,8 @@ func (w *Worker) Grant(l *wire.Link, k wire.Key) {
 	}
 }
 
-// Window lets an attempt write n more bytes.
+// Window handles the master's acknowledgement of n bytes of output, which lets the attempt write n
+// more.
 func (w *Worker) Window(l *wire.Link, k wire.Key, n uint32) {
 	w.mu.Lock()
 	a := w.attemptOfLocked(l, k)
@@ -246,7 +250,7 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 		l.SendState([]wire.AttemptState{{Key: k, State: wire.Unknown}})
 	case a.phase == wire.Queued, a.phase == wire.AwaitingGrant:
 		w.dropLocked(a)
-		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // it fits
+		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // too small to fail
 		l.SendResult(r)
 	default:
 		if a.phase == wire.Finished && a.stop.isForWorker() {
@@ -264,9 +268,10 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 	}
 }
 
-// Reattach continues, on a new link, the attempts that the master names. It stops and forgets
-// the master's other attempts, but first sends what may still be useful: their checkpoints, and
-// the outcome of an ended attempt if the master has, or had, the task on disk.
+// Reattach handles a master's reconnection, and continues the attempts that it lists in named on
+// the new link. It stops and forgets the master's other attempts, but first sends what may still be
+// useful: their checkpoints, and the outcome of a finished attempt if the master has, or had, the
+// task on disk.
 func (w *Worker) Reattach(l *wire.Link, named []wire.Held) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -371,6 +376,6 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 	w.forgetAnnouncedLocked(l.Peer().Node)
 	w.cfg.Budget.EndRunsOf(l.Peer().Node)
 	w.values.forget(l.Peer().Node)
-	w.changed.Broadcast() // Drain waits for no files without a link
+	w.changed.Broadcast() // Drain doesn't wait for the files of a disconnected master
 	return orphans
 }

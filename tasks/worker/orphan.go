@@ -13,13 +13,15 @@ import (
 // An orphan is an attempt without a link to its master. This file decides how long the worker keeps it.
 
 const (
-	// giveUpMargin is how much longer than its master the worker waits, so that the master's last dial finds the attempt.
+	// giveUpMargin is how much longer the worker keeps an attempt than its master waits for it, so
+	// that the master's last dial still finds the attempt.
 	giveUpMargin = time.Minute
 	// reconnectInterval is the time between two calls of Config.Reconnect for a master.
 	reconnectInterval = 30 * time.Second
 )
 
-// keepTime returns how long the orphan a is kept from now on. limited is false if it runs to its end.
+// keepTime returns how much longer to keep a, an attempt whose master is disconnected. limited is
+// false if a may run to completion.
 func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 	stopping := a.stop.hasBegun() // it ends by itself, and its master may want the files that it saves
 	runsOnLease := a.atMostOnce && a.phase != wire.Finished && !stopping
@@ -39,17 +41,19 @@ func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 		return w.cfg.KeepOutcome, true
 	}
 
-	// The first GiveUp applies if the sum overflows.
+	// The plain GiveUp is included in case the sum overflows.
 	return max(w.cfg.KeepOutcome, a.terms.GiveUp, a.terms.GiveUp+giveUpMargin), true
 }
 
-// waitsForDaysLocked reports whether the orphan a is detached, or has left a checkpoint that a retry can use.
+// waitsForDaysLocked reports whether a is kept for the long period Config.KeepDetached while its
+// master is disconnected. That applies if it is detached, or has left a checkpoint that a retry can
+// use.
 func (a *attempt) waitsForDaysLocked() bool {
 	hasLeftCopy := a.phase == wire.Finished && a.checkpoints.waitsLocked()
 	return a.isDetached() || a.durable && hasLeftCopy
 }
 
-// storedFor returns how long the outcome of a has been in the outbox, through all restarts.
+// storedFor returns how long the outcome of a has been in the outbox, across restarts.
 func (w *Worker) storedFor(a *attempt) time.Duration {
 	if a.stored == nil {
 		return 0
@@ -84,7 +88,7 @@ func (w *Worker) expireLocked(a *attempt) {
 	a.expire = timer
 }
 
-// stopExpiry stops the timer of expireLocked.
+// stopExpiry stops the timer that would give a up, which expireLocked started.
 func (a *attempt) stopExpiry() {
 	if a.expire != nil {
 		a.expire.Stop()
@@ -92,15 +96,16 @@ func (a *attempt) stopExpiry() {
 	}
 }
 
-// planReconnectLocked starts the timer of reconnect, unless it runs.
+// planReconnectLocked schedules a call of reconnect, unless one is already scheduled.
 func (w *Worker) planReconnectLocked() {
 	if w.reconnectTimer == nil && w.cfg.Reconnect != nil && !w.closed {
 		w.reconnectTimer = time.AfterFunc(reconnectInterval, w.reconnect)
 	}
 }
 
-// reconnect opens links to the masters of orphans that wait for days. A master that has given an attempt up does not dial for it,
-// and the attempt would hold its slots, or its outcome the disk, for days.
+// reconnect dials the disconnected masters of the attempts that would otherwise be kept for days. A
+// master that has given up on an attempt doesn't dial the worker for it, so the attempt would
+// occupy its slots, or its outcome the disk, for all that time.
 func (w *Worker) reconnect() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

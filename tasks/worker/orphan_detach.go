@@ -6,10 +6,12 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// isDetached reports whether a runs to its end without the master.
+// isDetached reports whether a belongs to a detached job, so that it runs to completion even
+// without its master.
 func (a *attempt) isDetached() bool { return a.terms.Detached || a.wasDetached.Load() }
 
-// Detach implements wire.DetachHandler.
+// Detach turns an attempt into a detached one, which continues without its master. It implements
+// wire.DetachHandler.
 func (w *Worker) Detach(l *wire.Link, k wire.Key, lease time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -26,7 +28,7 @@ func (w *Worker) Detach(l *wire.Link, k wire.Key, lease time.Duration) {
 	}
 }
 
-// allowOverflow lets the program write on while it has no link.
+// allowOverflow lets the program keep writing output while its master is disconnected.
 func (o *output) allowOverflow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()

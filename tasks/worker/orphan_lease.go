@@ -9,8 +9,8 @@ import (
 
 // This file decides how long an at-most-once attempt runs without a link.
 
-// keysState is the state of the stream that carries the keys of a terminal. It has a connection of its own, which
-// outlasts a silence, and ends with the master's agent.
+// keysState is the state of the stream that carries a terminal's keystrokes. The stream has its own
+// connection, which survives while the master is silent but ends when the master's agent exits.
 type keysState uint8
 
 const (
@@ -19,7 +19,8 @@ const (
 	keysEnded
 )
 
-// leaseLocked returns the lease of an at-most-once attempt.
+// leaseLocked returns how long the at-most-once attempt a may keep running without a link to its
+// master.
 func (w *Worker) leaseLocked(a *attempt) time.Duration {
 	if w.cfg.FixedLease || !a.masterMayReturnLocked() {
 		return w.cfg.Lease
@@ -27,8 +28,8 @@ func (w *Worker) leaseLocked(a *attempt) time.Duration {
 	return max(w.cfg.Lease, a.terms.Lease)
 }
 
-// masterMayReturnLocked reports whether the master may still want the orphan a. Only a detached attempt outlasts the
-// master's agent.
+// masterMayReturnLocked reports whether the disconnected master of a may come back and still want
+// it. Only a detached attempt survives the exit of the master's agent.
 func (a *attempt) masterMayReturnLocked() bool {
 	switch {
 	case a.isDetached():
@@ -39,7 +40,7 @@ func (a *attempt) masterMayReturnLocked() bool {
 	return a.keys == keysOpen
 }
 
-// watchKeys returns a reader of the stream that keeps a.keys up to date.
+// watchKeys wraps a terminal's input stream in a reader that keeps a.keys up to date.
 func (a *attempt) watchKeys(stream io.ReadCloser) io.ReadCloser {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
@@ -48,7 +49,8 @@ func (a *attempt) watchKeys(stream io.ReadCloser) io.ReadCloser {
 	return keysReader{stream, a}
 }
 
-// endKeys records the first end of the stream. A hang-up shortens the lease, because the program may ignore it.
+// endKeys records that the terminal's input stream has ended. Only the first call has an effect. A
+// hang-up shortens the lease, because the program may ignore it.
 func (a *attempt) endKeys(state keysState) {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()

@@ -13,19 +13,21 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Journal keeps records on disk. *journal.Journal implements it; see there.
+// Journal stores records on disk. It is implemented by *journal.Journal, which documents the
+// methods.
 type Journal interface {
 	Try(done func(error), rs ...journal.Record)
 	Write(done func(error), rs ...journal.Record)
 	Scan(k journal.Kind, after tasks.ID, each func(tasks.ID, []byte) error) error
 }
 
-// kindOutcome is the kind of the records of outcomes. Their ids are numbers in the order in
-// which the attempts ended. An agent has one journal; kinds below 16 are its master's.
+// kindOutcome is the journal kind for outcome records. Their ids are sequence numbers, in the order
+// in which the attempts ended. The worker shares the agent's journal with the master, which uses
+// the kinds below 16.
 const kindOutcome journal.Kind = 16
 
-// outcomeVersion is the first byte of each record. Msgpack of an outcomeRecord follows. Fields
-// may be added to it.
+// outcomeVersion is the first byte of each record. It is followed by an outcomeRecord in msgpack,
+// to which fields may be added.
 const outcomeVersion = 1
 
 // outcomeRecord is the outcome of an attempt that its master has not acknowledged.
@@ -34,7 +36,7 @@ type outcomeRecord struct {
 	N       uint32
 	Master  string        // node id
 	At      int64         // when the attempt ended, Unix ns; only earlier versions read it
-	Clock   time.Duration // when the attempt ended, by Config.Clock; 0: an earlier version wrote the record
+	Clock   time.Duration // when the attempt ended, by Config.Clock; 0 in records of earlier versions
 	Outcome []byte        // in its wire format
 	Fault   tasks.Fault
 	From    uint64 // offset at which Output begins
@@ -50,7 +52,7 @@ type outcomeRecord struct {
 
 var errRecord = errors.New("not a record of this version of scagent")
 
-// stored is the place of an attempt in the outbox. It is not part of the attempt, to save memory:
+// stored is an attempt's entry in the outbox. It is separate from attempt to save memory, because
 // most attempts are never stored.
 type stored struct {
 	number uint64
@@ -63,7 +65,7 @@ type outbox struct {
 	attempts map[uint64]*attempt // by stored.number
 	oldest   uint64              // no lower number is in attempts
 	newest   uint64              // the last number that was assigned
-	bytes    int                 // of all records
+	bytes    int                 // the total size of all records
 	failing  bool                // the last write has failed
 }
 
@@ -106,7 +108,7 @@ func (w *Worker) storeLocked(a *attempt, record []byte) {
 	entry := journal.Record{Kind: kindOutcome, ID: recordID(b.newest), Value: record}
 	w.cfg.Journal.Try(func(err error) { w.written(a, err) }, entry)
 
-	// The oldest outcomes leave while the outbox is above its bounds.
+	// Evict the oldest outcomes while the outbox exceeds its limits.
 	for len(b.attempts) > w.cfg.MaxRetained || b.bytes > w.cfg.MaxRetainedBytes {
 		for b.attempts[b.oldest] == nil {
 			b.oldest++
@@ -114,7 +116,8 @@ func (w *Worker) storeLocked(a *attempt, record []byte) {
 
 		old := b.attempts[b.oldest]
 
-		// An outcome with a link is being sent. A master without one sends no further attempts, so it has few detached ones.
+		// Keep the outcome in memory if it is being sent or is detached. There can't be many
+		// detached ones, because a disconnected master sends no new attempts.
 		staysInMemory := old.link != nil || old.isDetached()
 		if staysInMemory {
 			w.unstoreLocked(old)
@@ -185,8 +188,8 @@ func (b *outbox) remove(a *attempt) {
 	a.stored = nil
 }
 
-// unstoreLocked removes the outcome of a from the disk, if it is there. If that fails, the next
-// start sends it again, which does no harm.
+// unstoreLocked removes the outcome of a from the disk, if it is there. If that fails, the outcome
+// is sent again after the next restart, which does no harm.
 func (w *Worker) unstoreLocked(a *attempt) {
 	if a.stored != nil {
 		w.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindOutcome, ID: recordID(a.stored.number)})
@@ -194,7 +197,7 @@ func (w *Worker) unstoreLocked(a *attempt) {
 	}
 }
 
-// restoreLocked reads the outcomes of earlier starts from the journal.
+// restoreLocked loads the outcomes that were stored in the journal before the worker restarted.
 func (w *Worker) restoreLocked() error {
 	var dated []journal.Record
 	err := w.cfg.Journal.Scan(kindOutcome, tasks.ID{}, func(id tasks.ID, b []byte) error {
@@ -226,7 +229,8 @@ func (w *Worker) restoreLocked() error {
 	return err
 }
 
-// holdFilesIn protects the files of a record that this release cannot read.
+// holdFilesIn keeps the files that a record refers to from being deleted, even though this release
+// cannot decode the record.
 func (w *Worker) holdFilesIn(record []byte) {
 	for _, c := range release.FilesIn(record) {
 		w.cfg.Hold(&c)
@@ -250,7 +254,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	o.Cost = rec.Cost
 	o.Fault = rec.Fault
 	if o.Fault == tasks.FaultRestart {
-		o.Fault = tasks.FaultUnknown // this agent is back
+		o.Fault = tasks.FaultUnknown // the agent has restarted, as the task intended
 	}
 
 	a := &attempt{

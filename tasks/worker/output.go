@@ -11,30 +11,31 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// maxPiece is the most output in one frame.
+// maxPiece is the maximum number of output bytes in one frame.
 const maxPiece = 32 << 10
 
-// maxUnacknowledged is the amount of output in memory from which nothing more overflows. A master reaches it only if
-// it returns several times, and reads nothing.
+// maxUnacknowledged is the amount of output in memory at which writers block instead of using the
+// overflow. It is reached only if a master reconnects several times without reading anything.
 const maxUnacknowledged = 8 << 20
 
-// output sends the output of an attempt to its master. When the bytes of its window are
-// unacknowledged, a writer waits for the master, so a slow reader delays only this attempt.
-// Unacknowledged bytes are kept. They are sent again on a new link, except those that the master
-// has received. A nil output is that of an attempt that has written nothing.
+// output sends the output of an attempt to its master. A writer blocks once a full window of bytes
+// is unacknowledged, so a slow reader delays only this attempt. Unacknowledged bytes are kept, and
+// are sent again on a new link unless the master has received them. A nil *output stands for an
+// attempt that has written nothing.
 //
-// A durable attempt also keeps the acknowledged bytes, for a master that restarts. The older ones are in its spool:
+// A durable attempt, whose task the master has stored on disk, also keeps the acknowledged bytes in
+// case the master restarts. The older bytes are in its spool file:
 //
 //	0           keptFrom     written
 //	|--- spool ---|--- kept ---|--- overflow ---|
 //
-// A detached attempt waits neither for a master without a link nor for a replay, while its spool has room. After
-// that it writes to its overflow if there is no link.
+// A detached attempt doesn't wait for a disconnected master, or for a replay of old output, as long
+// as its spool has space. After that, it writes to its overflow if there is no link.
 type output struct {
-	complaints notfound.Scanner // it has its own lock
+	complaints notfound.Scanner // finds "not found" errors in stderr; has its own lock
 
 	key    wire.Key  // constant
-	spools *spoolDir // constant; nil: the output never has a spool
+	spools *spoolDir // constant; nil if the output is never spooled
 
 	spilling sync.Mutex // held during spill, and locked before mu
 
@@ -46,39 +47,41 @@ type output struct {
 	// mu guards the fields below.
 	mu        sync.Mutex
 	changed   sync.Cond
-	link      *wire.Link // nil: there is none
-	spool     *spool     // nil: the output before keptFrom is gone, or there is none
+	link      *wire.Link // nil while the master is disconnected
+	spool     *spool     // nil if there is no output before keptFrom, or it is gone
 	loaded    []piece    // the block of the spool that is being sent
-	kept      []piece    // in order
+	kept      []piece    // the output that is in memory, in order
 	overflow  *overflow  // empty while there is a link; nil unless the attempt is detached
-	keepsAll  bool       // acknowledged output stays
-	replaying bool       // the link began with a backlog, which send passes to it as the window allows
-	blocked   bool       // the piece before next waits for room on link
-	window    uint64     // from wire.Window to wire.MaxWindow, see Widen
+	keepsAll  bool       // output is kept even after it is acknowledged
+	replaying bool       // send is working through a backlog on a new link, as the window allows
+	blocked   bool       // the piece before offset next is still being written to link
+	window    uint64     // between wire.Window and wire.MaxWindow; see Widen
 	keptFrom  uint64     // offset of the first byte in kept
 	taken     uint64     // bytes that the master has acknowledged
 	next      uint64     // offset of the first byte that was not passed to link; at least taken
-	written   uint64     // offset behind the last byte in kept
+	written   uint64     // offset just past the last byte in kept
 	byStream  [3]int64   // bytes written
-	writtenAt time.Time  // of the last write; zero after the replay of a checkpoint
+	writtenAt time.Time  // time of the last write; zero after the replay of a checkpoint
 	before    uint64     // value of taken at the last call of stalled
 	discarded bool       // all output is discarded; writes succeed
 	hasLoss   bool       // some bytes were discarded before they were sent
 
-	// These show whether output may wait in the pipes of the program, see AwaitOutput.
+	// These fields tell AwaitOutput whether output may still be waiting in the program's pipes.
 	writeBegan [3]time.Time // by stream; zero between writes
 	delayedAt  time.Time    // the end of the last delayed write
 }
 
-// piece is part of a stream. Records of outcomes have it in msgpack.
+// piece is a chunk of standard output or standard error. It is stored in outcome records, as
+// msgpack.
 type piece struct {
 	Stream wire.Stream
 	B      []byte
 
-	// Dropped is not 0 if a gap precedes the piece. It is the sum of all gaps in the stream so far.
+	// Dropped is nonzero if a gap precedes this piece. It is the total number of bytes dropped from
+	// the stream so far.
 	Dropped int64 `codec:",omitempty"`
 
-	offset uint64 // of B in the output of both streams; not set in an overflow or a record
+	offset uint64 // position of B in the combined output; not set in an overflow or a record
 }
 
 func (p *piece) end() uint64 { return p.offset + uint64(len(p.B)) }
@@ -128,13 +131,14 @@ func (o *output) record(rec *outcomeRecord) {
 	}
 	rec.Spool = sp.name
 
-	// A result that can leave at once does not wait for the disk.
+	// Sync the spool only if the result can't be sent at once.
 	if !o.sent() {
 		sp.sync()
 	}
 }
 
-// sent reports whether all output is on its way on a link, or there is none.
+// sent reports whether all output has been acknowledged or passed to the current link. It is also
+// true if there is no output.
 func (o *output) sent() bool {
 	if o == nil {
 		return true
@@ -168,7 +172,8 @@ func (o *output) mustWaitLocked() bool {
 // fullLocked reports whether the window is full.
 func (o *output) fullLocked() bool { return o.written-o.taken >= o.window }
 
-// mayRunAheadLocked reports whether output beyond the window goes to the spool.
+// mayRunAheadLocked reports whether a writer may exceed the window, because the extra output can go
+// to the spool.
 func (o *output) mayRunAheadLocked() bool {
 	isDetached := o.overflow != nil
 	return isDetached && o.keepsAll && (o.link == nil || o.replaying)
@@ -186,8 +191,8 @@ func (o *output) keepLocked(p piece) {
 	o.written = p.end()
 }
 
-// keepOverflowLocked moves the overflow to the pieces that are sent. They exceed the window, so the attempt then waits
-// until the master has caught up.
+// keepOverflowLocked moves the overflow into o.kept, so that it gets sent. That exceeds the window,
+// so the attempt then waits until the master has caught up.
 func (o *output) keepOverflowLocked() {
 	if o.overflow == nil {
 		return
@@ -207,7 +212,7 @@ func (o *output) totals() (stdout, stderr int64) {
 	return o.byStream[wire.Stdout], o.byStream[wire.Stderr]
 }
 
-// write returns when all of p is on its way. It never fails.
+// write adds p to stream s, and returns when all of it has been sent or buffered. It never fails.
 func (o *output) write(s wire.Stream, p []byte) (int, error) {
 	o.beginWrite(s)
 	defer o.endWrite(s)
@@ -227,7 +232,8 @@ func (o *output) write(s wire.Stream, p []byte) (int, error) {
 	return n, nil
 }
 
-// put waits for room in the window, and keeps as much of p as fits. It returns 0 if the caller must spill first.
+// put waits for space in the window, buffers as much of p as fits, and returns the number of bytes
+// taken. It returns 0 if the caller must call spill first.
 func (o *output) put(s wire.Stream, p []byte) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -265,7 +271,7 @@ func (o *output) put(s wire.Stream, p []byte) int {
 	return n
 }
 
-// send returns when all output is on its way, or there is no link.
+// send passes all remaining output to the link. It returns early if there is no link.
 func (o *output) send() {
 	if o == nil {
 		return
@@ -291,7 +297,7 @@ func (o *output) sendNext() (more bool) {
 		return false
 	}
 
-	p, _ := o.nextPieceLocked() // empty if it has left the memory since load
+	p, _ := o.nextPieceLocked() // empty if it was dropped from memory since load
 	if o.replaying {
 		p.B = p.B[:min(len(p.B), o.creditLocked())]
 	}
@@ -354,7 +360,7 @@ func (o *output) grant(n int) {
 func (o *output) acknowledgeLocked(to uint64) {
 	o.taken = min(to, o.next)
 
-	// A spool that has stopped growing is of no use once a gap follows it.
+	// A spool that has stopped growing is useless once there is a gap after it.
 	if !o.keepsAll && o.taken >= o.keptFrom {
 		o.removeSpoolLocked()
 		o.dropKeptLocked(o.taken)
@@ -400,7 +406,8 @@ func (o *output) from(received uint64) uint64 {
 	return o.nearestLocked(received)
 }
 
-// nearestLocked returns the nearest offset from which o has all output.
+// nearestLocked returns the position closest to offset from which all later output is still
+// available.
 func (o *output) nearestLocked(offset uint64) uint64 {
 	if o.spool == nil {
 		offset = max(offset, o.keptFrom)
@@ -408,8 +415,8 @@ func (o *output) nearestLocked(offset uint64) uint64 {
 	return min(offset, o.written)
 }
 
-// resume continues on l. h says how much output its master has, and is zero if the master has not named the attempt.
-// The caller must call send afterwards.
+// resume switches the output to the new link l. h says how much output the master has, and is zero
+// if the master didn't list the attempt when it reconnected. The caller must call send afterwards.
 func (o *output) resume(l *wire.Link, h wire.Held) {
 	if o == nil {
 		return
@@ -421,7 +428,8 @@ func (o *output) resume(l *wire.Link, h wire.Held) {
 	o.window = wire.Window // the master may have restarted
 	o.keepOverflowLocked()
 
-	// A master acknowledges no output of an attempt that it has not named, so a replay would never end.
+	// A master doesn't acknowledge output of an attempt that it didn't list, so a replay would
+	// never end.
 	isNamed := h.Key == o.key
 	if !isNamed {
 		h.Received = o.keptFrom

@@ -2,10 +2,12 @@ package worker
 
 import "github.com/scagent/scagent/tasks"
 
-// A stop may discard the output of a program that has just exited with 0, and whose pipes are not read yet. A success promises
-// the whole output, so such an attempt counts as stopped.
+// Stopping an attempt may discard the output of a program that has just exited with status 0, if
+// its pipes haven't been read yet. A success promises complete output, so the attempt is then
+// reported as stopped.
 
-// revokeIncompleteSuccess gives such an attempt the outcome of its stop.
+// revokeIncompleteSuccess turns a success into a cancellation or a timeout if some of the attempt's
+// output was discarded when it was stopped.
 func (w *Worker) revokeIncompleteSuccess(a *attempt, o *tasks.Outcome) {
 	if !a.isIncompleteSuccess(o) {
 		return

@@ -17,8 +17,9 @@ const (
 	maxOverflowPieces = 8192
 )
 
-// overflow has the output that a detached attempt writes beyond its window while the master is away, if no spool can
-// take it. It never blocks, and drops the middle of each stream instead. The caller serializes all calls.
+// overflow buffers the output that a detached attempt writes beyond its window while the master is
+// disconnected, if the spool can't take it. Instead of blocking, it drops the middle of each
+// stream. The caller must serialize all calls.
 type overflow struct {
 	pieces    []overflowPiece
 	droppable [3]int   // bytes in pieces after the head, by wire.Stream
@@ -28,7 +29,7 @@ type overflow struct {
 // overflowPiece is a piece in an overflow.
 type overflowPiece struct {
 	piece
-	isHead bool // it is never dropped
+	isHead bool // it is at the start of its stream, and is never dropped
 }
 
 // canJoin reports whether next, a later piece of the same stream, may become a part of p.
@@ -38,7 +39,8 @@ func (p *overflowPiece) canJoin(next *overflowPiece) bool {
 
 func (ov *overflow) isEmpty() bool { return len(ov.pieces) == 0 }
 
-// add copies b, at most maxPiece bytes, which begins at an offset of its stream.
+// add appends a copy of b, which is at most maxPiece bytes long and begins at the given offset in
+// stream s.
 func (ov *overflow) add(s wire.Stream, offset int64, b []byte) {
 	added := overflowPiece{piece: piece{Stream: s, B: b}, isHead: offset < overflowHeadBytes}
 	if !added.isHead {
@@ -84,11 +86,12 @@ func (ov *overflow) dropMiddle(s wire.Stream) {
 	ov.pieces = left
 }
 
-// joinOlderHalf joins the older pieces of each stream, across those of the other stream.
+// joinOlderHalf reduces the number of pieces by merging the older pieces of each stream, which
+// loses their order relative to the other stream.
 func (ov *overflow) joinOlderHalf() {
 	half := len(ov.pieces) / 2
 	joined := make([]overflowPiece, 0, len(ov.pieces))
-	var newest [3]*overflowPiece // in joined, by wire.Stream
+	var newest [3]*overflowPiece // the last piece of each stream in joined
 
 	for _, p := range ov.pieces[:half] {
 		if into := newest[p.Stream]; into != nil && into.canJoin(&p) {

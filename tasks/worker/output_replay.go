@@ -9,7 +9,8 @@ import (
 
 // This file moves output from memory to the spool, and reads it back for a master that lacks it.
 
-// spill moves the kept pieces to the spool if they fill the memory. If that fails, o no longer keeps all output.
+// spill moves the pieces in memory to the spool once they amount to wire.Window bytes. If that
+// fails, o stops keeping acknowledged output.
 func (o *output) spill() {
 	o.spilling.Lock()
 	defer o.spilling.Unlock()
@@ -66,7 +67,8 @@ func (o *output) load() {
 	}
 	o.mu.Unlock()
 
-	// Only the answer to a reattach can tell the master that the output continues at a later offset.
+	// Close the link, because only the reply to a reattach can tell the master that the output
+	// continues at a later offset.
 	if lost {
 		o.spools.log.Warn("worker: spooled output is lost", "task", o.key.Task, "attempt", o.key.N, "cause", err)
 		l.Close(fmt.Errorf("read spooled output: %w", err))
@@ -74,7 +76,8 @@ func (o *output) load() {
 	}
 }
 
-// isReplaying reports whether the master has a link, and has not caught up since that link began.
+// isReplaying reports whether the master has reconnected and is still catching up on earlier
+// output.
 func (o *output) isReplaying() bool {
 	if o == nil {
 		return false
@@ -97,7 +100,7 @@ func (o *output) awaitCredit() {
 // creditLocked returns how many more bytes fit into the window.
 func (o *output) creditLocked() int { return int(o.window - min(o.window, o.next-o.taken)) }
 
-// removeSpoolLocked gives up the output before the kept pieces.
+// removeSpoolLocked deletes the spool, so that only the output in memory remains.
 func (o *output) removeSpoolLocked() {
 	o.spool.remove()
 	o.spool = nil
@@ -105,7 +108,8 @@ func (o *output) removeSpoolLocked() {
 	o.keepsAll = false
 }
 
-// leaveSpool leaves the file of the spool to the next start of the worker. It discards the rest of o.
+// leaveSpool discards the output but leaves its spool file on disk, for the worker to use after a
+// restart.
 func (o *output) leaveSpool() {
 	if o == nil {
 		return

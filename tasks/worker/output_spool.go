@@ -26,9 +26,9 @@ type spool struct {
 
 	// mu guards the fields below. It is held over I/O, so callers hold neither Worker.mu nor output.mu.
 	mu      sync.Mutex
-	size    int64 // of the whole blocks in the file
+	size    int64 // the total size of the complete blocks in the file
 	removed bool
-	cursor  blockStart // of the block that was read last
+	cursor  blockStart // the start of the block that was read last
 }
 
 // blockStart is where a block begins, in the file and in the output.
@@ -43,7 +43,7 @@ func (sp *spool) path() string { return filepath.Join(sp.dir.path, sp.name) }
 
 // append adds a block. After an error the earlier blocks stay readable, and the caller must add no more.
 func (sp *spool) append(pieces []piece) error {
-	// The master compresses the output. A spool does so too only if its room may run out.
+	// The master compresses the output anyway, so compress here only if disk space may run out.
 	encode := encodePlainBlock
 	hasAmpleRoom := sp.dir.hasRoom(ampleSpoolBytes)
 	if !hasAmpleRoom {
@@ -84,7 +84,7 @@ func (sp *spool) append(pieces []piece) error {
 	return nil
 }
 
-// read returns the pieces of the block that has the byte at an offset of the output.
+// read returns the pieces of the block that contains the given offset of the output.
 func (sp *spool) read(offset uint64) ([]piece, error) {
 	if sp == nil {
 		return nil, errSpoolGone

@@ -35,7 +35,8 @@ func encodeBlock(pieces []piece) []byte {
 	return withHeader(block[:blockHeaderBytes+len(s2.Encode(block[blockHeaderBytes:], plain))], pieces)
 }
 
-// encodePlainBlock is encodeBlock without compression. The body is one literal of S2.
+// encodePlainBlock returns an uncompressed block for consecutive pieces. Its body is a single S2
+// literal, so it is decoded like any other block.
 func encodePlainBlock(pieces []piece) []byte {
 	const literalWith3ByteLength = 62 << 2
 

@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// All spools together take at most this fraction of the space that is free without them.
+	// All spools together may use at most 1/spoolDiskDivisor of the space that would be free
+	// without them.
 	spoolDiskDivisor = 4
-	// No spool grows on a disk with less free space.
+	// Spools stop growing when less than spoolReserveBytes of the disk would be free.
 	spoolReserveBytes = 64 << 20
 )
 
 // spoolDir is the directory of a worker's spools. It is safe for concurrent use.
 type spoolDir struct {
 	path      string
-	maxBytes  uint64 // of the output in one spool
+	maxBytes  uint64 // the maximum amount of output in one spool
 	freeBytes func() int64
 	log       *slog.Logger
 	removals  *sync.WaitGroup
@@ -33,7 +34,8 @@ func (d *spoolDir) hasRoom(n int64) bool {
 	return free-n >= spoolReserveBytes && used+n <= free/spoolDiskDivisor+used/spoolDiskDivisor
 }
 
-// restore returns a spool of an earlier start, or nil if it has no file.
+// restore returns the spool with the given name from before the worker's restart, or nil if its
+// file is missing.
 func (d *spoolDir) restore(name string) *spool {
 	if d.path == "" || name == "" {
 		return nil

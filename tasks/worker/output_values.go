@@ -11,14 +11,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// callValues has the cached results of the calls of each run, see package opaque. Only its executor can name them, so they
-// are dead when the run ends. The zero value is ready for use.
+// callValues tracks the cached results of the Python and Node.js calls in each job (see package
+// opaque). Only the job's executor can refer to them, so they can be evicted when the job ends. The
+// zero value is ready for use.
 type callValues struct {
 	mu    sync.Mutex
 	byRun map[budget.RunID]map[string]bool // hashes, and names of files that the master has yet to hash
 }
 
-// valuesOf returns the results that an attempt has got or made.
+// valuesOf returns the blobs of the call results that an attempt received as inputs or produced.
 func valuesOf(t *tasks.Task, o *tasks.Outcome) (blobs []string) {
 	if t.Callee == nil || opaque.ModeOf(t) == "" {
 		return nil
@@ -57,7 +58,7 @@ func (v *callValues) add(run budget.RunID, blobs []string) {
 	}
 }
 
-// rename follows a file into the cache.
+// rename replaces a file's name with its hash, when the file is cached under that hash.
 func (v *callValues) rename(name, hash string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -70,7 +71,7 @@ func (v *callValues) rename(name, hash string) {
 	}
 }
 
-// end returns the values of a run that no other run has.
+// end forgets a job, and returns the values that no other job uses.
 func (v *callValues) end(run budget.RunID) []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -84,7 +85,8 @@ func (v *callValues) end(run budget.RunID) []string {
 	return slices.Collect(maps.Keys(dead))
 }
 
-// forget leaves the values of a master to the budget. Its runs may go on, or end without a word.
+// forget stops tracking the values of a master's jobs, and leaves their eviction to the disk
+// budget. The jobs may continue, or end without the worker being told.
 func (v *callValues) forget(master string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -92,7 +94,7 @@ func (v *callValues) forget(master string) {
 	maps.DeleteFunc(v.byRun, func(run budget.RunID, _ map[string]bool) bool { return run.Master == master })
 }
 
-// endRun releases what the worker has kept for a run.
+// endRun releases what the worker has kept for a job that has ended.
 func (w *Worker) endRun(run budget.RunID) {
 	w.cfg.Budget.EndRun(run)
 

@@ -2,7 +2,8 @@ package worker
 
 import "github.com/scagent/scagent/tasks/wire"
 
-// Widen lets an attempt have more unacknowledged output, as far as the windows of the other attempts leave room.
+// Widen enlarges an attempt's window, which is the amount of its output that may be unacknowledged.
+// The windows of all attempts together grow by at most wire.MaxWindowGrowth.
 func (w *Worker) Widen(l *wire.Link, k wire.Key, size uint32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

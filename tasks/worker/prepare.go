@@ -10,37 +10,39 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// preparation is the part of an attempt that comes before its program: the steps of its runner, and the waits for its
-// inputs (prepare_inputwait.go). It does not count against the timeout. Worker.mu guards it, except for constant fields.
+// preparation tracks what an attempt does before its program starts: the steps that its runner
+// reports, and the waits for its inputs (prepare_inputwait.go). This time does not count against
+// the timeout. Worker.mu guards all fields that aren't constant.
 type preparation struct {
 	a       *attempt      // constant
-	timeout time.Duration // constant; 0: none
+	timeout time.Duration // constant; 0 means no timeout
 
-	phase   tasks.Phase // of the steps
-	step    string      // of the runner; empty: it has none at the moment
-	receipt *receipt    // nil unless inputs arrive; the master sees it in place of the step
-	since   time.Time   // when the steps began or, without a step, when the preparation ended; zero: it has not begun
+	phase   tasks.Phase // the phase to which the current step belongs
+	step    string      // what the runner is doing, or "" if it reports no step
+	receipt *receipt    // set while inputs are downloaded; reported instead of step
+	since   time.Time   // when the steps began or, if step is "", when they ended; zero before any
 	timer   *time.Timer // stops the attempt after the timeout; nil while the clock is halted
 
 	entered   time.Time     // when the phase began
 	setupTime time.Duration // constant after the runner has returned
 
-	postponed  *postponement // of the runner's last call; its goroutine owns it
-	isWaiting  bool          // see wait; only the runner's goroutine changes it
+	postponed  *postponement // set if the runner's last call postponed the attempt; owned by its goroutine
+	isWaiting  bool          // step describes a wait (see wait); only the runner's goroutine changes it
 	beforeWait string        // the step that continues after the wait
 
 	waitReason func() string // see tasks.Attempt.WatchWait; may be nil
 
-	feeds       []*setupFeed    // of the setups for which it has waited
+	feeds       []*setupFeed    // the output feeds of the setups for which it has waited
 	hasReported bool            // the runner has called report
 	finished    bool            // the runner has returned
-	received    map[string]bool // by hash: the downloads, which the runner may have moved out of the cache
+	received    map[string]bool // hashes of finished downloads, which the runner may have moved out of the cache
 }
 
 func (a *attempt) hasEnvironment() bool { return a.task.Setup != nil || a.task.Image != nil }
 
-// mayNeedPreparation reports whether the program of a may have to wait for something. The deadline of a function's
-// caller includes the time for the arguments.
+// mayNeedPreparation reports whether the program of a may have to wait for something before it
+// starts. It is false for a function whose caller is waiting, because the caller's deadline
+// includes the time to fetch the arguments.
 func (a *attempt) mayNeedPreparation() bool {
 	t := a.task
 	if t.Kind == tasks.Function {
@@ -78,7 +80,8 @@ func (w *Worker) runPrepared(a *attempt, forRunner *runnerView, timeout time.Dur
 	return o
 }
 
-// callAfterArguments fetches the arguments of a function first, because its context must have the deadline.
+// callAfterArguments fetches a function's arguments and then calls the runner. The function's
+// context must have a deadline, and the timeout only begins once the arguments are there.
 func (w *Worker) callAfterArguments(a *attempt, forRunner *runnerView, timeout time.Duration) tasks.Outcome {
 	if c := a.task.Content; c.Size <= tasks.MaxLargeValueBytes { // the runner rejects larger ones
 		arguments, err := w.open(&a.ctx, a, c)
@@ -91,7 +94,8 @@ func (w *Worker) callAfterArguments(a *attempt, forRunner *runnerView, timeout t
 	ctx, cancel := context.WithTimeoutCause(&a.ctx, timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: timeout})
 	defer cancel()
 
-	// The clock would end ctx a moment earlier, and with context.Canceled.
+	// Stop the preparation's timer, which would end ctx a moment earlier, and with
+	// context.Canceled.
 	w.mu.Lock()
 	a.preparation.haltClockLocked()
 	w.mu.Unlock()
@@ -126,7 +130,7 @@ func (p *preparation) finish(o *tasks.Outcome) {
 	}
 }
 
-// enter is tasks.Attempt.Entering.
+// enter records that the preparation has entered a new phase. It implements tasks.Attempt.Entering.
 func (p *preparation) enter(phase tasks.Phase) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
@@ -134,14 +138,16 @@ func (p *preparation) enter(phase tasks.Phase) {
 	p.entered = time.Now()
 }
 
-// watchWait is tasks.Attempt.WatchWait.
+// watchWait registers a function that says what the program is waiting for. It implements
+// tasks.Attempt.WatchWait.
 func (p *preparation) watchWait(read func() string) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
 	p.waitReason = read
 }
 
-// report is tasks.Attempt.Preparing.
+// report tells the master which step the runner is working on, and suspends the timeout. An empty
+// step ends the preparation and starts the timeout. It implements tasks.Attempt.Preparing.
 func (p *preparation) report(step string) {
 	a := p.a
 	a.w.mu.Lock()
@@ -171,7 +177,9 @@ func (p *preparation) report(step string) {
 	p.sendLocked(a.link)
 }
 
-// wait is tasks.Attempt.Waiting. Only the runner's goroutine calls it.
+// wait reports step as something that the runner is waiting for. An empty step ends the wait, and
+// restores the previous step. It implements tasks.Attempt.Waiting, and only the runner's goroutine
+// calls it.
 func (p *preparation) wait(step string) {
 	if step == "" && !p.isWaiting {
 		return
@@ -187,7 +195,8 @@ func (p *preparation) wait(step string) {
 	p.report(cmp.Or(step, p.beforeWait))
 }
 
-// sendAgeLocked tells a master, which may have restarted, since when a prepares or runs.
+// sendAgeLocked tells the master how long a has been preparing or running, because the master may
+// have restarted.
 func (a *attempt) sendAgeLocked(l *wire.Link) {
 	switch p := a.preparation; {
 	case p != nil && (p.receipt != nil || !p.since.IsZero()):

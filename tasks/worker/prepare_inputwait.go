@@ -13,39 +13,43 @@ import (
 )
 
 const (
-	// firstReportDelay is how long a receipt lasts before the master learns of it. Shorter ones cost no frames.
+	// firstReportDelay is how long an attempt waits for inputs before the master is told. Shorter
+	// waits cause no messages.
 	firstReportDelay = 250 * time.Millisecond
 	// reportInterval is the time between further reports.
 	reportInterval = time.Second
-	// maxInputGap is the longest time between two waits of one receipt.
+	// maxInputGap is the longest pause between two waits for inputs that are still reported as one
+	// step.
 	maxInputGap = 200 * time.Millisecond
 	// maxEstimate bounds the estimated time for the rest of the inputs.
 	maxEstimate = 1000 * time.Hour
 )
 
-// receipt is a series of waits of a runner for inputs that the cache lacks. The master sees it as one step. The worker
-// cannot know which wait is the last, so the clock of the timeout restarts after each. Worker.mu guards it.
+// receipt tracks a series of waits by a runner for inputs that aren't cached. The master sees the
+// series as one step. The worker cannot know which wait is the last, so the attempt's timeout
+// restarts after each one. Worker.mu guards it.
 type receipt struct {
 	began time.Time
 	waits int         // calls of Open that have not returned
-	shown bool        // the master has got a report
+	shown bool        // a report was sent to the master
 	tick  *time.Timer // calls reportProgress
 	gap   *time.Timer // calls endAfterGap; nil during the first wait
 
 	missing    map[string]int64 // the sizes of the inputs that the runner has not got, by hash
 	totalBytes int64
 
-	first  sample // an earlier download may have brought these bytes, so they say nothing about the speed
-	latest sample // with progress
+	first  sample // the baseline for the speed, since these bytes may be from an earlier download
+	latest sample // the last sample that showed progress
 }
 
-// sample says how many bytes had arrived at a time.
+// sample records how many bytes had been downloaded at a given time.
 type sample struct {
 	at    time.Time
 	bytes int64
 }
 
-// fetch opens a content of a by its hash. The wait for a missing one is a part of the preparation.
+// fetch opens the blob c for attempt a, downloading it if necessary. The time spent on the download
+// is part of the attempt's preparation.
 func (w *Worker) fetch(ctx context.Context, a *attempt, c *tasks.Content) (io.ReadCloser, error) {
 	p := a.preparation // constant while the runner runs
 	if p == nil || !w.lacks(c) {
@@ -69,7 +73,8 @@ func (w *Worker) lacks(c *tasks.Content) bool {
 	return w.cfg.Cache != nil && c.Size != tasks.StreamSize && !w.cfg.Cache.Has(c.Blob)
 }
 
-// beginWait halts the clock for the download of c. It returns nil if the download is a part of a runner's step.
+// beginWait suspends the timeout while c is downloaded, and returns the receipt that tracks the
+// wait. It returns nil if the download is part of one of the runner's steps.
 func (p *preparation) beginWait(c *tasks.Content) *receipt {
 	w := p.a.w
 	w.mu.Lock()
@@ -88,7 +93,8 @@ func (p *preparation) beginWait(c *tasks.Content) *receipt {
 	return p.receipt
 }
 
-// belongsToStepLocked reports whether the runner needs c for its step, as with the layer of an image, and not as an input.
+// belongsToStepLocked reports whether the runner needs c for its current step, as with an image
+// layer, rather than as an input.
 func (p *preparation) belongsToStepLocked(c *tasks.Content) bool {
 	if p.step == "" || p.receipt != nil {
 		return false
@@ -115,7 +121,7 @@ func (r *receipt) expect(c *tasks.Content) {
 	}
 }
 
-// endWait ends a wait for which beginWait has returned r.
+// endWait records that the download of c has ended. r is the result of beginWait, and may be nil.
 func (p *preparation) endWait(r *receipt, c *tasks.Content) {
 	p.a.w.mu.Lock()
 	defer p.a.w.mu.Unlock()
@@ -189,7 +195,7 @@ func (p *preparation) reportProgress(r *receipt) {
 	arrived := r.totalBytes
 	w.mu.Unlock()
 
-	for hash, size := range missing { // Arrived asks the disk
+	for hash, size := range missing { // without the lock, because Arrived reads the disk
 		if !w.cfg.Cache.Has(hash) {
 			arrived -= max(0, size-w.cfg.Cache.Arrived(hash))
 		}
@@ -215,7 +221,8 @@ func (r *receipt) note(s sample) {
 	}
 }
 
-// timeLeft estimates the time for the rest of the inputs. A transfer that stands still is expected to do so for as long again.
+// timeLeft estimates how long the remaining inputs will take. A stalled transfer is assumed to stay
+// stalled for as long again.
 func (r *receipt) timeLeft() time.Duration {
 	if r.latest.bytes == 0 {
 		return time.Since(r.began)

@@ -5,8 +5,9 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// Move gives up an attempt whose runner waits for a step or an input. Its context ends before that wait does, so its
-// program never starts. Other attempts continue.
+// Move gives up an attempt that is still waiting for a preparation step or an input, so that the
+// master can assign the task to another worker. The attempt's context is cancelled before the wait
+// ends, so its program never starts. If the attempt isn't waiting, it continues.
 func (w *Worker) Move(l *wire.Link, k wire.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -24,8 +25,9 @@ func (a *attempt) giveBackLocked() {
 	a.endLocked(&tasks.StopError{Reason: tasks.StopSuperfluous})
 }
 
-// giveBackWaitingLocked returns the attempts that only wait for room or for a path. Like queued ones, they do not count as
-// started when the worker stops taking tasks.
+// giveBackWaitingLocked returns to their masters the attempts that are only waiting for disk space
+// or for a path. Like queued attempts, they aren't treated as started when the worker stops taking
+// tasks.
 func (w *Worker) giveBackWaitingLocked() {
 	for _, a := range w.attempts {
 		isWaiting := a.aside != nil || a.preparation != nil && a.preparation.isWaiting
@@ -43,14 +45,15 @@ func (a *attempt) awaitsPreparationLocked() bool {
 	return p.step != "" || p.receipt != nil && p.receipt.waits > 0
 }
 
-// hasLiveInput reports whether a reads a stream, a part of which would be lost in a move.
+// hasLiveInput reports whether a reads its standard input from a live stream, part of which would
+// be lost if the task moved to another worker.
 func (a *attempt) hasLiveInput() bool {
 	t := a.task
 	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == tasks.StreamSize
 }
 
-// markMoved makes o the outcome of an attempt that Move has given up. Masters of all versions read from it that the
-// program has not started.
+// markMoved replaces o with the outcome for an attempt that Move has given up. Masters of all
+// versions understand from it that the program never started.
 func (w *Worker) markMoved(o *tasks.Outcome) {
 	for i := range o.Outputs {
 		w.cfg.Release(&o.Outputs[i].Content)

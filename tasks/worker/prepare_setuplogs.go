@@ -8,32 +8,35 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// The output of a running setup has no window, so these bound its share of a link.
+// The output of a running setup has no flow control, so it is limited to feedBytes per
+// feedInterval.
 const (
 	feedInterval = 500 * time.Millisecond
 	feedBytes    = 8 << 10
 )
 
-// feedKey names a setup and a run that waits for it.
+// feedKey identifies a setup and a job that is waiting for it.
 type feedKey struct {
 	master string
 	run    tasks.ID
 	setup  uint32
 }
 
-// setupFeed sends the output of a setup to the master of a run, once for all its attempts. Worker.mu guards it.
+// setupFeed sends the output of a setup to a job's master, once for all attempts of that job.
+// Worker.mu guards it.
 type setupFeed struct {
 	read    func() tasks.SetupLog
 	waiting []*attempt
 	timer   *time.Timer // runs while attempts wait
 
-	// What the master has got.
+	// What has been sent to the master so far.
 	link   *wire.Link
 	offset int64
 	state  tasks.SetupState
 }
 
-// watchSetup is tasks.Attempt.WatchSetup.
+// watchSetup forwards the output of a setup to the attempt's master until stop is called. It
+// implements tasks.Attempt.WatchSetup.
 func (p *preparation) watchSetup(read func() tasks.SetupLog) (stop func()) {
 	a, w := p.a, p.a.w
 	key := feedKey{a.master, a.run, read().ID}
@@ -53,7 +56,8 @@ func (p *preparation) watchSetup(read func() tasks.SetupLog) (stop func()) {
 	return func() { w.leaveFeed(key, a) }
 }
 
-// continueFeed sends new output.
+// continueFeed sends the setup's new output, and schedules the next call if attempts are still
+// waiting.
 func (w *Worker) continueFeed(f *setupFeed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +70,8 @@ func (w *Worker) continueFeed(f *setupFeed) {
 	}
 }
 
-// leaveFeed sends the remaining output, so that it arrives before the result of a.
+// leaveFeed removes a from a feed. It first sends the remaining output, so that the master receives
+// it before the result of a.
 func (w *Worker) leaveFeed(key feedKey, a *attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -91,7 +96,7 @@ func (a *attempt) resumeFeedsLocked() {
 	}
 }
 
-// sendLocked sends up to maxBytes that the link of a has not carried yet.
+// sendLocked sends up to maxBytes of the setup's output that haven't been sent on a's link yet.
 func (f *setupFeed) sendLocked(a *attempt, maxBytes int) {
 	if a.link == nil {
 		return

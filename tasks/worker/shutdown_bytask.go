@@ -22,7 +22,7 @@ const (
 	theCause                       // the task is done when the agent is back
 )
 
-// suspectAge is the age below which a task may have caused the stop of its agent.
+// suspectAge is how recently a task must have started to be suspected of stopping its agent.
 const suspectAge = 10 * time.Second
 
 var (
@@ -31,8 +31,9 @@ var (
 	stoppers = append([]string{"systemctl", "service", "rc-service", "openrc-run.sh", "reboot", "shutdown", "poweroff"}, packageManagers...)
 )
 
-// suspicionOf is the rule for a task that runs when its agent is stopped. programs are the stoppers among its
-// processes, and age is how long it has run.
+// suspicionOf decides whether t, which was running when its agent was told to stop, caused the
+// stop. programs lists the programs from stoppers that are among its processes, and age is how long
+// it has run.
 func suspicionOf(t *tasks.Task, programs []string, age time.Duration) suspicion {
 	runsPrograms := t.Kind == tasks.Command || t.Kind == tasks.File || t.Kind == tasks.Git
 	switch {
@@ -44,9 +45,10 @@ func suspicionOf(t *tasks.Task, programs []string, age time.Duration) suspicion 
 	return notTheCause
 }
 
-// BeginStop is the first step of an orderly stop, before Drain and Stop. It finds the tasks that have caused
-// the stop, while their programs still run. It interrupts those that wait for the end of the agent, because
-// Drain would wait for them in vain. Package managers do not wait, and must not be interrupted.
+// BeginStop is the first step of an orderly shutdown, before Drain and Stop. It identifies the
+// tasks that caused the shutdown, while their programs are still running. It interrupts the ones
+// that are waiting for the agent to exit, because Drain would wait for them in vain. Package
+// managers don't wait, and must not be interrupted.
 func (w *Worker) BeginStop() {
 	w.noteStop() // before the slow search for programs
 

@@ -17,7 +17,7 @@ func (a *attempt) isRegisteredFunction() bool {
 	return a.task.Kind == tasks.Function && a.task.Ship == ""
 }
 
-// RunsOnlyFunctions reports whether the worker has no attempts but those of registered functions.
+// RunsOnlyFunctions reports whether all of the worker's attempts are calls of registered functions.
 func (w *Worker) RunsOnlyFunctions() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -30,7 +30,8 @@ func (w *Worker) RunsOnlyFunctions() bool {
 	return true
 }
 
-// AbandonFunctions is called after Stop. Close then does not wait for the registered functions that still run, and its error names them.
+// AbandonFunctions makes Close return without waiting for the registered functions that are still
+// running. The error from Close then lists them. Call it after Stop.
 func (w *Worker) AbandonFunctions() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -43,7 +44,8 @@ func (w *Worker) AbandonFunctions() {
 	}
 }
 
-// errStillRunning returns an error that names the runners which have not returned after Close, or nil.
+// errStillRunning returns an error that lists the runners which have not returned after Close, or
+// nil.
 func (w *Worker) errStillRunning() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A stopped attempt may save its state during its grace. A worker that ends waits for that, and
-// for the transfer of all results.
+// A stopped attempt may save its state during its grace period. A worker that is shutting down
+// waits for that, and for all results to be transferred.
 
 // LongestGrace returns the longest time that an attempt may take to end when it is stopped.
 func (w *Worker) LongestGrace() time.Duration {
@@ -26,8 +26,9 @@ func (w *Worker) LongestGrace() time.Duration {
 	return longest
 }
 
-// graceLocked returns how long a worker that ends must wait for a. The default grace counts only
-// for a program that a cancellation or its time limit has stopped, because the others run again.
+// graceLocked returns how long the worker must wait for a when shutting down. The default grace
+// period applies only to a program that was cancelled or timed out, because any other program will
+// be run again.
 func (a *attempt) graceLocked() time.Duration {
 	if !a.stop.hasBegun() || a.stop.isForWorker() || a.isRegisteredFunction() {
 		return a.task.Grace
@@ -35,15 +36,17 @@ func (a *attempt) graceLocked() time.Duration {
 
 	grace := cmp.Or(a.task.Grace, process.DefaultGrace)
 	if a.stop.reason == tasks.StopInterrupt {
-		return 2 * grace // after SIGINT, and after SIGTERM
+		return 2 * grace // one grace period after SIGINT, and another after SIGTERM
 	}
 	return grace
 }
 
-// checkpointTransferTime is how long a worker that ends waits for the transfer of a last checkpoint.
+// checkpointTransferTime is how long a worker that is shutting down waits for the transfer of a
+// final checkpoint.
 const checkpointTransferTime = 30 * time.Second
 
-// checkpointGrace returns how long a worker that ends must wait for the checkpoint of a, or 0 if it has none.
+// checkpointGrace returns how long the worker must wait for the checkpoint of a when shutting down,
+// or 0 if a has none.
 func (a *attempt) checkpointGrace() time.Duration {
 	if a.checkpoints == nil {
 		return 0
@@ -51,8 +54,8 @@ func (a *attempt) checkpointGrace() time.Duration {
 	return cmp.Or(a.task.Grace, process.DefaultGrace) + checkpointTransferTime
 }
 
-// deliversSavedFilesLocked reports whether a has files that its master is about to fetch: a checkpoint, or those that
-// it has saved when it was stopped.
+// deliversSavedFilesLocked reports whether a has files that its master is about to fetch, either a
+// checkpoint or files that it saved when it was stopped.
 func (a *attempt) deliversSavedFilesLocked() bool {
 	hasSaved := a.stop.hasBegun() && len(a.files) > 0 || a.checkpoints.waitsLocked()
 	return hasSaved && a.link != nil
@@ -64,7 +67,7 @@ func (a *attempt) deliversLocked() bool {
 	return hasFiles && a.link != nil || a.out.Load().isReplaying()
 }
 
-// drainedLocked reports whether the worker can end without a loss.
+// drainedLocked reports whether the worker can shut down without losing anything.
 func (w *Worker) drainedLocked() bool {
 	if w.holders > 0 {
 		return false

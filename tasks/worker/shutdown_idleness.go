@@ -2,7 +2,8 @@ package worker
 
 import "time"
 
-// Duty returns why the worker is still needed, or "", and when its last attempt has ended or was delivered.
+// Duty says why the worker is still needed, or returns "" if it is idle. lastEnd is when its last
+// attempt ended or was delivered.
 func (w *Worker) Duty() (duty string, lastEnd time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -18,7 +19,8 @@ func (w *Worker) Duty() (duty string, lastEnd time.Time) {
 	return duty, w.stats.lastEnd
 }
 
-// DrainIfIdle rejects all further offers, unless the worker has had an attempt after since. It reports whether it does.
+// DrainIfIdle makes the worker reject all further offers if it has had no attempts since the given
+// time. It reports whether the worker was idle for that long.
 func (w *Worker) DrainIfIdle(since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

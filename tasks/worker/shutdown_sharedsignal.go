@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// endedWithWorker reports whether the end of the worker may have cut an attempt short. It may wait for that end to begin.
+// endedWithWorker reports whether the worker's shutdown may have cut an attempt short. It may block
+// briefly to see whether a shutdown begins.
 func (w *Worker) endedWithWorker(a *attempt, o *tasks.Outcome) bool {
 	switch {
 	case o.Code == tasks.Cancelled:
@@ -34,7 +35,7 @@ func (w *Worker) endedWithWorker(a *attempt, o *tasks.Outcome) bool {
 // terminated reports whether a program was ended by a SIGTERM from elsewhere. An attempt that this
 // worker stopped has another code.
 func terminated(o *tasks.Outcome) bool {
-	const shellStatus = 128 + 15 // of a shell whose child process got SIGTERM
+	const shellStatus = 128 + 15 // the exit status of a shell whose child got SIGTERM
 
 	bySignal := o.Code == tasks.Signalled && o.Signal == "SIGTERM"
 	byStatus := o.Code == tasks.Exit && o.Exit == shellStatus
@@ -57,10 +58,11 @@ func (w *Worker) endsSoon() bool {
 	}
 }
 
-// waitDivisor limits the delay of a result to a fraction of its running time.
+// waitDivisor limits the wait for a shutdown signal to 1/waitDivisor of the attempt's running time.
 const waitDivisor = 50
 
-// affordableWait returns how long an outcome may wait for the agent's signal. That of a short task does not wait.
+// affordableWait returns how long o may be delayed to see whether the agent gets a signal too. The
+// outcome of a short task isn't delayed.
 func affordableWait(o *tasks.Outcome) time.Duration {
 	ran := o.Finished.Sub(o.Started)
 	return min(endWait, ran/waitDivisor).Truncate(endPoll)
@@ -69,9 +71,10 @@ func affordableWait(o *tasks.Outcome) time.Duration {
 // announcementTime bounds the time between the SIGCONT and the SIGTERM that Slurm sends to all processes of an allocation.
 const announcementTime = 2 * time.Second
 
-// endedAtSignal reports whether a program that ended at a time may have received the signal that stops the agent.
-// Slurm signals children first, so endedAtSignal waits for the stop: until patience has passed since that time, or
-// longer if SIGCONT has announced it.
+// endedAtSignal reports whether a program that ended at the time end may have received the same
+// signal that stops the agent. Slurm signals child processes first, so endedAtSignal waits for the
+// agent's shutdown to begin. It waits until patience has passed since end, or longer if a SIGCONT
+// has announced the shutdown.
 func (w *Worker) endedAtSignal(end time.Time, patience time.Duration) bool {
 	deadline := end.Add(patience)
 	if due := w.cfg.LastContinued().Add(announcementTime); due.After(deadline) {
@@ -83,7 +86,8 @@ func (w *Worker) endedAtSignal(end time.Time, patience time.Duration) bool {
 		return false
 	}
 
-	// After the announcement, the program may have taken any time to save.
+	// If SIGCONT announced the shutdown, the program may have taken any amount of time to save its
+	// state.
 	continued := w.cfg.LastContinued()
 	wasAnnounced := stop.Sub(continued).Abs() <= announcementTime
 	if wasAnnounced && end.After(continued) {
@@ -116,8 +120,9 @@ func (w *Worker) noteStop() {
 	}
 }
 
-// DoubtsSuccess reports whether a program that has saved and exited with 0 will run again, and so needs its last copy.
-// Such a program probably handles signals, so it gets the whole wait however briefly it ran.
+// DoubtsSuccess reports whether a program that saved a checkpoint and exited with status 0 will be
+// run again, in which case its last checkpoint is needed. A program like that probably handles
+// signals, so the check waits for the full endWait, however briefly the program ran.
 func (c *checkpoints) DoubtsSuccess(end time.Time) bool {
 	w := c.a.w
 	return w.cfg.SharesSignals && w.endedAtSignal(end, endWait)

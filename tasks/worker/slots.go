@@ -22,7 +22,8 @@ func (w *Worker) SetSlots(n int) error {
 	return nil
 }
 
-// rejectUnfitLocked rejects the queued attempts that need more than the worker has now, and starts those that it has room for.
+// rejectUnfitLocked rejects the queued attempts that need more slots or resources than the worker
+// has in total, and starts the ones that fit.
 func (w *Worker) rejectUnfitLocked() {
 	for _, a := range w.attempts {
 		if a.phase != wire.Queued {
@@ -40,7 +41,7 @@ func (w *Worker) rejectUnfitLocked() {
 	w.startQueuedLocked()
 }
 
-// startQueuedLocked starts the queued attempts that have room.
+// startQueuedLocked starts the queued attempts for which enough slots and resources are free.
 func (w *Worker) startQueuedLocked() {
 	if a := w.fillLocked(); a != nil {
 		w.start(a)
@@ -88,7 +89,8 @@ func (w *Worker) releaseSlotsLocked(a *attempt) {
 	w.resources.release(a)
 }
 
-// leaveLocked releases the slots of a, and calls fillLocked.
+// leaveLocked releases the slots and resources of a, and gives them to queued attempts. It returns
+// the first of these attempts, which the caller must start, or nil.
 func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 	w.endLoansLocked(a)
 	w.holders--
@@ -106,10 +108,10 @@ func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 	return w.fillLocked()
 }
 
-// fillLocked starts queued attempts in the free slots, except for the first one, which the
-// caller must start.
+// fillLocked gives the free slots to queued attempts. It starts all of them except the first, which
+// it returns for the caller to start.
 func (w *Worker) fillLocked() (first *attempt) {
-	for !w.closed && w.resumeReturningLocked() { // while the worker drains, its queue has only the calls of its own functions
+	for !w.closed && w.resumeReturningLocked() { // even while draining, when only calls by its own functions are queued
 		next := w.nextLocked()
 		if next == nil {
 			break
@@ -129,8 +131,9 @@ func (w *Worker) fillLocked() (first *attempt) {
 	return first
 }
 
-// nextLocked removes the next attempt from the queue, or returns nil if none can start. An attempt that waits for
-// resources lets others have the slots, and one that waits for slots lets only those pass that need none.
+// nextLocked removes and returns the next queued attempt that can start, or returns nil. An attempt
+// that is waiting for resources lets later attempts take the free slots. An attempt that is waiting
+// for slots can be overtaken only by attempts that need none.
 func (w *Worker) nextLocked() *attempt {
 	free := max(0, w.cfg.Slots-w.busy)
 	w.queue.sort()

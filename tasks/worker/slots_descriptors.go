@@ -9,11 +9,12 @@ import (
 	"github.com/scagent/scagent/tasks/project"
 )
 
-// Each running task needs some file descriptors of the agent. With many slots and a low limit, a task waits for them in its
-// slot, instead of failing halfway. While the estimates of all running tasks are far below the limit, nothing is measured.
+// Each running task uses some of the agent's file descriptors. With many slots and a low limit, a
+// task waits in its slot until enough are free, instead of failing halfway. Open descriptors are
+// only counted when the estimates for the running tasks come near the limit.
 
 const (
-	// Estimates of what an attempt has open at its peak.
+	// Estimates of the peak number of descriptors that an attempt has open.
 	descriptorsOfProgram     = 9
 	descriptorsOfInputs      = 8 // and one for each part of a project
 	descriptorsOfInterpreter = 10
@@ -36,9 +37,10 @@ type Descriptors interface {
 	Open() int
 }
 
-// descriptorLedger has the attempts that were given descriptors, and those that wait. Worker.mu guards it.
+// descriptorLedger tracks the attempts that have been allotted file descriptors, and the ones that
+// are waiting for them. Worker.mu guards it.
 type descriptorLedger struct {
-	limit     int // as last read; 0: unknown
+	limit     int // the process's limit as last read; 0 if unknown
 	estimated int // the sum for all holders
 	holders   map[*attempt]time.Time
 	waiting   []*attempt
@@ -66,7 +68,8 @@ func descriptorsOf(t *tasks.Task) int {
 	return n
 }
 
-// takeDescriptors reports whether a may start at once. Otherwise it is in line, and the caller must call awaitDescriptors.
+// takeDescriptors allots file descriptors to a, and reports whether it may start at once. If not, a
+// is queued, and the caller must call awaitDescriptors.
 func (w *Worker) takeDescriptors(a *attempt) bool {
 	if w.cfg.Descriptors == nil || a.task.Kind == tasks.Function {
 		return true
@@ -85,7 +88,8 @@ func (w *Worker) takeDescriptors(a *attempt) bool {
 	return false
 }
 
-// hasDescriptorsLocked reports whether the agent can open the files of a. An idle worker always tries.
+// hasDescriptorsLocked reports whether the agent has enough free file descriptors for a. It is
+// always true if no other attempt holds any.
 func (w *Worker) hasDescriptorsLocked(a *attempt) bool {
 	l := &w.descriptors
 	if l.limit == 0 {
@@ -109,7 +113,8 @@ func (w *Worker) hasDescriptorsLocked(a *attempt) bool {
 	return w.cfg.Descriptors.Open()+needed+spareDescriptors <= l.limit
 }
 
-// mayOpenMoreLocked reports whether a, which has had its descriptors since a time, may not have opened them all.
+// mayOpenMoreLocked reports whether a, which was allotted its descriptors at the time since, may
+// still open more of them.
 func (a *attempt) mayOpenMoreLocked(since time.Time) bool {
 	p := a.preparation
 	if p != nil && (p.step != "" || p.receipt != nil || time.Since(p.since) < settleTime) {
@@ -129,7 +134,7 @@ func (w *Worker) awaitDescriptors(ctx context.Context, a *attempt) error {
 		}
 		a.preparation.wait(waitsForDescriptors)
 
-		var later <-chan time.Time // the files of others close without an event
+		var later <-chan time.Time // poll, because there is no event when others close their files
 		if isFirst {
 			later = time.After(descriptorInterval)
 		}

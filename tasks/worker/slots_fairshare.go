@@ -6,30 +6,32 @@ import (
 	"time"
 )
 
-// Owners share the slots of a worker equally. A free slot goes to the waiting owner that holds the fewest. If the slots
-// cannot be divided evenly, as with a single one, owners hold equal numbers again and again. The time for which they have
-// held slots decides then.
+// Owners share a worker's slots equally. A free slot goes to the waiting owner that holds the
+// fewest. Ties are common if the slots can't be divided evenly, as with a single slot, and are
+// broken in favor of the owner that has used less slot time.
 
-// account is the record of one owner.
+// account tracks one owner's use of the worker's slots, for fair sharing.
 type account struct {
-	attempts int     // that wait for slots or have them
-	slots    int     // that its attempts hold
-	used     float64 // the seconds of its ended attempts, times their slots; see accounts.floor
+	attempts int     // the number of its attempts that are queued or hold slots
+	slots    int     // the number of slots that its attempts hold
+	used     float64 // slot-seconds used by its finished attempts; see accounts.floor
 }
 
-// accounts has the records of the owners. Worker.mu guards it.
+// accounts holds the fair-share accounts of all owners. Worker.mu guards it.
 type accounts struct {
 	byOwner map[string]*account
 
-	// floor is the least time that counts for an owner. It follows the owners that compete, so that a new or idle owner
-	// begins level with them, and saves no credit.
+	// floor is the minimum usage that is assumed for any owner. It follows the usage of the owners
+	// that are competing for slots, so that a new or idle owner starts level with them and can't
+	// build up credit.
 	floor float64
 }
 
-// maxAccounts is the number of accounts from which those without attempts are removed.
+// maxAccounts is the number of accounts at which the accounts without attempts are removed.
 const maxAccounts = 1024
 
-// ownerOf returns the name of the account of a. The tasks of an older master count as those of one owner.
+// ownerOf returns the name of the account to which a is charged. Older masters send no owner, so
+// all tasks of such a master share one account.
 func ownerOf(a *attempt) string { return cmp.Or(a.task.Owner, a.master) }
 
 // open gives an accepted attempt the account of its owner.
@@ -51,15 +53,17 @@ func (as *accounts) charge(a *attempt, ran time.Duration) {
 	a.account.used += max(0, ran.Seconds()) * float64(a.slots)
 }
 
-// used returns the time that counts for an owner.
+// used returns the usage with which an owner is ranked, which is at least as.floor.
 func (as *accounts) used(ac *account) float64 { return max(ac.used, as.floor) }
 
-// compare orders two owners. The first gets the next slot.
+// compare orders two accounts by their claim to the next free slot. The result is negative if a
+// goes first.
 func (as *accounts) compare(a, b *account) int {
 	return cmp.Or(cmp.Compare(a.slots, b.slots), cmp.Compare(as.used(a), as.used(b)))
 }
 
-// enter counts the slots of an attempt that gets them. lanes has the attempts that still wait.
+// enter charges the slots of a to its owner's account, and updates the floor. lanes contains the
+// attempts that are still queued.
 func (as *accounts) enter(a *attempt, lanes []*lane) {
 	ac := a.account
 	ac.attempts++
@@ -73,7 +77,7 @@ func (as *accounts) enter(a *attempt, lanes []*lane) {
 	as.floor = least
 }
 
-// leave is the reverse of enter.
+// leave removes a and its slots from its owner's account.
 func (as *accounts) leave(a *attempt) {
 	a.account.attempts--
 	a.account.slots -= a.slots

@@ -63,7 +63,7 @@ func (c *cards) take(free []int, n int) []int {
 	return chosen
 }
 
-// release is the reverse of take, for one unit.
+// release records that a GPU unit chosen by take is free again.
 func (c *cards) release(unit int) {
 	c.taken[c.of(unit)]--
 	c.releasedAt[c.of(unit)] = time.Now()

@@ -8,21 +8,23 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A master knows only its own tasks. So the worker tells masters whose attempts wait which owners hold its slots.
+// A master knows only about its own tasks. So when its attempts have to wait, the worker tells it
+// which owners are using the slots.
 
 const (
-	// firstHoldersDelay keeps short waits free of reports.
+	// firstHoldersDelay postpones the first report, so that short waits cause none.
 	firstHoldersDelay = 200 * time.Millisecond
 	holdersInterval   = time.Second
 )
 
-// holdersReport is a report that was sent.
+// holdersReport remembers which slot holders were last reported on a link.
 type holdersReport struct {
 	link    *wire.Link
 	holders []wire.Holder
 }
 
-// watchHoldersLocked begins the reports, which end when the queue is empty.
+// watchHoldersLocked starts the periodic reports of who is using the slots. They stop when the
+// queue is empty.
 func (w *Worker) watchHoldersLocked() {
 	if w.holdersTimer == nil {
 		w.holdersTimer = time.AfterFunc(firstHoldersDelay, w.reportHolders)
@@ -36,7 +38,8 @@ func (w *Worker) unwatchHoldersLocked() {
 	}
 }
 
-// reportHolders sends the holders to each master that has waiting attempts and lacks the newest report.
+// reportHolders sends the list of owners that are using slots to each master that has queued
+// attempts and hasn't seen the current list.
 func (w *Worker) reportHolders() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

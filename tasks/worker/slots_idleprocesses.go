@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// makeRoom ends the idle processes that hold resources which a needs. at is a, as its runner gets it.
+// makeRoom ends the idle processes that hold resources which a needs. at is the runner's view of a.
 func (w *Worker) makeRoom(ctx context.Context, a *attempt, at *tasks.Attempt) {
 	if w.cfg.Idle == nil || len(a.needs) == 0 {
 		return

@@ -6,17 +6,19 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A function that waits for a call lends its slots to tasks of a greater depth (tasks.Task.Depth), whichever function has made them.
-// The deepest call therefore always finds a slot, even if the functions of two nodes call each other. Tasks of the same depth
-// get none, so the slots still bound the outer functions.
+// While a function waits for a call that it has made, it lends its slots to tasks of a greater
+// depth (tasks.Task.Depth), whichever function submitted them. The deepest call therefore always
+// finds a slot, even if functions on two nodes call each other. Tasks of the same depth can't
+// borrow, so the slots still limit the outer functions.
 //
-// Worker.busy counts both a lender and its borrower. A lender continues at once after its call, even if the call of another
-// function has borrowed its slot.
+// Worker.busy counts both a lender and its borrower. A lender continues as soon as its call
+// returns, even if another function's call has borrowed its slot.
 
-// attemptKey is the key under which a runContext has its attempt.
+// attemptKey is the context key under which a runContext returns its attempt.
 type attemptKey struct{}
 
-// CallDepth returns the tasks.Task.Depth for a task that is submitted with ctx. It is 0 unless ctx is that of a function.
+// CallDepth returns the tasks.Task.Depth for a task that is submitted with ctx. It is 0 unless ctx
+// belongs to a running task function.
 func CallDepth(ctx context.Context) int {
 	if a, isOfFunction := ctx.Value(attemptKey{}).(*attempt); isOfFunction {
 		return a.task.Depth + 1
@@ -24,7 +26,8 @@ func CallDepth(ctx context.Context) int {
 	return 0
 }
 
-// Lend lends the slots of the function that has ctx, until end is called or the function returns. It does nothing for other contexts.
+// Lend lets nested calls use the slots of the task function to which ctx belongs, until end is
+// called or the function returns. It does nothing for other contexts.
 func Lend(ctx context.Context) (end func()) {
 	a, isOfFunction := ctx.Value(attemptKey{}).(*attempt)
 	if !isOfFunction {
@@ -54,7 +57,7 @@ func (w *Worker) countLoan(a *attempt, change int) {
 	}
 }
 
-// endLoansLocked is called when a function has returned.
+// endLoansLocked ends the lending of a's slots when its function has returned.
 func (w *Worker) endLoansLocked(a *attempt) {
 	if a.loans > 0 {
 		a.loans = 0
@@ -62,12 +65,14 @@ func (w *Worker) endLoansLocked(a *attempt) {
 	}
 }
 
-// hasCallerLocked reports whether a function of this node waits for a. It must be able to finish while the worker drains.
+// hasCallerLocked reports whether a function on this node is waiting for a. If so, a is accepted
+// even while the worker drains, so that the function can finish.
 func (w *Worker) hasCallerLocked(a *attempt) bool {
 	return a.task.Depth > 0 && a.master == w.cfg.Node && !w.closed
 }
 
-// lentSlots has the slots of the functions that wait, by their depth.
+// lentSlots maps a call depth to the number of slots that waiting functions of that depth have
+// lent.
 type lentSlots map[int]int
 
 func (l lentSlots) add(depth, slots int) {
@@ -76,7 +81,8 @@ func (l lentSlots) add(depth, slots int) {
 	}
 }
 
-// canBorrowLocked reports whether the free slots and those that are lent to its depth suffice for a.
+// canBorrowLocked reports whether a can start by using the slots lent by functions of a lower
+// depth, together with the free slots.
 func (w *Worker) canBorrowLocked(a *attempt) bool {
 	lent := 0
 	for depth, slots := range w.lent {

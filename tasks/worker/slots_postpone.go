@@ -11,7 +11,8 @@ import (
 // A runner can postpone its attempt, see tasks.Attempt.Postpone. The attempt stays with this worker, but gives up its slots and
 // resources until it is ready. Its master sees tasks.PhasePath or wire.Prospect.AwaitsSpace, and offers other tasks for those slots.
 
-// postponement is the state of an attempt without its slots. It is constant.
+// postponement is the state of an attempt that has temporarily given up its slots. Its fields are
+// constant.
 type postponement struct {
 	*tasks.Postponement
 	resumed chan struct{} // closed when the attempt has slots again
@@ -36,7 +37,8 @@ func (w *Worker) callPostponing(a *attempt, call func() tasks.Outcome) tasks.Out
 	}
 }
 
-// postpone is tasks.Attempt.Postpone. Only the runner's goroutine calls it.
+// postpone releases the attempt's slots until request is ready. It implements
+// tasks.Attempt.Postpone, and only the runner's goroutine calls it.
 func (p *preparation) postpone(request *tasks.Postponement) {
 	p.postponed = &postponement{Postponement: request, resumed: make(chan struct{})}
 	p.a.w.stepAside(p.a, p.postponed)
@@ -103,7 +105,7 @@ func (w *Worker) resumeReturningLocked() bool {
 	return true
 }
 
-// forgetAsideLocked is called when an attempt ends without its slots.
+// forgetAsideLocked cleans up after a postponed attempt that ends without getting its slots back.
 func (w *Worker) forgetAsideLocked(a *attempt) {
 	w.returning = slices.DeleteFunc(w.returning, func(o *attempt) bool { return o == a })
 	a.aside = nil

@@ -2,23 +2,25 @@ package worker
 
 import "slices"
 
-// queue has the attempts that wait for slots. The accounts order the owners, and the masters of an owner take turns.
-// Attempts of one owner and master leave by priority, and then in the order in which they came. The caller bounds the length.
+// queue holds the attempts that are waiting for slots. Owners are served in the order given by
+// their fair-share accounts, and the masters of one owner take turns. Attempts from the same owner
+// and master are ordered by priority, and then by arrival. The caller limits the length of the
+// queue.
 type queue struct {
 	lanes    []*lane  // after sort, the first is next
 	n        int      // attempts in all lanes
-	needy    int      // those that need resources
-	nested   int      // those for which a function waits
-	claimant *attempt // see claim
+	needy    int      // how many of them need resources
+	nested   int      // how many of them are calls made by a function
+	claimant *attempt // the attempt for which slots are being saved up; see claim
 	accounts accounts
 }
 
-// lane has the waiting attempts of one owner from one master.
+// lane holds the queued attempts of one owner from one master.
 type lane struct {
 	account *account
 	master  string
 	waiting []*attempt
-	told    holdersReport // see Worker.reportHolders
+	told    holdersReport // the last report that Worker.reportHolders sent to master
 }
 
 func (l *lane) isFor(a *attempt) bool { return l.account == a.account && l.master == a.master }
@@ -66,8 +68,8 @@ func (q *queue) sort() {
 	})
 }
 
-// claim keeps a first in line if it is next, and needs more than the free slots. Otherwise an owner whose slots become free
-// for it would be next again, and a could wait for ever.
+// claim keeps a at the front of the queue if some slots are free, but too few for it. Otherwise the
+// owners whose slots are freed for a would move ahead of it again, and a could wait forever.
 func (q *queue) claim(a *attempt, free int) {
 	if free > 0 {
 		q.claimant = a
@@ -91,7 +93,8 @@ func (q *queue) pop(free int) *attempt {
 	return a
 }
 
-// take removes an attempt that starts. Its lane goes behind those with an equal claim.
+// take removes an attempt that is about to start. Its lane moves to the back, so that lanes of
+// equal rank take turns.
 func (q *queue) take(a *attempt) {
 	q.remove(a)
 
@@ -130,7 +133,7 @@ func (q *queue) remove(a *attempt) {
 			q.needy -= min(1, len(a.needs))
 			q.nested -= min(1, a.task.Depth)
 			a.account.attempts--
-			copy(l.waiting[1:], l.waiting[:j]) // it is mostly the first of many
+			copy(l.waiting[1:], l.waiting[:j]) // shift the front, since a is usually the first of many
 			l.waiting[0] = nil
 			l.waiting = l.waiting[1:]
 			if len(l.waiting) == 0 {

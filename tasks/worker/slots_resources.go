@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// resources has what the attempts of a worker share beside its slots. Worker.mu guards it.
+// resources tracks a worker's resources other than slots, such as GPUs and memory. Worker.mu guards
+// it.
 type resources struct {
 	have, used tasks.Resources
 	gpus       []int                         // the numbers of the GPUs; the units of other resources are numbered from 0
@@ -20,24 +21,26 @@ type resources struct {
 	taken      map[unitKey]bool
 }
 
-// unitKey names a unit, or with an empty name the first slot of an attempt.
+// unitKey identifies one unit of a resource. With an empty name, it identifies the slot number of
+// an attempt.
 type unitKey struct {
 	name   string
 	number int
 }
 
-// share is the part of the resources that one attempt holds. The fields are those of tasks.Attempt.
+// share is the part of the worker's resources that one attempt holds. slot, env and memoryBytes are
+// passed to the runner in tasks.Attempt.
 type share struct {
 	units       []unitKey
 	slot        int
 	env         map[string]string
 	memoryBytes int64
 
-	unnumbered *tasks.Task // the task before it got the number of its slot; nil unless it uses that
+	unnumbered *tasks.Task // the task before its slot number was filled in; nil unless it uses one
 }
 
-// SetResources replaces the resources of the worker. gpus has a number for each GPU in have. Running attempts keep what
-// they have. Queued attempts that need more than there is are rejected.
+// SetResources replaces the worker's resources. gpus lists the number of each GPU in have. Running
+// attempts keep their resources. Queued attempts that need more than the new total are rejected.
 func (w *Worker) SetResources(have tasks.Resources, gpus []int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -47,7 +50,7 @@ func (w *Worker) SetResources(have tasks.Resources, gpus []int) {
 	w.rejectUnfitLocked()
 }
 
-// unfitLocked returns why a could not run even on the idle worker, or "".
+// unfitLocked explains why a could not run even if the worker were idle, or returns "" if it could.
 func (w *Worker) unfitLocked(a *attempt) string {
 	if a.slots > w.cfg.Slots {
 		return fmt.Sprintf("the task needs %d slots, but the worker has %d", a.slots, w.cfg.Slots)
@@ -58,12 +61,13 @@ func (w *Worker) unfitLocked(a *attempt) string {
 	return ""
 }
 
-// free reports whether the needs of a are free beside those that earlier attempts wait for.
+// free reports whether the resources that a needs are available after setting aside awaited, the
+// resources that earlier attempts are waiting for.
 func (r *resources) free(a *attempt, awaited tasks.Resources) bool {
 	return r.have.Lacks(a.needs, r.used, awaited) == ""
 }
 
-// take gives a its needs, and the number of its slot.
+// take assigns a slot number and the resources that it needs to a.
 func (r *resources) take(a *attempt) {
 	s := a.share
 	if s == nil {
@@ -89,7 +93,8 @@ func (r *resources) take(a *attempt) {
 	}
 }
 
-// takeNeeds adds units of resources to s, and the variables that name them.
+// takeNeeds assigns units of the needed resources to s, and sets the environment variables that
+// list them.
 func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 	r.used.Add(needs, 1)
 
@@ -123,7 +128,8 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 	s.env = withLists(s.env, lists)
 }
 
-// withLists returns variables with some that are lists.
+// withLists returns a copy of env with a variable added for each of lists, whose items are joined
+// with commas.
 func withLists(env map[string]string, lists map[string][]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, env)
@@ -150,7 +156,7 @@ func (r *resources) freeUnits(name string) []int {
 	return slices.DeleteFunc(units, func(n int) bool { return r.taken[unitKey{name, n}] })
 }
 
-// release is the reverse of take.
+// release frees the resources and the slot number that a holds.
 func (r *resources) release(a *attempt) {
 	if a.share == nil {
 		return

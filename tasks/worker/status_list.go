@@ -13,9 +13,9 @@ import (
 type Listed struct {
 	Key      wire.Key
 	Master   string // name of the node that offered it
-	Owner    string // empty: the master has named none
-	Name     string // of the run; empty: it has none, or the master has not sent it
-	Command  string // see tasks.Task.Line
+	Owner    string // empty if the master didn't send one
+	Name     string // the job's name; empty if it has none or the master didn't send it
+	Command  string // as formatted by tasks.Task.Line
 	Kind     tasks.Kind
 	Slots    int
 	GPUs     string // its cards from Config.GPUCards, separated by commas
@@ -25,10 +25,11 @@ type Listed struct {
 	Run     tasks.ID
 	Waiting string // what its program waits for; usually empty
 
-	NoMemoryLimit string // see tasks.Cause
+	NoMemoryLimit string // why its memory reservation isn't enforced, as in tasks.Cause
 }
 
-// List returns the running attempts of all masters, the oldest first. Its texts come from other nodes.
+// List returns the running attempts of all masters, the oldest first. The strings in the result
+// come from other nodes.
 func (w *Worker) List() []Listed {
 	var list []Listed
 	var specs []*tasks.Task

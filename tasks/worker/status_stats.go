@@ -15,7 +15,7 @@ type Stats struct {
 	OutputBytes uint64                     // written by attempts that have ended
 }
 
-// Ending is the group of attempts of one kind that ended with one code.
+// Ending is the key by which Stats groups finished attempts: their kind and their outcome code.
 type Ending struct {
 	Kind tasks.Kind
 	Code tasks.Code
@@ -26,9 +26,9 @@ type counters struct {
 	ran         map[Ending]*histogram.Times
 	rejected    map[tasks.Code]uint64
 	outputBytes uint64
-	lastEnd     time.Time // of the last attempt, or of the wait for its delivery
+	lastEnd     time.Time // when the last attempt ended or was delivered
 
-	last    Ending           // of the last attempt
+	last    Ending           // the Ending of the last attempt
 	lastRan *histogram.Times // ran[last]; saves most lookups
 }
 

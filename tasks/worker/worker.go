@@ -35,8 +35,8 @@ type Runner interface {
 
 // IdleProcesses are processes that runners keep for later attempts. They hold resources that the worker counts as free.
 type IdleProcesses interface {
-	// MakeRoom ends the processes that hold resources of an attempt, and waits for their exit. The others may keep
-	// freeMemoryBytes in all.
+	// MakeRoom ends the idle processes that hold resources which attempt a needs, and waits for
+	// them to exit. The remaining ones may use at most freeMemoryBytes in total.
 	MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64)
 	// AllowIdle(false) ends them all, and no process is kept until AllowIdle(true). It must not block.
 	AllowIdle(allowed bool)
@@ -57,8 +57,9 @@ type Config struct {
 	Check, CheckDir func(*tasks.Task) error
 	// MaxRun bounds the run time of an attempt, whatever its master requests; 0 is no bound.
 	MaxRun time.Duration
-	// Env has the variables of attempts without a GPU. GPUEnv returns those of an attempt that holds the
-	// GPUs with these numbers, and must not block. Default: no variables.
+	// Env contains the environment variables for attempts without a GPU. GPUEnv returns the
+	// variables for an attempt that holds the GPUs with the given numbers, and must not block.
+	// Default: no variables.
 	Env    map[string]string
 	GPUEnv func(numbers []int) map[string]string
 	// GPUCards names the card behind each GPU, by the GPU's number. GPUs with the same name share a card, and the worker
@@ -66,7 +67,8 @@ type Config struct {
 	GPUCards []string
 	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
 	MaxGrace time.Duration
-	// NoExec says that nobody may enter a task, so that tasks.Task.KeepFailed has no use.
+	// NoExec says that scagent exec is forbidden. The directories of failed tasks are then not
+	// kept, since nobody could enter them.
 	NoExec bool
 	// SharesSignals says that the SIGTERM for the agent may reach its tasks too, as under Slurm. A program that
 	// may have ended because of that signal runs again elsewhere, whatever its exit status.
@@ -77,28 +79,29 @@ type Config struct {
 	// MaxQueued bounds the attempts that wait here, for all masters together. More are
 	// rejected as Busy. Default: 8192.
 	MaxQueued int
-	// Lease is how long these attempts are kept without a link to their master: queued ones,
-	// those of at-most-once tasks until they end, and those whose caller waits (Task.Awaited),
-	// with their outcomes. Default: 3s.
+	// Lease is how long the worker keeps some attempts without a link to their master. It applies
+	// to queued attempts, to unfinished attempts of at-most-once tasks, and to attempts whose
+	// caller is waiting (Task.Awaited), including their outcomes. Default: 3s.
 	Lease time.Duration
 	// FixedLease makes the worker ignore a longer lease in the wire.Terms of an attempt.
 	FixedLease bool
-	// KeepOutcome is how long other attempts continue, and other outcomes are kept, without a
-	// link to their master, unless their wire.Terms ask for longer. Default: 11m, which outlasts
-	// tasks.DefaultGiveUp.
+	// KeepOutcome is how long attempts continue, and outcomes are kept, without a link to their
+	// master, unless Lease, KeepDetached or Retain applies. An attempt's wire.Terms may ask for
+	// longer. Default: 11m, which outlasts tasks.DefaultGiveUp.
 	KeepOutcome time.Duration
 	// KeepDetached is how long the outcomes of detached jobs are kept without a link. Their
 	// attempts run to their end. Default: 7 days, as long as a master keeps their files.
 	KeepDetached time.Duration
-	// Reconnect tries to open a link to a master. It is called at intervals while attempts or
-	// outcomes of its detached jobs have none. Default: nil, only masters open links.
+	// Reconnect tries to open a link to a master. It is called periodically while that master is
+	// disconnected and the worker has attempts or outcomes of its detached jobs. Default: nil, so
+	// only masters open links.
 	Reconnect func(ctx context.Context, master string)
 
-	// Journal stores the outcomes of tasks that their masters have on disk, until the ack or
-	// for Retain. These outcomes survive a restart of this agent. MaxRetained and
-	// MaxRetainedBytes bound their number and size; the oldest are dropped first. All are in
-	// memory too, so that they can be sent on a new link at once. Default: no Journal, 24h,
-	// 10,000 and 32 MiB.
+	// Journal stores outcomes so that they survive a restart of this agent. It is used for tasks
+	// that their masters have on disk, and keeps an outcome until it is acknowledged or Retain
+	// expires. MaxRetained and MaxRetainedBytes limit the number and total size of the outcomes,
+	// and the oldest are dropped first. All of them are in memory too, so that they can be sent on
+	// a new link at once. Default: no Journal, 24h, 10,000 and 32 MiB.
 	Journal          Journal
 	Retain           time.Duration
 	MaxRetained      int
@@ -110,48 +113,58 @@ type Config struct {
 	// with the newest outcome in the Journal.
 	Clock *uptime.Clock
 
-	// SpoolDir is a directory for this worker alone. With it, the worker keeps all output of the tasks that their masters
-	// have on disk until the ack, up to MaxSpoolBytes for an attempt. Default: none, and 1 GiB.
+	// SpoolDir is a directory for this worker's exclusive use. If it is set, the worker keeps all
+	// output of the tasks that their masters have on disk until the outcome is acknowledged, up to
+	// MaxSpoolBytes per attempt. Default: none, and 1 GiB.
 	SpoolDir      string
 	MaxSpoolBytes uint64
 	// FreeBytes returns the free space on the disk of SpoolDir. Default: unlimited.
 	FreeBytes func() int64
 
-	// Open opens content that a task names by hash, from the node that offered it.
+	// Open opens a blob that a task refers to by hash, fetching it from the node that offered the
+	// task.
 	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
-	// Cache has the contents that Open has fetched. With it, inputs are fetched before their attempts run. Default: none.
+	// Cache is where Open stores the blobs that it has fetched. If it is set, inputs are prefetched
+	// before their attempts run. Default: none.
 	Cache prefetch.Cache
-	// Budget keeps what the tasks of a run share, and makes room for attempts. Default: none.
+	// Budget manages disk space. It keeps the files that the tasks of a job share, and frees space
+	// for attempts. Default: none.
 	Budget *budget.Budget
 	// Descriptors lets tasks wait while the process has too many open files. Default: none, they never wait.
 	Descriptors Descriptors
-	// Holdings lets masters find and reuse the cached contents. Default: none.
+	// Holdings lets masters find and reuse the worker's cached files. Default: none.
 	Holdings Holdings
-	// Evict removes cached contents as soon as they are unused. It must return quickly. Default: they stay.
+	// Evict removes blobs from the cache as soon as they are unused. It must return quickly. By
+	// default they remain cached.
 	Evict func(hashes []string)
-	// Keep takes over a file that a task made. The file travels inside the result if it has at
-	// most inline bytes. Release gives it up again.
+	// Keep takes ownership of a file that a task has created. A file of at most inline bytes is
+	// included in the result message. Release gives a kept file up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)
 	Release func(c *tasks.Content)
-	// Label names a blob of Keep or KeepTemp in the list of the caches. It may be nil.
+	// Label sets the name under which a blob from Keep or KeepTemp appears in the list of cache
+	// entries. It may be nil.
 	Label func(blob, name string)
-	// Relate adds a blob of Keep to a family, see blob.Store.Relate. It may be nil.
+	// Relate adds a blob from Keep to a family of related blobs, as blob.Store.Relate does. It may
+	// be nil.
 	Relate func(family string, m blob.Member)
-	// KeepTemp takes over a file that stays on this worker, see tasks.Task.OutputsTemp.
+	// KeepTemp takes ownership of a temporary output, which stays on this worker (see
+	// tasks.Task.OutputsTemp).
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
-	// GatherTemp fetches many small inputs with holders at once, so that Open finds them. It may be nil.
+	// GatherTemp fetches many small temporary inputs in bulk, so that Open finds them in the cache.
+	// It may be nil.
 	GatherTemp func(ctx context.Context, master string, files []tasks.Content)
-	// Sync writes such a file to the disk, and Hold keeps it again after a restart. Without Sync, outcomes
-	// with files are not stored.
+	// Sync flushes a kept file to disk, and Hold takes ownership of it again after a restart.
+	// Without Sync, outcomes with files are not stored in the Journal.
 	Sync func(c *tasks.Content) error
 	Hold func(c *tasks.Content)
 	// Store takes over the value of a function that is too large for a message, as Keep does
 	// with a file.
 	Store func(value []byte) (tasks.Content, error)
-	// Checkpoints has the copies of checkpoints. Without it, tasks with a checkpoint are refused.
+	// Checkpoints stores copies of checkpoints until masters fetch them. Without it, tasks with a
+	// checkpoint are refused.
 	Checkpoints CheckpointStore
-	// Running returns which of the programs the tasks of this host run, by the id of the task.
-	// Default: none.
+	// Running reports which of the given programs each task on this host is running, keyed by task
+	// ID. Default: none.
 	Running func(programs []string) map[string][]string
 	// Unable is called when an attempt could not be started for a reason that may affect all
 	// attempts. It must not block. Default: none.
@@ -167,7 +180,8 @@ type Config struct {
 	History *history.Log
 
 	Logger *log.Logger
-	// Slog is for functions; see tasks.FromContext. Default: that of package slog.
+	// Slog is the logger that task functions get through tasks.FromContext. Default: slog's default
+	// logger.
 	Slog *slog.Logger
 }
 
@@ -204,7 +218,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Worker runs attempts. It is the wire.FromMaster of its node.
+// Worker runs the task attempts that masters offer to this node. It handles their messages by
+// implementing wire.FromMaster.
 type Worker struct {
 	cfg Config         // constant except Slots, which mu guards; see SetSlots
 	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link or remove a spool
@@ -217,7 +232,7 @@ type Worker struct {
 
 	lastCall atomic.Pointer[sharedCall]
 
-	handover chan *attempt // to the idle goroutine of runAll
+	handover chan *attempt // passes an attempt to the idle goroutine in runAll
 	hasIdle  atomic.Bool
 	quit     chan struct{} // closed by Close
 
@@ -234,20 +249,20 @@ type Worker struct {
 	stats        counters
 	busy         int // slots in use
 	lent         lentSlots
-	holders      int // attempts that have their slots, also those that need none
+	holders      int // attempts that have been given their slots, including those that need none
 	resources    resources
 	descriptors  descriptorLedger
 	reported     int   // the last argument of Config.Busy
 	reportedGPUs int64 // BusyGPUs at that call
 
-	setupFeeds map[feedKey]*setupFeed // those for which attempts wait
+	setupFeeds map[feedKey]*setupFeed // the setups for which attempts are waiting
 
-	holdersTimer   *time.Timer // see reportHolders; nil: no attempt has waited lately
-	reconnectTimer *time.Timer // see reconnect; nil: it is not planned
+	holdersTimer   *time.Timer // calls reportHolders; nil if no attempt has been queued lately
+	reconnectTimer *time.Timer // calls reconnect; nil if no call is scheduled
 
-	fresh       []*attempt  // started since the timer was set
+	fresh       []*attempt  // attempts that started since the timer below was set
 	started     *time.Timer // calls sendStarted; runs while there are fresh attempts
-	stopBegan   time.Time   // see BeginStop; zero before it
+	stopBegan   time.Time   // when BeginStop was first called, or zero
 	draining    bool
 	vacated     bool // see Vacate
 	unavailable bool // see SetAvailable
@@ -256,7 +271,8 @@ type Worker struct {
 	changed     sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
 }
 
-// New returns a Worker with the outcomes of its journal. It starts nothing.
+// New returns a Worker, and restores the outcomes and checkpoints in its journal. It starts no
+// background work.
 func New(cfg Config) (*Worker, error) {
 	w := &Worker{
 		failed:     kept.NewStore(cfg.Budget),
@@ -306,8 +322,8 @@ func New(cfg Config) (*Worker, error) {
 	return w, nil
 }
 
-// Start starts the timers of the attempts that New has restored. All that Config refers to must be usable by then, and
-// no link may be up yet.
+// Start starts the expiry timers of the attempts that New has restored. Call it when everything
+// that Config refers to is ready for use, and before any link is up.
 func (w *Worker) Start() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -454,7 +470,8 @@ func (w *Worker) Close(ctx context.Context) error {
 // Outcomes returns how many outcomes wait for the acks of their masters.
 func (w *Worker) Outcomes() int { return w.OutcomesFor(func(string) bool { return true }) }
 
-// OutcomesFor is Outcomes for some masters, by their node ids.
+// OutcomesFor returns how many outcomes are waiting to be acknowledged by the masters for whose
+// node id master returns true.
 func (w *Worker) OutcomesFor(master func(node string) bool) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

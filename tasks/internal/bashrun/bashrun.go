@@ -1,6 +1,8 @@
-// Package bashrun gives a shell line to bash if it needs that, and the host or the image has it.
+// Package bashrun runs a shell command with bash instead of sh if the command uses bash syntax and
+// the host or the image provides bash.
 //
-// On macOS it also replaces the shells of the system where it can, because they read lines differently than those of Linux.
+// On macOS it also avoids the system's shells where it can, because they interpret commands
+// differently from the shells on Linux.
 package bashrun
 
 import (
@@ -17,15 +19,20 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// usualBash comes before any bash in the PATH of a task. Tests replace it.
+// usualBash is the path that is tried first, before bash is looked up in the task's PATH. Tests
+// replace it.
 var usualBash = "/bin/bash"
 
 // maxAnswerBytes bounds the output of the shell that ask starts.
 const maxAnswerBytes = 4096
 
-// Choose makes s run its line with bash if it has constructs of shell.BashSyntax. Then s.Argv must end with sh, -c and the line.
-// Without a bash, s stays as it is, and Choose returns the first construct that its shell misreads.
-// On macOS, a line without such constructs goes to dash, and the result may be one of shell.MisreadByBash3.
+// Choose selects the shell for the command in s. constructs lists the bash syntax that the command
+// uses, as found by shell.BashSyntax. If there is any, s.Argv must end with sh, -c and the command,
+// and Choose rewrites it to run bash. If bash isn't available, s is unchanged, and Choose returns
+// the first construct that the default shell would misread.
+//
+// On macOS, a command without bash syntax runs with dash. If only the system's old bash is
+// available, the result comes from shell.MisreadByBash3.
 func Choose(ctx context.Context, t *tasks.Task, s *process.Spec, constructs []string) (misread string) {
 	switch {
 	case len(constructs) == 0:
@@ -33,7 +40,7 @@ func Choose(ctx context.Context, t *tasks.Task, s *process.Spec, constructs []st
 		return ""
 	case runtime.GOOS == "windows" && programs.NeedsUnix(t):
 		return constructs[0]
-	case runtime.GOOS == "windows": // the line may be meant for cmd
+	case runtime.GOOS == "windows": // the command may be meant for cmd.exe
 		return ""
 	}
 
@@ -61,7 +68,8 @@ func find(ctx context.Context, s *process.Spec, constructs []string) (bash, misr
 		}
 	}
 
-	// Only a process in an image sees its layers, links and mounts together.
+	// Ask a shell, because only a process inside an image sees its layers, links and mounts
+	// combined.
 	script := fmt.Sprintf("command -v %s && exit\ncommand -v bash && exit\n", usualBash)
 	for _, construct := range constructs {
 		script += fmt.Sprintf("(eval %s) || { echo %s; exit; }\n", tasks.QuoteWord(shell.Probe(construct)), tasks.QuoteWord(construct))
@@ -77,7 +85,8 @@ func find(ctx context.Context, s *process.Spec, constructs []string) (bash, misr
 	return "", answer
 }
 
-// ask returns the output of a script for sh that runs in the place of s.
+// ask runs script with sh, in the same environment and image as s, and returns its output. ok
+// reports whether the script succeeded.
 func ask(ctx context.Context, s *process.Spec, script string) (answer string, ok bool) {
 	var output strings.Builder
 
@@ -92,13 +101,14 @@ func ask(ctx context.Context, s *process.Spec, script string) (answer string, ok
 	question.Limits.Output = maxAnswerBytes
 
 	exit, err := process.Run(ctx, &question)
-	if err != nil { // the line meets that error too
+	if err != nil { // the task's command will report the same error
 		return "", false
 	}
 	return strings.TrimSpace(output.String()), exit.Outcome(ctx).Code == tasks.OK
 }
 
-// Note adds a result of Choose to the outcome of a line that has started.
+// Note records misread, the result of Choose, in the Cause of out. It does nothing if the command
+// failed to start or was cancelled.
 func Note(out *tasks.Outcome, misread string) {
 	if misread == "" || out.Fault == tasks.FaultStart || out.Code == tasks.Cancelled {
 		return

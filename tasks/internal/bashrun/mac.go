@@ -14,13 +14,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 
-// macShells has the paths of the shells that replace those of macOS. Its /bin/sh and /bin/bash are both bash 3.2.
+// macShells says where to find replacements for the shells of macOS, whose /bin/sh and /bin/bash
+// are both bash 3.2.
 type macShells struct {
 	dash     string
-	bashDirs []string // of package managers; the PATH of a launchd daemon lacks them
+	bashDirs []string // where package managers put bash; not in a launchd daemon's PATH
 }
 
-// mac is nil on other systems. Tests replace it.
+// mac locates the replacement shells on macOS, and is nil on other systems. Tests replace it.
 var mac = shellsOf(runtime.GOOS)
 
 func shellsOf(goos string) *macShells {
@@ -30,8 +31,9 @@ func shellsOf(goos string) *macShells {
 	return &macShells{dash: "/bin/dash", bashDirs: []string{"/opt/homebrew/bin", "/usr/local/bin", "/opt/local/bin"}}
 }
 
-// preferDash gives a shell line of t to dash, which is the sh of most Linux workers. The sh of macOS prints the -n of echo -n,
-// and bash would not expand the backslashes of echo. Other commands stay as they are. m may be nil.
+// preferDash makes s run its shell command with dash, which is the sh of most Linux workers. The sh
+// of macOS prints the -n of "echo -n", and bash would not expand backslashes in echo. It does
+// nothing if s doesn't run one of t's shell commands, if dash is missing, or if m is nil.
 func (m *macShells) preferDash(t *tasks.Task, s *process.Spec) {
 	if m == nil || !isLineOf(t, s.Argv) {
 		return
@@ -42,7 +44,8 @@ func (m *macShells) preferDash(t *tasks.Task, s *process.Spec) {
 	}
 }
 
-// isLineOf reports whether argv runs t.Shell, or the line of a step before or after the command, in the default shell.
+// isLineOf reports whether argv runs t.Shell, or one of t's -pre or -post commands, in the default
+// shell.
 func isLineOf(t *tasks.Task, argv []string) bool {
 	if t.Shell != "" && t.Interpreter == "" && slices.Equal(argv, process.Shell(t.Shell)) {
 		return true
@@ -52,7 +55,8 @@ func isLineOf(t *tasks.Task, argv []string) bool {
 	return programs.LineOfStep(argv) != "" && slices.ContainsFunc(slices.Concat(t.Pre, t.Post), isArgv)
 }
 
-// currentBashScript prints the first bash from version 4 on in some directories, which replace %s, and then in the PATH.
+// currentBashScript prints the path of the first bash of version 4 or later. It searches the
+// directories that replace %s, and then PATH.
 const currentBashScript = `IFS=:
 set -f
 for dir in %s $PATH; do
@@ -62,14 +66,15 @@ for dir in %s $PATH; do
 done
 exit 1`
 
-// findBash returns a current bash. Without one, it returns the bash of macOS, and the first construct that this misreads.
+// findBash returns the path of a bash of version 4 or later. If there is none, it returns the
+// system's bash and the first construct in the command that bash 3 would misread.
 func (m *macShells) findBash(ctx context.Context, s *process.Spec, _ []string) (bash, misread string) {
 	var dirs []string
 	for _, dir := range m.bashDirs {
 		dirs = append(dirs, tasks.QuoteWord(dir))
 	}
 
-	// The task's user asks, because it may be unable to run a bash that the agent can.
+	// Search as the task's user, who may be unable to run a bash that the agent can run.
 	if current, ok := ask(ctx, s, fmt.Sprintf(currentBashScript, strings.Join(dirs, " "))); ok {
 		return current, ""
 	}

@@ -1,8 +1,9 @@
-// Package carried keeps account of the files that a checkpoint carries from one attempt to the next.
+// Package carried tracks the output files that a checkpoint carries from one attempt to the next.
 //
-// The names of these files are stored apart from their contents. So when a layer is gone, or has no room, its files become
-// tasks.CheckpointResults.Lost. A later attempt takes a file off that list by making it again. An attempt that ends with files on
-// the list fails.
+// A checkpoint stores these files in archives called layers, and records their names separately. So
+// when a layer is missing or there is no space for it, its files can still be listed in
+// tasks.CheckpointResults.Lost. A later attempt takes a file off that list by creating it again. An
+// attempt fails if it ends with files still on the list.
 package carried
 
 import (
@@ -10,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/wording"
 )
 
-// Files returns the files that the layers of r give.
+// Files returns the names of the files in all layers of r.
 func Files(r *tasks.CheckpointResults) (all tasks.FileNames) {
 	for i := range r.Layers {
 		all = Union(all, filesOfLayer(r, i))
@@ -18,7 +19,7 @@ func Files(r *tasks.CheckpointResults) (all tasks.FileNames) {
 	return all
 }
 
-// HasFiles reports whether the layers of r, which may be nil, give a file.
+// HasFiles reports whether any layer of r contains a file. r may be nil.
 func HasFiles(r *tasks.CheckpointResults) bool {
 	if r == nil {
 		return false
@@ -33,13 +34,15 @@ func HasFiles(r *tasks.CheckpointResults) bool {
 }
 
 func filesOfLayer(r *tasks.CheckpointResults, i int) tasks.FileNames {
-	if len(r.LayerFiles) != len(r.Layers) { // release 6 has saved it
+	if len(r.LayerFiles) != len(r.Layers) { // saved by release 6, which recorded no names
 		return tasks.FileNames{More: true}
 	}
 	return r.LayerFiles[i]
 }
 
-// Without returns r, which may be nil, without some of its blobs. It calls isMissing once for each, in the order of Parts.
+// Without returns a copy of r that omits the blobs for which isMissing is true, and lists the files
+// of omitted layers as lost. It calls isMissing once for each blob, in the order of r.Parts. If r
+// is nil, it returns nil.
 func Without(r *tasks.CheckpointResults, isMissing func(tasks.Content) bool) *tasks.CheckpointResults {
 	if r == nil {
 		return nil
@@ -65,13 +68,14 @@ func Without(r *tasks.CheckpointResults, isMissing func(tasks.Content) bool) *ta
 	return &rest
 }
 
-// AddLost adds files to r.Lost. It also sets the flag that release 6 understands.
+// AddLost adds files to r.Lost. It also sets r.LacksFiles, the flag that release 6 understands.
 func AddLost(r *tasks.CheckpointResults, files tasks.FileNames) {
 	r.Lost = Union(r.Lost, files)
 	r.LacksFiles = r.LacksFiles || !files.IsEmpty()
 }
 
-// Fail turns a success into a failure if it lacks files. Another attempt would continue from the same state, so the failure is final.
+// Fail turns a successful outcome into a failure if lost lists any files. The failure is final,
+// because another attempt would resume from the same checkpoint.
 func Fail(o *tasks.Outcome, lost tasks.FileNames) {
 	if o.Code != tasks.OK || lost.IsEmpty() {
 		return

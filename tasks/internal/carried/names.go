@@ -6,13 +6,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxNameBytes bounds a list of names, and the lists of all layers together. They are part of each offer and each record.
+// maxNameBytes limits the size of a list of file names, and also the combined size of the lists for
+// all layers. The lists are included in every offer to a worker and every stored record.
 const maxNameBytes = 16 << 10
 
-// Names returns the bounded list of some names.
+// Names returns names as a sorted list without duplicates. If they exceed maxNameBytes, the list is
+// truncated and its More field is set.
 func Names(names []string) tasks.FileNames { return NamesOfLayers([][]string{names})[0] }
 
-// NamesOfLayers returns a list for each layer. They share one bound.
+// NamesOfLayers returns a sorted list of file names for each layer. Once the lists together reach
+// maxNameBytes, further names are omitted and the affected lists have More set.
 func NamesOfLayers(layers [][]string) (lists []tasks.FileNames) {
 	left := maxNameBytes
 
@@ -32,14 +35,15 @@ func NamesOfLayers(layers [][]string) (lists []tasks.FileNames) {
 	return lists
 }
 
-// Union returns the files that are in one of two lists.
+// Union returns the files that are in a or b, truncated to the size limit of a list.
 func Union(a, b tasks.FileNames) tasks.FileNames {
 	both := Names(slices.Concat(a.Names, b.Names))
 	both.More = both.More || a.More || b.More
 	return both
 }
 
-// Except returns a list without some of its files. Files without a name stay.
+// Except returns a copy of list without the names for which isRemoved is true. list.More is
+// preserved, because the files that it stands for can't be checked.
 func Except(list tasks.FileNames, isRemoved func(name string) bool) tasks.FileNames {
 	rest := tasks.FileNames{More: list.More}
 	for _, name := range list.Names {

@@ -12,20 +12,22 @@ const least = time.Second
 // Watcher reads a wall clock. It is not safe for concurrent use.
 type Watcher struct {
 	wall  func() time.Time
-	slept func() time.Duration // since the boot
+	slept func() time.Duration // total time that the host has slept since it booted
 
-	// The readings at the last change of the difference.
+	// The readings taken when the difference between the two clocks last changed.
 	lastWall      time.Time
 	lastMonotonic time.Time
 	lastSlept     time.Duration
 }
 
-// NewWatcher returns a Watcher of a clock whose times have no monotonic reading.
+// NewWatcher returns a Watcher for the clock wall, which must return times without a monotonic
+// reading.
 func NewWatcher(wall func() time.Time) *Watcher {
 	return &Watcher{wall: wall, slept: slept, lastWall: wall(), lastMonotonic: time.Now(), lastSlept: slept()}
 }
 
-// Read returns the time, and how far the clock was set since the last call.
+// Read returns the current time, and how far the clock has been set forward (positive) or back
+// (negative) since the last call.
 func (w *Watcher) Read() (now time.Time, step time.Duration) {
 	now, change := w.compare()
 	if change.Abs() >= least { // the goroutine may have paused between the two readings
@@ -53,8 +55,9 @@ func (w *Watcher) compare() (now time.Time, change time.Duration) {
 	return now, now.Sub(w.lastWall) - time.Since(w.lastMonotonic)
 }
 
-// Start returns the start of a period as the clock at its end would show it. Both times come from time.Now. The result
-// keeps its distance to end when the two are stored, and so lose their monotonic readings.
+// Start returns start, corrected for any step of the wall clock between start and end. Both times
+// must come from time.Now. The distance from the result to end stays correct even after both are
+// stored, which strips their monotonic readings.
 func Start(start, end time.Time) time.Time {
 	lasted := end.Sub(start)
 	onWall := end.Round(0).Sub(start.Round(0))

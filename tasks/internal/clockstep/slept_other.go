@@ -4,5 +4,6 @@ package clockstep
 
 import "time"
 
-// slept returns 0: the monotonic clock continues during a sleep, or the system does not tell.
+// slept always returns 0. On these systems, either the monotonic clock keeps running during sleep,
+// or the time spent asleep isn't available.
 func slept() time.Duration { return 0 }

@@ -1,4 +1,4 @@
-// Package giturl has the check of a repository's URL that masters and workers share.
+// Package giturl checks repository URLs for credentials. Masters and workers share the check.
 package giturl
 
 import (
@@ -6,12 +6,13 @@ import (
 	"net/url"
 )
 
-// ErrCredentials continues a sentence about a URL for which HasCredentials is true.
+// ErrCredentials is the error for a URL that HasCredentials rejects. Its text is meant to follow a
+// subject such as "the repository URL".
 var ErrCredentials = errors.New("contains credentials, which anyone who can see the task could read; hint: use ssh with a key on the worker")
 
 // HasCredentials reports whether s is a URL with a password or a token.
 func HasCredentials(s string) bool {
-	if s == "" { // as for most tasks, which then allocate nothing
+	if s == "" { // the common case; avoid allocating
 		return false
 	}
 

@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// labelOf describes a task without its id, which gives access to its files, and without its command, which may
-// have credentials.
+// labelOf describes a task for the list of cache entries. It omits the task's ID, which gives
+// access to its files, and its command, which may contain credentials.
 func labelOf(t *tasks.Task) string {
 	label := cmp.Or(t.RunName, "a task")
 	if t.Owner != "" {
@@ -17,7 +17,7 @@ func labelOf(t *tasks.Task) string {
 	return label
 }
 
-// Entries is that of budget.Cache.
+// Entries lists the kept directories. It implements budget.Cache.
 func (s *Store) Entries() (entries []budget.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,12 +35,14 @@ func (s *Store) Entries() (entries []budget.Entry) {
 	return entries
 }
 
-// Remove is that of budget.Cache.
+// Remove deletes the directory with the given key unless it is in use, and returns its size. It
+// implements budget.Cache.
 func (s *Store) Remove(key string) (freed int64) {
 	return s.removeIf(func(d *dir) bool { return d.key == key && d.visitors == 0 })
 }
 
-// UnusedBytes is that of budget.Cache.
+// UnusedBytes returns the total size of the directories that nobody is using. It implements
+// budget.Cache.
 func (s *Store) UnusedBytes() (bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

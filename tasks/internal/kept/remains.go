@@ -8,18 +8,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
-// Remains are the files and holds of an attempt. Only the goroutine of its runner may call the methods.
-// A nil *Remains keeps nothing.
+// Remains collects what an attempt leaves behind: its directories, and the cleanup steps that
+// remove them and release what they depend on. Only the runner's goroutine may call its methods. A
+// nil *Remains keeps nothing.
 type Remains struct {
-	spec     *process.Spec // nil: no directory is ready
+	spec     *process.Spec // nil unless a directory is ready to be kept
 	paths    []string
 	cleanUps []func()
 }
 
 type remainsKey struct{}
 
-// Of returns the remains of an attempt, or nil if it keeps nothing. The latter also applies to a setup or a clone
-// that runs with the context of an attempt, because these have tasks of their own.
+// Of returns the Remains of attempt a, or nil if its task doesn't ask to keep failed directories.
+// It also returns nil for a setup or a clone that runs with the attempt's context, because those
+// have tasks of their own.
 func Of(ctx context.Context, a *tasks.Attempt) *Remains {
 	if a.Task.KeepFailed == 0 {
 		return nil
@@ -29,7 +31,7 @@ func Of(ctx context.Context, a *tasks.Attempt) *Remains {
 	return r
 }
 
-// IsFailure reports whether the directory may explain an outcome with this code.
+// IsFailure reports whether code is a failure that the work directory might help to explain.
 func IsFailure(code tasks.Code) bool {
 	switch code {
 	case tasks.Exit, tasks.Signalled, tasks.Failed, tasks.Timeout, tasks.NotFound, tasks.NotExecutable:
@@ -38,21 +40,23 @@ func IsFailure(code tasks.Code) bool {
 	return false
 }
 
-// SetSpec says how a program runs in the directory. The spec may change until the runner returns. nil withdraws it.
+// SetSpec records how to run a program in the directory. The runner may modify s until it returns.
+// If s is nil, the directory is not kept.
 func (r *Remains) SetSpec(s *process.Spec) {
 	if r != nil {
 		r.spec = s
 	}
 }
 
-// Count adds directories to the size of r.
+// Count includes the given directories in the disk usage that is measured for r.
 func (r *Remains) Count(paths ...string) {
 	if r != nil {
 		r.paths = append(r.paths, paths...)
 	}
 }
 
-// CleanUp calls step when the directory is no longer kept, after the earlier steps. If r is nil, that is at once.
+// CleanUp registers step to run when the directory is no longer kept. Steps run in the order in
+// which they were registered. If r is nil, step runs at once.
 func (r *Remains) CleanUp(step func()) {
 	if r == nil {
 		step()

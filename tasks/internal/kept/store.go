@@ -13,18 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// Even an empty directory holds open files, and perhaps a mount. So their number is limited too.
+// The number of kept directories is limited as well as their size, because even an empty one needs
+// open files and perhaps a mount.
 const (
-	maxOfRun = 20  // later failures of the run are not kept
-	maxDirs  = 200 // the oldest directory gives way
+	maxOfRun = 20  // per job; its later failures are not kept
+	maxDirs  = 200 // in total; the oldest directory is removed first
 )
 
-// Store has the kept directories of a worker. It is safe for concurrent use.
+// Store manages the directories that a worker keeps after failed attempts. It is safe for
+// concurrent use.
 type Store struct {
 	budget  *budget.Budget // constant; may be nil
 	present sync.WaitGroup // counts the directories until they are removed
 
-	// mu guards the fields below. It is not held over I/O or a call of the budget.
+	// mu guards the fields below. It is not held during I/O or calls to the budget.
 	mu      sync.Mutex
 	dirs    []*dir // the oldest first
 	lastKey int
@@ -46,19 +48,20 @@ type dir struct {
 	bytes    int64
 	lastUse  time.Time
 	visitors int
-	expired  bool // it goes with its last visitor
+	expired  bool // remove it when its last visitor leaves
 }
 
-// NewStore returns an empty Store under a budget, which may be nil.
+// NewStore returns an empty Store and registers it with the disk budget b, which may be nil.
 func NewStore(b *budget.Budget) *Store {
 	s := &Store{budget: b}
 	b.Add(s)
 	return s
 }
 
-// Run calls the runner of an attempt, and keeps its directory if it fails. The Cause of the outcome reports that.
+// Run calls runner, and keeps the attempt's directory if the attempt fails. The Cause of the
+// returned outcome says for how long the directory is kept, or why it isn't.
 func (s *Store) Run(ctx context.Context, id, run tasks.ID, t *tasks.Task, runner func(context.Context) tasks.Outcome) tasks.Outcome {
-	s.expire(func(d *dir) bool { return d.task == id }) // of earlier attempts
+	s.expire(func(d *dir) bool { return d.task == id }) // drop the directories of earlier attempts
 
 	r := &Remains{}
 	out := runner(context.WithValue(ctx, remainsKey{}, r))
@@ -83,7 +86,8 @@ func (s *Store) Run(ctx context.Context, id, run tasks.ID, t *tasks.Task, runner
 	return out
 }
 
-// Refuse returns an outcome with the reason why its directory is not kept, if it is a failure.
+// Refuse records in a failed outcome why its directory is not kept. Other outcomes are returned
+// unchanged.
 func Refuse(out tasks.Outcome, why tasks.NotKept) tasks.Outcome {
 	if IsFailure(out.Code) {
 		cause := out.Cause.OrZero()
@@ -93,7 +97,8 @@ func Refuse(out tasks.Outcome, why tasks.NotKept) tasks.Outcome {
 	return out
 }
 
-// keep takes over d. If it removes d at once, it returns the reason.
+// keep adds d to the store for the given period. If d can't be kept, keep removes it and returns
+// the reason.
 func (s *Store) keep(d *dir, period time.Duration) tasks.NotKept {
 	bytes := d.remains.measure()
 	d.bytes = bytes
@@ -102,7 +107,7 @@ func (s *Store) keep(d *dir, period time.Duration) tasks.NotKept {
 		return tasks.NotKeptTooMany
 	}
 
-	if limit := s.budget.Limit(); bytes > limit { // the limit depends on the entries, so d must be one
+	if limit := s.budget.Limit(); bytes > limit { // the limit depends on the entries, so d is added first
 		s.expire(d.is)
 		return tasks.NotKeptTooLarge
 	}
@@ -114,7 +119,8 @@ func (s *Store) keep(d *dir, period time.Duration) tasks.NotKept {
 
 func (d *dir) is(other *dir) bool { return d == other }
 
-// add lists d and opens its door, unless the Store takes no more directories of its run.
+// add adds d to s.dirs, starts its expiry timer and opens it to visitors. It returns false if the
+// store is closed or already keeps maxOfRun directories of the same job.
 func (s *Store) add(d *dir, period time.Duration) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,7 +153,8 @@ func (s *Store) Len() int {
 	return len(s.dirs)
 }
 
-// Enter returns the door to the directory of a task, or nil. The directory stays until the call of leave, or Close.
+// Enter returns a Door for running commands in the kept directory of a task, or nil if there is no
+// such directory. The directory is not removed until the caller calls leave or the Store is closed.
 func (s *Store) Enter(task tasks.ID) (door *process.Door, leave func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,7 +216,8 @@ func (s *Store) removeIf(matches func(*dir) bool) (freed int64) {
 	}
 }
 
-// Close kills the commands in the directories, and removes these. It may be called twice.
+// Close kills any commands that are running in the kept directories, and removes the directories.
+// It may be called twice.
 func (s *Store) Close() {
 	s.mu.Lock()
 	s.closed = true

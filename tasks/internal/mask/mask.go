@@ -8,13 +8,13 @@ import (
 	"sync"
 )
 
-// Mark replaces a value.
+// Mark is the text that replaces a secret value.
 const Mark = "***"
 
 // minBytes is the length of the shortest value that is replaced. Shorter ones occur in any output.
 const minBytes = 4
 
-// Text returns s without the values of secrets.
+// Text returns s with each secret value replaced by Mark.
 func Text(s string, secrets map[string]string) string {
 	var masked strings.Builder
 	w := NewWriter(&masked, secrets)
@@ -23,7 +23,8 @@ func Text(s string, secrets map[string]string) string {
 	return masked.String()
 }
 
-// Writer replaces values in a stream, even if they span several writes. It is safe for concurrent use.
+// Writer replaces secret values in a stream, even if they span several writes. It is safe for
+// concurrent use.
 type Writer struct {
 	values [][]byte // the longest first; constant
 
@@ -37,7 +38,7 @@ func NewWriter(to io.Writer, secrets map[string]string) *Writer {
 	w := &Writer{to: to}
 	for _, value := range secrets {
 		w.add(value)
-		for line := range strings.Lines(value) { // a shell joins the lines of a key, and an error quotes only one
+		for line := range strings.Lines(value) { // also mask each line, since shells join lines and errors quote just one
 			w.add(line)
 		}
 	}
@@ -47,13 +48,14 @@ func NewWriter(to io.Writer, secrets map[string]string) *Writer {
 }
 
 func (w *Writer) add(value string) {
-	value = strings.TrimSpace(value) // programs drop the newline of a token from a file
+	value = strings.TrimSpace(value) // programs strip the newline of a token read from a file
 	if len(value) >= minBytes {
 		w.values = append(w.values, []byte(value))
 	}
 }
 
-// Write passes p on, except for an end that may be the beginning of a value.
+// Write masks p and passes it on. It holds back any trailing bytes that may be the start of a
+// secret value.
 func (w *Writer) Write(p []byte) (int, error) {
 	if err := w.pass(p, true); err != nil {
 		return 0, err
@@ -92,7 +94,7 @@ func (w *Writer) pass(p []byte, moreFollows bool) error {
 	return err
 }
 
-// beginsLongerValue reports whether further bytes could complete b to a value.
+// beginsLongerValue reports whether b is a proper prefix of a secret value.
 func (w *Writer) beginsLongerValue(b []byte) bool {
 	return slices.ContainsFunc(w.values, func(value []byte) bool { return len(value) > len(b) && bytes.HasPrefix(value, b) })
 }

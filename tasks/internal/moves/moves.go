@@ -1,4 +1,4 @@
-// Package moves has the table of transitions of a state machine.
+// Package moves checks the transitions of a state machine against a table of allowed ones.
 package moves
 
 import (
@@ -16,14 +16,16 @@ type Phase interface {
 	fmt.Stringer
 }
 
-// Table has the allowed transitions, and remembers which of them this process has used. Any goroutine may call its methods.
+// Table lists the allowed transitions of a state machine, and remembers which of them this process
+// has used. It is safe for concurrent use.
 type Table[P Phase] struct {
 	subject string
 	allowed [maxPhases][maxPhases]bool
 	used    [maxPhases][maxPhases]atomic.Bool
 }
 
-// New returns a table. subject names what moves, and next has the phases that may follow each phase.
+// New returns a Table in which next maps each phase to the phases that may follow it. subject
+// describes the state machine in messages.
 func New[P Phase](subject string, next map[P][]P) *Table[P] {
 	t := &Table[P]{subject: subject}
 	for from, all := range next {
@@ -34,7 +36,7 @@ func New[P Phase](subject string, next map[P][]P) *Table[P] {
 	return t
 }
 
-// Use notes a transition. It returns an error if the table lacks it.
+// Use records a transition. It returns an error if the table doesn't allow the transition.
 func (t *Table[P]) Use(from, to P) error {
 	if t.used[from][to].Load() {
 		return nil

@@ -1,5 +1,5 @@
-// Package notfound reads from the standard error of a task which programs were not found. A pipe or a later command
-// hides such a failure from the exit status.
+// Package notfound scans a task's standard error for reports of programs that were not found. The
+// exit status doesn't reveal such a failure if a pipe or a later command follows.
 package notfound
 
 import (
@@ -15,11 +15,13 @@ const (
 	maxLineBytes = 1 << 10
 )
 
-// A line is matched only if it has one of these, because most output has none.
+// keywords is a cheap filter. Most output contains none of them, and is never matched against the
+// regular expression.
 var keywords = []string{"not found", "No such file", "not recognized"}
 
-// complaint captures the name. A missing file gets the same words as a missing program, so these count only after
-// the name of a program that starts others, or after a verb.
+// complaint matches an error about a missing program, and captures the program's name. "No such
+// file" is also printed for missing data files, so it matches only after the name of a program that
+// starts others, such as env, or after a verb such as "execute".
 var complaint = text.MustCompile(`command not found: ` + name + // zsh
 	`|: ` + name + `: (?:command |cannot execute: required file )?not found\s*$` +
 	`|(?:\b(?:env|xargs|find|g?make(?:\[\d+\])?|line \d+):|execute|run command|cannot run) ` + name + `: No such file` +
@@ -27,20 +29,21 @@ var complaint = text.MustCompile(`command not found: ` + name + // zsh
 
 const name = `['‘]?([^\s:'‘’]{1,200})['’]?`
 
-// Scanner collects the names. The zero value is ready, and several goroutines may use it.
+// Scanner collects the names of missing programs from a stream of error output. The zero value is
+// ready to use, and it is safe for concurrent use.
 type Scanner struct {
 	mu    sync.Mutex // guards the fields below
-	line  []byte     // the end of the unfinished one
+	line  []byte     // the tail of the current, unfinished line
 	names []string
 }
 
-// Write is Add, and never fails.
+// Write implements io.Writer by calling Add. It never fails.
 func (s *Scanner) Write(p []byte) (int, error) {
 	s.Add(p)
 	return len(p), nil
 }
 
-// Add reads the next bytes.
+// Add scans the next bytes of the output.
 func (s *Scanner) Add(p []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,7 +91,7 @@ func hasKeyword(b []byte) bool {
 	return slices.ContainsFunc(keywords, func(word string) bool { return bytes.Contains(b, []byte(word)) })
 }
 
-// Names returns the first programs, each once.
+// Names returns the missing programs found so far, without duplicates. There are at most maxNames.
 func (s *Scanner) Names() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

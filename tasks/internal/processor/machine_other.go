@@ -2,5 +2,5 @@
 
 package processor
 
-// armMachine returns "", because this platform has no levels.
+// armMachine returns "", because only 32-bit ARM on Linux has architecture levels.
 func armMachine() string { return "" }

@@ -1,7 +1,8 @@
-// Package processor chooses the variant of an image for the processor of this host.
+// Package processor chooses the variant of an image that suits this host's processor.
 //
-// Only 32-bit ARM offers a choice. An image has a variant for each of its levels, such as linux/arm/v7. It repeats the
-// lowest as linux/arm, which is the platform that workers announce, and the only one that older workers know.
+// Only 32-bit ARM offers a choice. An image has a variant for each architecture level that it
+// supports, such as linux/arm/v7. It also lists the lowest of these as linux/arm, which is the
+// platform that workers announce, and the only one that older workers know.
 package processor
 
 import (
@@ -11,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The levels of 32-bit ARM.
+// The range of 32-bit ARM architecture levels, from v5 to v8.
 const (
 	lowestLevel  = 5
 	highestLevel = 8
@@ -23,7 +24,8 @@ func VariantOf(image *tasks.Image) *tasks.ImageVariant {
 	return choose(image, tasks.Platform, levelOf(armMachine()))
 }
 
-// Platform returns the platform of this host, with its level if it has one.
+// Platform returns the platform of this host. On 32-bit ARM it includes the architecture level, as
+// in linux/arm/v7.
 func Platform() string { return withLevel(tasks.Platform, levelOf(armMachine())) }
 
 func withLevel(platform string, level int) string {
@@ -33,7 +35,7 @@ func withLevel(platform string, level int) string {
 	return fmt.Sprintf("%s/v%d", platform, level)
 }
 
-// levelOf returns the level for an output of uname -m, or 0 if it is unknown.
+// levelOf returns the ARM architecture level for the output of uname -m, or 0 if it is unknown.
 func levelOf(machine string) int {
 	switch machine {
 	case "armv5tel", "armv5tejl":
@@ -60,7 +62,7 @@ func choose(image *tasks.Image, platform string, level int) *tasks.ImageVariant 
 		}
 	}
 
-	// The plain variant is of no use if it repeats one for a newer processor.
+	// The plain variant can't run here if it is a copy of the variant for a newer processor.
 	for n := level + 1; n <= highestLevel; n++ {
 		if v := image.For(withLevel(platform, n)); v != nil && haveSameLayers(v, plain) {
 			return nil

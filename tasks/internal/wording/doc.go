@@ -1,3 +1,4 @@
-// Package wording makes the sentences for people from the reasons why a task waits, and why a worker cannot run it.
-// No code depends on these words: it branches on the codes and fields of tasks.Wait and tasks.Mismatch.
+// Package wording builds the messages that tell users why a task is waiting, or why a worker cannot
+// run it. No code depends on this text. Programs use the codes and fields of tasks.Wait and
+// tasks.Mismatch instead.
 package wording

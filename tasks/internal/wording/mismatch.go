@@ -82,18 +82,21 @@ func requirement(m tasks.Mismatch) string {
 	return ""
 }
 
-// maxNamedWorkers bounds the names in the text of Counted.
+// maxNamedWorkers is the maximum number of workers that a message lists by name.
 const maxNamedWorkers = 5
 
-// namedMismatches are those that need a change on the host.
+// namedMismatches are the mismatches that need a change on the worker's host, so messages list the
+// affected workers by name.
 var namedMismatches = []tasks.MismatchCode{tasks.MismatchTooOld, tasks.MismatchInterpreter, tasks.MismatchUntrusted}
 
-// Counted says how many workers have a mismatch. It names those with one of namedMismatches.
+// Counted says how many workers have the mismatch m, as in "2 have no GPU". If m is one of
+// namedMismatches, it also lists their names.
 func Counted(m tasks.Mismatch, workers []string) string {
 	return fmt.Sprintf("%d %s%s", len(workers), Predicate(m, len(workers)), namesToFix(m, workers))
 }
 
-// Shared is Counted for a mismatch that all workers of the pool have, as in "none of the 3 workers has a GPU".
+// Shared describes a mismatch that all workers of the pool have, as in "none of the 3 workers has a
+// GPU".
 func Shared(m tasks.Mismatch, workers []string) string {
 	n := len(workers)
 	if required := requirement(m); required != "" && n > 1 {
@@ -137,7 +140,8 @@ func namesToFix(m tasks.Mismatch, workers []string) string {
 	return inParentheses(strings.Join(names, ", "))
 }
 
-// NoMatch returns an error that wraps tasks.ErrNoMatch without its text, which the reason would only repeat.
+// NoMatch returns an error with the formatted message. It wraps tasks.ErrNoMatch, but omits that
+// error's text, which would only repeat the message.
 func NoMatch(format string, args ...any) error { return noMatch(fmt.Sprintf(format, args...)) }
 
 type noMatch string
@@ -145,7 +149,8 @@ type noMatch string
 func (e noMatch) Error() string { return string(e) }
 func (e noMatch) Unwrap() error { return tasks.ErrNoMatch }
 
-// possession returns the words after "the worker has", or "" if the mismatch is a condition.
+// possession describes m in words that can follow "the worker has". It returns "" for mismatches
+// that are phrased with "the worker is".
 func possession(m tasks.Mismatch) string {
 	switch m.Code {
 	case tasks.MismatchSlots:
@@ -178,11 +183,12 @@ func resource(name string) string {
 	return "the resource " + strconv.Quote(name)
 }
 
-// amount puts a need such as gpu=2 or memory=8GB into words. The user's own resources stay as they are.
+// amount puts a need such as gpu=2 or memory=8GB into words. User-defined resources are returned
+// unchanged.
 func amount(need string) string {
 	switch name, n, _ := strings.Cut(need, "="); name {
 	case tasks.GPU:
-		return n + " GPUs" // a worker that lacks the first one has MismatchNoResource
+		return n + " GPUs" // always plural, because a worker with no GPU gets MismatchNoResource
 	case tasks.Memory:
 		return n + " of memory"
 	}

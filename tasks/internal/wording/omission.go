@@ -9,11 +9,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// IsWhole reports whether a success with a cause has all files and all output of its attempts, each once.
+// IsWhole reports whether a successful result with cause c includes all the files and output of its
+// attempts, with nothing missing or repeated.
 func IsWhole(c tasks.Cause) bool { return c.Omission == "" || c.Omission == oldtext.JoinedOutput }
 
-// AddOmission says in a successful outcome how it differs from that of an undisturbed task. r describes all its
-// attempts, and is nil if the results of the earlier ones are unknown.
+// AddOmission adds a note to the successful outcome o that explains how its files and output may
+// differ because the task resumed from a checkpoint. r describes all the task's attempts, and is
+// nil if the results of the earlier ones are unknown.
 func AddOmission(o *tasks.Outcome, r *tasks.CheckpointResults) {
 	text := omission(r)
 	if text == "" {
@@ -64,12 +66,12 @@ func firstOf(names []string) string {
 	return first
 }
 
-// LostResults is the text of tasks.CauseResultsLost.
+// LostResults returns the error message for tasks.CauseResultsLost, listing the lost files.
 func LostResults(lost tasks.FileNames) string {
 	return "it resumed from a checkpoint, but lost " + listFiles(lost) + " from earlier attempts; hint: run it again from the beginning"
 }
 
-// listFiles names the first files of a list that is not empty.
+// listFiles formats the first few names of files for a message. files must not be empty.
 func listFiles(files tasks.FileNames) string {
 	const most = 3
 

@@ -9,10 +9,10 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// maxHoldersNamed is how many owners Holders names.
+// maxHoldersNamed is the maximum number of owners that Holders lists by name.
 const maxHoldersNamed = 3
 
-// Wait returns the reason in one line, or "" for nil.
+// Wait returns a one-line explanation of why a task is waiting, or "" if w is nil.
 func Wait(w *tasks.Wait) string {
 	switch {
 	case w == nil:
@@ -29,7 +29,8 @@ func Wait(w *tasks.Wait) string {
 	return reason(w) + Holders(w.Holders)
 }
 
-// scheduleLine returns the state of a schedule and its earlier runs. A hint stays at the end.
+// scheduleLine describes the state of a schedule and its earlier runs. Any hint is moved to the
+// end.
 func scheduleLine(w *tasks.Wait) string {
 	const marker = "; hint: "
 	state, hint, hasHint := strings.Cut(reason(w), marker)
@@ -41,7 +42,7 @@ func scheduleLine(w *tasks.Wait) string {
 	return line
 }
 
-// reason returns the part of the line that the code stands for.
+// reason returns the main part of the message, which depends on w.Code.
 func reason(w *tasks.Wait) string {
 	switch w.Code {
 	case tasks.WaitTime:
@@ -142,7 +143,7 @@ func limitInUse(use *tasks.LimitUse) string {
 
 func job(w *tasks.Wait) string { return "job " + w.Job.Short() + inParentheses(w.JobName) }
 
-// runResults has the words for the last run of a schedule.
+// runResults maps the result of a schedule's last run to the words that describe it.
 var runResults = map[tasks.RunResult]string{
 	"":               "has not ended",
 	tasks.RunDone:    "done",
@@ -150,10 +151,10 @@ var runResults = map[tasks.RunResult]string{
 	tasks.RunRemoved: "was removed",
 }
 
-// earlierRuns returns the end of the line of a schedule.
+// earlierRuns summarizes a schedule's earlier runs, as a suffix for its status message.
 func earlierRuns(s *tasks.ScheduleState) string {
 	line := ""
-	if s.Failed > 0 && s.LastResult != tasks.RunFailed { // the last run would hide them
+	if s.Failed > 0 && s.LastResult != tasks.RunFailed { // the last run alone wouldn't reveal these failures
 		line += fmt.Sprintf("; %d failed, the latest at %s", s.Failed, calendar.Format(s.LastFailure))
 	}
 	if !s.LastRun.IsZero() {
@@ -173,7 +174,8 @@ func earlierRuns(s *tasks.ScheduleState) string {
 	return line
 }
 
-// amongWorkers returns the line of a task that waits for any of the workers that match.
+// amongWorkers returns the message for a task that can run on any matching worker and is waiting
+// for one.
 func amongWorkers(w *tasks.Wait) string {
 	line := reason(w)
 	if others := w.Matching - 1; others > 0 && w.Code != tasks.WaitSlots {
@@ -187,7 +189,8 @@ func amongWorkers(w *tasks.Wait) string {
 	return line
 }
 
-// whatFailed names what makes a task avoid some workers.
+// whatFailed says what has failed on the workers that a task avoids, such as "the setup or the
+// program".
 func whatFailed(w *tasks.Wait) string {
 	if w.SetupFailed {
 		return "the setup or the program"
@@ -225,7 +228,8 @@ func resourceInUse(r *tasks.ResourceUse, worker string) string {
 	return fmt.Sprintf("waits for %s: %s of %s in use on %s by %s", r.Name, r.Used, r.Total, worker, strings.Join(users, ", "))
 }
 
-// Holders names the owners with most slots, as an addition to a reason. It returns "" if there are none.
+// Holders lists the owners that use the most slots, in parentheses, for appending to a wait
+// message. It returns "" if there are none.
 func Holders(holders []tasks.SlotHolder) string {
 	var parts []string
 	for _, h := range holders[:min(len(holders), maxHoldersNamed)] {
@@ -237,7 +241,7 @@ func Holders(holders []tasks.SlotHolder) string {
 	return inParentheses(strings.Join(parts, ", "))
 }
 
-// inParentheses returns an addition to a line, or "" for an empty remark.
+// inParentheses returns remark in parentheses after a space, or "" if remark is empty.
 func inParentheses(remark string) string {
 	if remark == "" {
 		return ""

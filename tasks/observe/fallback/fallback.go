@@ -1,5 +1,6 @@
-// Package fallback logs and counts the decisions to send or write everything, where a difference might have been enough. It is not
-// part of the stable API.
+// Package fallback logs and counts the cases in which an agent sends or writes something in full,
+// although the changes alone might have been enough. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 package fallback
 
 import (
@@ -10,7 +11,8 @@ import (
 // Reason says why a shortcut was not taken.
 type Reason uint8
 
-// The reasons for which a blob travels whole, a directory is written again, or a snapshot is unpacked or mounted again.
+// The reasons why a blob is transferred in full, a directory is written again, or a snapshot is
+// unpacked or mounted again.
 const (
 	BlobNoBase Reason = iota
 	BlobFastLink
@@ -55,7 +57,8 @@ var reasons = [...]struct{ label, event string }{
 	SnapshotServerEnded: {"snapshot_server_ended", "lazyfs: snapshot is mounted again"},
 }
 
-// Log has the fallbacks of one agent. It is safe for concurrent use. A nil *Log records nothing.
+// Log logs and counts the fallbacks of one agent. It is safe for concurrent use. A nil *Log records
+// nothing.
 type Log struct {
 	logger *slog.Logger
 	counts [len(reasons)]atomic.Uint64
@@ -64,7 +67,8 @@ type Log struct {
 // New returns a Log that writes to logger, at the level DEBUG.
 func New(logger *slog.Logger) *Log { return &Log{logger: logger} }
 
-// Note records one decision. err may be nil, and the fields are those of package slog.
+// Note logs and counts one fallback. err may be nil. fields are key-value pairs, as in package
+// slog.
 func (l *Log) Note(why Reason, err error, fields ...any) {
 	if l == nil {
 		return
@@ -78,7 +82,7 @@ func (l *Log) Note(why Reason, err error, fields ...any) {
 	l.logger.Debug(reasons[why].event, all...)
 }
 
-// Counts returns the number of decisions for each reason, even if that is 0.
+// Counts returns the number of fallbacks for each reason, including reasons with a count of 0.
 func (l *Log) Counts() map[string]uint64 {
 	if l == nil {
 		return nil

@@ -1,4 +1,5 @@
-// Package histogram counts durations in fixed buckets. It is no part of the stable API.
+// Package histogram counts durations in fixed buckets. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 package histogram
 
 import (
@@ -6,8 +7,8 @@ import (
 	"time"
 )
 
-// Bounds are the longest durations of the buckets. The last bucket has no bound, so there is one
-// more bucket than bounds.
+// Bounds are the inclusive upper bounds of the buckets. The last bucket is unbounded, so there is
+// one more bucket than there are bounds.
 var Bounds = [...]time.Duration{
 	100 * time.Microsecond,
 	time.Millisecond,

@@ -15,7 +15,7 @@ func hostClock() int64 {
 	return ts.Nano()
 }
 
-// hostID identifies a boot of a machine.
+// hostID returns the kernel's boot ID, which identifies this machine until it reboots.
 func hostID() string {
 	b, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(b))

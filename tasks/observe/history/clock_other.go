@@ -9,7 +9,8 @@ import (
 
 var started = time.Now()
 
-// hostClock starts from the wall clock, because processes share no monotonic clock here.
+// hostClock returns the time in nanoseconds. Processes share no monotonic clock on these systems,
+// so it adds the elapsed time to the wall clock at the start of the process.
 func hostClock() int64 { return started.UnixNano() + int64(time.Since(started)) }
 
 func hostID() string {

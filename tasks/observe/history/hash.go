@@ -8,10 +8,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// hashBytes is how much of a SHA-256 a history contains.
+// hashBytes is the length to which SHA-256 hashes are truncated in a history.
 const hashBytes = 16
 
-// HashBytes returns the hash of bytes that must arrive unchanged.
+// HashBytes returns a truncated SHA-256 of b in hex, with which a checker can verify that the bytes
+// were delivered unchanged.
 func HashBytes(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:hashBytes])

@@ -18,7 +18,7 @@ import (
 // because a history with gaps proves nothing.
 const MaxPending = 8192
 
-// writeBytes is how much is collected for one write.
+// writeBytes is how many bytes of pending events are collected before they are written.
 const writeBytes = 256 << 10
 
 // retryWrite is the pause after a failed write.
@@ -28,23 +28,23 @@ const retryWrite = 100 * time.Millisecond
 // no I/O. A nil *Log writes nothing.
 type Log struct {
 	node, boot string        // constant
-	clock      func() int64  // for Event.Mono; nil: that is the same as Event.Wall; constant
-	w          io.Writer     // belongs to write
+	clock      func() int64  // supplies Event.Mono; if nil, Mono equals Wall; constant
+	w          io.Writer     // used only by the write goroutine
 	logger     *slog.Logger  // constant
 	done       chan struct{} // closed when write has returned
 	closing    chan struct{} // closed by Close
 	pending    chan Event    // closed after the event Stopped
-	err        error         // of Close; set before done is closed
+	err        error         // the result of Close; set before done is closed
 	closeOnce  sync.Once
 
 	mu     sync.Mutex // held while an event is stamped and queued
 	closed bool
 }
 
-// Open returns a Log that appends to the file at path, which Open creates if needed. The parameter first
-// becomes the Booted event of this start; it must have Node and Boot. If an earlier start left an
-// incomplete last line, Open ends that line, so that a Reader can skip it. The Log logs failed writes
-// to logger and retries them until Close.
+// Open returns a Log that appends to the file at path, creating it if necessary. first is written
+// as the Booted event, and must have Node and Boot set. If the file ends with an incomplete line,
+// Open terminates that line so that a reader can skip it. The Log reports failed writes to logger,
+// and retries them until Close.
 func Open(path string, logger *log.Logger, first Event) (*Log, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
@@ -103,11 +103,12 @@ func start(w io.Writer, logger *log.Logger, clock func() int64, first Event) *Lo
 	return l
 }
 
-// On reports whether events are written. Callers skip expensive fields if not.
+// On reports whether events are being recorded, so that callers can avoid computing expensive
+// fields otherwise.
 func (l *Log) On() bool { return l != nil }
 
-// Add writes an event. The file has the events in the order of the calls, with increasing
-// stamps. If others can see an action, its event must be added before it. Add blocks only while
+// Add queues an event for writing. Events are written in the order of the calls, with increasing
+// timestamps. Add an event before others can see the action that it records. Add blocks only while
 // MaxPending events are pending. After Close it does nothing.
 func (l *Log) Add(e Event) {
 	if l != nil {
@@ -137,8 +138,8 @@ func (l *Log) add(e *Event) {
 	}
 }
 
-// Close writes all pending events and Stopped, and closes the file. It waits for a slow disk,
-// but not for one that fails: then it returns an error with the number of lost bytes. It may be
+// Close writes all pending events and a Stopped event, and closes the file. It waits for a slow
+// disk. If writes keep failing, it returns an error that says how many bytes were lost. It may be
 // called twice.
 func (l *Log) Close() error {
 	if l == nil {

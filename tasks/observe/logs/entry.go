@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// Level is the name of a level in a line of the log.
+// Level is the severity of a log message, as it is spelled in the log.
 type Level string
 
 // The levels, the least important first.
@@ -35,7 +35,7 @@ func levelOf(l slog.Level) Level {
 	return Debug
 }
 
-// Slog returns the level of package slog. That of NoLevel is slog.LevelInfo.
+// Slog converts l to a slog.Level. NoLevel becomes slog.LevelInfo.
 func (l Level) Slog() slog.Level {
 	switch l {
 	case Debug:
@@ -55,11 +55,11 @@ type Entry struct {
 	Fields  []Field
 }
 
-// Field is one fact of an Entry.
+// Field is a key-value pair of an Entry.
 type Field struct {
 	Key   string
 	Value string
-	Text  string // Value as a line shows it, which may be quoted
+	Text  string // Value as it is printed in the log, possibly quoted
 }
 
 // Text returns the message and the fields, without the level.
@@ -67,7 +67,7 @@ func (e Entry) Text() string {
 	var b strings.Builder
 	b.WriteString(e.Message)
 
-	// A question and the message of a function have no colon before their fields.
+	// Omit the colon before the fields after a question, and after a task function's message.
 	endsItself := strings.HasSuffix(e.Message, "?") || strings.HasPrefix(e.Message, functionPrefix)
 	if len(e.Fields) > 0 && !endsItself {
 		b.WriteByte(':')
@@ -82,8 +82,8 @@ func (e Entry) Text() string {
 	return b.String()
 }
 
-// Quoted returns a field whose value a line shows in quotes, as the verb %q does. Text from users
-// and from other nodes needs that. An error is quoted without it.
+// Quoted returns a field whose value is printed in quotes, as with %q. Use it for text from users
+// or other nodes. Errors are quoted automatically.
 func Quoted(key string, value any) slog.Attr { return slog.Any(key, quoted{value}) }
 
 type quoted struct{ value any }

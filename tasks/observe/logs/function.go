@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// functionPrefix begins the message of a function.
+// functionPrefix is the prefix of every message that a task function logs.
 const functionPrefix = "function: "
 
 // ForFunctions returns the logger that task functions get. Their messages and values are

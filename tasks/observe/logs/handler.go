@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// From returns the logger that writes to l, or to the sink that l carries. With nil it logs nothing.
+// From returns a slog.Logger that writes to l or, if l was created by New, to its sink. If l is
+// nil, the logger discards everything.
 func From(l *log.Logger) *slog.Logger {
 	return slog.New(&handler{sink: sinkOf(l), message: agentMessage, field: agentField})
 }

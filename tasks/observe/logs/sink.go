@@ -17,11 +17,11 @@ type Sink interface {
 	Write(Entry) error
 }
 
-// New returns a log.Logger that carries a sink, see [From]. Text that a library prints to the
+// New wraps s in a log.Logger, from which [From] can recover it. Text that a library prints to the
 // logger reaches the sink as a message with NoLevel.
 func New(s Sink) *log.Logger { return log.New(carrier{s}, "", 0) }
 
-// carrier is the writer of a logger from New.
+// carrier is the io.Writer behind a logger that New returns. It holds the logger's sink.
 type carrier struct{ sink Sink }
 
 func (c carrier) Write(text []byte) (int, error) {
@@ -42,7 +42,7 @@ func sinkOf(l *log.Logger) Sink {
 	return lines{l}
 }
 
-// tags are the beginnings of lines, by which package logutils selects them.
+// tags maps each level to its line prefix, on which package logutils filters.
 var tags = map[Level][]byte{Debug: []byte("[DEBUG] "), Info: []byte("[INFO] "), Warn: []byte("[WARN] "), Err: []byte("[ERR] ")}
 
 // Passes reports whether a filter lets lines of this level pass.
@@ -64,7 +64,8 @@ const callerDepth = 5
 
 func (s lines) Write(e Entry) error { return s.to.Output(callerDepth, string(tags[e.Level])+e.Text()) }
 
-// Records returns the sink that writes to the slog.Logger of a program. All values are strings.
+// Records returns a Sink that forwards entries to a program's own slog.Logger. All field values are
+// passed as strings.
 func Records(to *slog.Logger) Sink { return records{to} }
 
 type records struct{ to *slog.Logger }

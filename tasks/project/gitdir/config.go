@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Setting is a line of a configuration. Section and Key are lowercase.
+// Setting is one key and its value in a git configuration file. Section and Key are lowercase.
 type Setting struct {
 	Section    string
 	Subsection string
@@ -19,7 +19,7 @@ type Setting struct {
 // Name returns the name without the subsection, such as "remote.url".
 func (s Setting) Name() string { return s.Section + "." + s.Key }
 
-// Config has the settings of a file in their order.
+// Config lists the settings of a git configuration file, in order.
 type Config []Setting
 
 var (
@@ -28,7 +28,8 @@ var (
 	escaped     = text.MustCompile(`\\(.)`)
 )
 
-// ParseConfig reads a configuration or a .gitmodules. It skips invalid lines, and follows no includes.
+// ParseConfig parses a git configuration file or a .gitmodules file. It skips invalid lines, and
+// doesn't follow includes.
 func ParseConfig(contents string) (c Config) {
 	rest := strings.ReplaceAll(strings.TrimPrefix(contents, "\ufeff"), "\r\n", "\n")
 
@@ -43,7 +44,7 @@ func ParseConfig(contents string) (c Config) {
 			rest = rest[len(head[0]):]
 			continue
 		}
-		if strings.HasPrefix(line, "[") { // its settings must not count for the previous section
+		if strings.HasPrefix(line, "[") { // an invalid header, whose settings don't belong to the previous section
 			s.Section = ""
 		}
 
@@ -115,13 +116,13 @@ func (c Config) Get(name string) string {
 	return ""
 }
 
-// With returns c with a further setting, such as "core.bare".
+// With returns c with a setting appended. name has no subsection, as in "core.bare".
 func (c Config) With(name, value string) Config {
 	section, key, _ := strings.Cut(name, ".")
 	return append(slices.Clip(c), Setting{Section: section, Key: key, Value: value})
 }
 
-// String returns the contents of a file.
+// String formats c as a git configuration file.
 func (c Config) String() string {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace
 

@@ -10,27 +10,32 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Any program may store a credential in the configuration of git. So only known sections travel.
+// sentSections lists the sections that are sent to workers. Any program may store a credential in
+// git's configuration, so unknown sections are not sent.
 var sentSections = []string{
 	"branch", "core", "diff", "feature", "filter", "index", "log", "merge", "remote", "status", "submodule", "tag", "user", "versionsort",
 }
 
-// localKeys name places and programs of this host, or may have a password.
+// localKeys lists the keys that are never sent, because they refer to paths or programs on this
+// host, or may contain a password.
 var localKeys = []string{"askpass", "bare", "fsmonitor", "gitproxy", "lfsurl", "lfspushurl", "proxy", "sshcommand", "worktree"}
 
-// These are the known extensions. A copy does not need the local ones, which an older git would reject.
+// The known repository extensions. localExtensions are not sent, because a copy doesn't need them
+// and an older git would reject them.
 var (
 	sentExtensions  = []string{"objectformat", "partialclone", "preciousobjects", "worktreeconfig"}
 	localExtensions = []string{"noop", "noop-v1", "refstorage", "relativeworktrees"}
 )
 
-// A token may stand in a query, or in place of the user of HTTP. That of SSH is only a name.
+// These patterns find credentials in URLs. A token may appear in the query, or in place of the user
+// name of an HTTP URL. The user name of an SSH URL is not secret.
 var (
 	query       = text.MustCompile(`(://[^\s?"]*)\?[^\s"]*`)
 	credentials = text.MustCompile(`(?i)(\bhttps?://)[^/\s]*@|(://)[^/\s:]*:[^/\s]*@`)
 )
 
-// ForWorkers returns the settings that travel with a project, without credentials.
+// ForWorkers returns the settings that are sent to workers with a project, with credentials
+// removed.
 func (c Config) ForWorkers() (sent Config) {
 	withoutCredentials := func(s string) string { return credentials.ReplaceAllString(query.ReplaceAllString(s, "$1"), "$1$2") }
 
@@ -53,7 +58,7 @@ func (c Config) ForWorkers() (sent Config) {
 
 // UnknownExtension returns an extension that may change the meaning of the files of a repository, or "".
 func (c Config) UnknownExtension() string {
-	if version, _ := strconv.Atoi(c.Get("core.repositoryformatversion")); version == 0 { // git ignores unknown ones too
+	if version, _ := strconv.Atoi(c.Get("core.repositoryformatversion")); version == 0 { // git also ignores unknown extensions in this format
 		return ""
 	}
 
@@ -65,22 +70,26 @@ func (c Config) UnknownExtension() string {
 	return ""
 }
 
-// HasReferencesInFiles is false for a reftable.
+// HasReferencesInFiles reports whether the repository stores its references in files rather than in
+// a reftable.
 func (c Config) HasReferencesInFiles() bool {
 	storage := c.Get("extensions.refstorage")
 	return storage == "" || storage == "files"
 }
 
-// returnedSettings name no program. A promisor is not among them, because git status would fetch from it.
+// returnedSettings lists the settings that are accepted from a worker, none of which can run a
+// program. Promisor remotes are excluded, because git status would fetch from them.
 var returnedSettings = []string{
 	"core.repositoryformatversion", "core.autocrlf", "core.eol", "core.logallrefupdates", "advice.detachedhead",
 	"remote.url", "remote.fetch", "remote.tagopt", "branch.remote", "branch.merge", "user.name", "user.email",
 }
 
-// remoteHelper matches an address that names a program, such as ext::COMMAND, or that looks like an option.
+// remoteHelper matches a remote address that runs a program, such as ext::COMMAND, or that looks
+// like an option.
 var remoteHelper = text.MustCompile(`^\s*(-|[\w+.-]*::)`)
 
-// ForSubmitter returns the configuration that a repository from a worker gets on this host.
+// ForSubmitter returns the configuration to write on this host for a repository that was downloaded
+// from a worker. It keeps only the settings of c that are known to be safe.
 func (c Config) ForSubmitter() Config {
 	own := Config{}.With("core.bare", "false").With("core.filemode", strconv.FormatBool(runtime.GOOS != "windows"))
 

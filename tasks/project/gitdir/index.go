@@ -7,8 +7,9 @@ import (
 	"encoding/binary"
 )
 
-// StagesSame reports whether two indexes have the same names, modes, objects and flags. They may differ in the times and
-// inodes, which git status refreshes. It is false if one cannot be read.
+// StagesSame reports whether the git index files a and b have the same names, modes, objects and
+// flags. It ignores times and inodes, which git status refreshes. It returns false if either index
+// cannot be parsed.
 func StagesSame(a, b []byte) bool {
 	for _, hashBytes := range []int{sha1.Size, sha256.Size} {
 		if staged := stagedIn(a, hashBytes); staged != nil {
@@ -28,7 +29,8 @@ const (
 	lengthMask   = 0xfff
 )
 
-// stagedIn returns an index without the states of its files and without optional extensions, or nil.
+// stagedIn returns a git index without its cached file information, such as times and inodes, and
+// without its optional extensions. It returns nil if the index is invalid.
 func stagedIn(index []byte, hashBytes int) []byte {
 	if len(index) < headBytes+hashBytes || !bytes.HasPrefix(index, []byte("DIRC")) {
 		return nil
@@ -61,7 +63,7 @@ func endOfEntry(b []byte, version uint32, hashBytes int) int {
 	if flags&extendedFlag != 0 {
 		name += flagBytes
 	}
-	if version >= 4 { // a number says how much of the previous name is dropped
+	if version >= 4 { // a varint says how much of the previous name is dropped
 		_, width := binary.Uvarint(b[min(name, len(b)):])
 		name += max(width, 0)
 	}
@@ -78,7 +80,8 @@ func endOfEntry(b []byte, version uint32, hashBytes int) int {
 	return (name + length + 8) &^ 7
 }
 
-// appendRequiredExtensions appends those with a lowercase name, such as the link of a split index.
+// appendRequiredExtensions appends the required index extensions in rest to staged. They are the
+// ones with a lowercase name, such as "link" for a split index. It returns nil if rest is invalid.
 func appendRequiredExtensions(staged, rest []byte) []byte {
 	for len(rest) > 0 {
 		if len(rest) < 8 {

@@ -1,8 +1,10 @@
-// Package gitdir reads the files of a .git, and says which of them may come back from a worker. It runs no git, and is not
-// part of the stable API.
+// Package gitdir parses the files in a .git directory without running git, and decides which of
+// them may be downloaded from a worker. It is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 //
-// Git runs the programs that its configuration and its hooks name, and follows pointers to other repositories. So only data
-// comes back: objects, references, HEAD, the index and shallow. The receiver writes the configuration, see [Config.ForSubmitter].
+// Git runs the programs in its configuration and its hooks, and follows pointers to other
+// repositories. So only data is downloaded: objects, references, HEAD, the index and the file
+// shallow. The receiver writes the configuration itself, using [Config.ForSubmitter].
 package gitdir
 
 import (
@@ -12,13 +14,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Kind is the meaning of an entry of a .git.
+// Kind classifies an entry of a .git directory.
 type Kind uint8
 
 // The kinds.
 const (
-	Other     Kind = iota // it never comes back
-	Directory             // of objects or references
+	Other     Kind = iota // never downloaded from a worker
+	Directory             // a directory of objects or references
 	Object                // its name follows from its contents, so it is never replaced or removed
 	Reference             // also HEAD, packed-refs and shallow
 	Index
@@ -31,7 +33,7 @@ var (
 	tableFile  = text.MustCompile(`^reftable/(tables\.list|\w[\w-]*\.(ref|log))$`)
 )
 
-// KindOf returns the kind of a regular file or directory, by its clean name below .git.
+// KindOf classifies a regular file or directory by its cleaned path relative to .git.
 func KindOf(name string, isDir bool) Kind {
 	if isDir {
 		if name == "refs" || name == "reftable" || isReference(name) || objectDir.MatchString(name) {
@@ -58,7 +60,8 @@ func isReference(name string) bool {
 	return strings.HasPrefix(name, "refs/") && !isForbidden
 }
 
-// Split divides a name of a project after its first .git. Both results are empty if it has none.
+// Split splits a path in a project after its first .git element. Both results are empty if there is
+// no such element.
 func Split(name string) (repository, below string) {
 	if repository = project.RepositoryOf(name); repository == "" {
 		return "", ""
@@ -66,12 +69,12 @@ func Split(name string) (repository, below string) {
 	return repository, strings.TrimPrefix(name[len(repository):], "/")
 }
 
-// PointerTarget returns the path in a .git that is a file.
+// PointerTarget parses a .git that is a file of the form "gitdir: PATH", and returns the path.
 func PointerTarget(contents string) (target string, isPointer bool) {
 	return strings.CutPrefix(strings.TrimSpace(contents), "gitdir: ")
 }
 
-// ParsePackedRefs returns the values in the file packed-refs, by the names of their references.
+// ParsePackedRefs parses the file packed-refs into a map from reference names to object IDs.
 func ParsePackedRefs(contents string) map[string]string {
 	values := map[string]string{}
 	for line := range strings.Lines(contents) {

@@ -7,15 +7,18 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// IsOwn reports whether a .git of a project neither comes nor goes, see tasks.Project.OwnRepositories.
+// IsOwn reports whether repository, the path of a .git, belongs to the project itself, so that no
+// task may create, change or remove it. See tasks.Project.OwnRepositories.
 func IsOwn(p *tasks.Project, repository string) bool {
 	return len(p.OwnRepositories) == 0 || !IsNested(repository) || slices.Contains(p.OwnRepositories, repository)
 }
 
-// IsNested reports whether a .git lies below the top, and has exactly that name.
+// IsNested reports whether repository is a .git below the top directory of the project, spelled
+// exactly ".git".
 func IsNested(repository string) bool { return strings.HasSuffix(repository, "/.git") }
 
-// TakesChanges reports whether the data of a .git comes back from a task.
+// TakesChanges reports whether a task's changes to the .git at repository are applied to the
+// submitter's project.
 func TakesChanges(p *tasks.Project, repository string) bool {
 	return !IsOwn(p, repository) && !slices.Contains(p.RebuiltRepositories, repository)
 }

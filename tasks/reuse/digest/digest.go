@@ -1,4 +1,6 @@
-// Package digest describes the files of a task by their contents, however they travel. It is not part of the stable API.
+// Package digest identifies the files of a task by their contents, regardless of how they are
+// transferred. It is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 package digest
 
 import (
@@ -17,7 +19,8 @@ type Sum [sha256.Size]byte
 // placeholderMark precedes the sum in a placeholder.
 const placeholderMark = "\x00scagent: not sent\x00"
 
-// Placeholder stands for a file or tree that was not sent. A task that has one can be reused, but cannot run.
+// Placeholder returns a stand-in for a file or tree that has the given sum but was not sent. A task
+// with a placeholder can reuse a result, but cannot run.
 func Placeholder(sum Sum) tasks.Content {
 	return tasks.Content{Inline: append([]byte(placeholderMark), sum[:]...)}
 }
@@ -27,7 +30,8 @@ func IsPlaceholder(c *tasks.Content) bool {
 	return c != nil && len(c.Inline) == len(placeholderMark)+sha256.Size && bytes.HasPrefix(c.Inline, []byte(placeholderMark))
 }
 
-// OfContent returns the sum of the bytes for which c stands.
+// OfContent returns the SHA-256 of the data that c refers to, whether c is inline, a blob or a
+// placeholder.
 func OfContent(c *tasks.Content) Sum {
 	if IsPlaceholder(c) {
 		return Sum(c.Inline[len(placeholderMark):])
@@ -38,7 +42,8 @@ func OfContent(c *tasks.Content) Sum {
 	return sha256.Sum256(c.Inline)
 }
 
-// OfReader returns the sum of the next n bytes of r. They may be the holes of a file, so it obeys ctx.
+// OfReader returns the SHA-256 of the next n bytes of r. It stops when ctx is done, because the
+// holes of a sparse file can take a long time to hash.
 func OfReader(ctx context.Context, r io.Reader, n int64) (Sum, error) {
 	const pieceBytes = 1 << 20
 

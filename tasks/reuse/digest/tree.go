@@ -11,10 +11,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// minLargeBytes is the size from which a file of a directory may travel apart.
+// minLargeBytes is the size from which a file in a directory may be sent separately from the
+// directory's tree.
 const minLargeBytes = 1 << 20
 
-// Tree describes a packed directory without its times. Many tasks share one, so only its large files are listed.
+// Tree summarizes a packed directory, ignoring modification times. Many tasks share one Tree, so
+// only the large files are listed individually.
 type Tree struct {
 	small Sum
 	large []largeFile
@@ -22,10 +24,11 @@ type Tree struct {
 
 type largeFile struct {
 	name string
-	sum  Sum // zero: it is an input of the task
+	sum  Sum // zero if the content is a separate input of the task
 }
 
-// ReadTree reads a tree. apart has the sums of files whose contents the tree lacks, as far as they are known.
+// ReadTree reads a packed tree and summarizes it. apart maps the names of files that are sent
+// separately to their sums, where those are known.
 func ReadTree(ctx context.Context, packed io.Reader, apart map[string]Sum) (*Tree, error) {
 	t := &Tree{}
 	small := sha256.New()
@@ -62,7 +65,8 @@ func ReadTree(ctx context.Context, packed io.Reader, apart map[string]Sum) (*Tre
 	}
 }
 
-// Sum returns the sum of the directory, and those inputs of its task that are not part of it.
+// Sum returns the hash of the directory, taking the contents of separately sent files from inputs.
+// It also returns the inputs that aren't part of the directory.
 func (t *Tree) Sum(inputs []tasks.Input) (Sum, []tasks.Input) {
 	byName := map[string]*tasks.Content{}
 	for i := range inputs {

@@ -1,5 +1,6 @@
-// Package calendar reads the times at which jobs start: one time, an interval, or the five fields of cron. It is no
-// part of the stable API.
+// Package calendar parses the times at which jobs start: a single time, an interval, or a
+// five-field cron schedule. It is one of scagent's building blocks, and isn't meant for direct use,
+// though its exported names stay compatible.
 package calendar
 
 import (
@@ -51,7 +52,8 @@ func ParseTime(text, zone string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// parseClock reads a clock reading in one of the layouts.
+// parseClock parses text with the first layout that fits. It returns a clock reading, which is a
+// local date and time represented in UTC.
 func parseClock(text string, layouts ...string) (clock time.Time, ok bool) {
 	for _, layout := range layouts {
 		if clock, err := time.Parse(layout, text); err == nil {
@@ -61,7 +63,8 @@ func parseClock(text string, layouts ...string) (clock time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// DependsOnZone reports whether the zone affects a text for ParseTime or a text for Parse. Either may be empty.
+// DependsOnZone reports whether the time zone affects the meaning of at, a time for ParseTime, or
+// every, a schedule for Parse. Either may be empty.
 func DependsOnZone(at, every string) bool {
 	_, err := time.Parse(time.RFC3339, strings.Replace(at, " ", "T", 1))
 	isClockReading := at != "" && at[0] != '+' && err != nil
@@ -72,18 +75,19 @@ func DependsOnZone(at, every string) bool {
 	return isClockReading || isCron
 }
 
-// Format returns a time for people.
+// Format formats t for display, as in "2026-12-24 06:00:00 CET".
 func Format(t time.Time) string { return t.Format("2006-01-02 15:04:05 MST") }
 
-// Schedule has times that repeat.
+// Schedule is a recurring series of times, given by an interval or a cron expression.
 type Schedule struct {
-	origin   time.Time     // has the zone; intervals count from it
-	interval time.Duration // 0: see fields
+	origin   time.Time     // the start of the intervals; its location is the schedule's zone
+	interval time.Duration // 0 for a cron schedule, which uses fields
 	fields   cron.Schedule
-	hourly   bool // the fields have every hour
+	hourly   bool // the cron fields match every hour
 }
 
-// Parse reads a duration or the fields of cron. The schedule begins at origin, and intervals count from it.
+// Parse parses a duration or a cron expression. The schedule begins at origin, and intervals are
+// counted from there.
 func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 	s = &Schedule{}
 	s.origin, err = In(origin, zone)
@@ -113,9 +117,13 @@ func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 	return s, nil
 }
 
-// Next returns the first time after t, or the zero time. For the zero t it returns the first time from the origin on.
-// When summer time begins, a time of day that the clock skips comes as much later. When it ends, a time of day comes once.
-// A schedule of all hours follows the clock: it has no times in a skipped hour, and its times in both repeated hours.
+// Next returns the first scheduled time after t, or the zero time if there is none. If t is zero,
+// it returns the first time at or after the origin.
+//
+// When daylight saving time begins, a skipped time of day is postponed by the length of the gap, so
+// 02:30 becomes 03:30. When it ends, a repeated time of day occurs only once. A schedule that
+// matches every hour follows the clock instead: it has no times in a skipped hour, and has times in
+// both occurrences of a repeated hour.
 func (s *Schedule) Next(t time.Time) time.Time {
 	t = cmp.Or(t, s.origin.Add(-1))
 	if s.interval > 0 {
@@ -129,7 +137,8 @@ func (s *Schedule) Next(t time.Time) time.Time {
 	return s.nextTimeOfDay(t)
 }
 
-// HasTimesOfDay reports whether the schedule names certain hours. An interval and a schedule of all hours do not.
+// HasTimesOfDay reports whether the schedule is limited to certain hours of the day. It is false
+// for an interval, and for a cron schedule that matches every hour.
 func (s *Schedule) HasTimesOfDay() bool { return s.interval == 0 && !s.hourly }
 
 // nextInterval returns the first time after t that is a whole number of intervals before or after the origin.
@@ -141,8 +150,8 @@ func (s *Schedule) nextInterval(t time.Time) time.Time {
 	return next.Add(s.interval)
 }
 
-// nextOnClock returns the first time after t at which the clock matches the fields. It searches each period of a
-// constant offset with that offset.
+// nextOnClock returns the first time after t at which the local clock matches the cron fields. It
+// searches one period of constant UTC offset at a time.
 func (s *Schedule) nextOnClock(t time.Time) time.Time {
 	after := t
 	for period := t; ; {
@@ -163,8 +172,9 @@ func (s *Schedule) nextOnClock(t time.Time) time.Time {
 	}
 }
 
-// nextTimeOfDay returns the first time after t that stands for a clock reading which matches the fields. Near a change
-// of the offset, the order of the times can differ from that of the readings.
+// nextTimeOfDay returns the first time after t that corresponds to a clock reading which matches
+// the cron fields. It may have to compare several readings, because near a change of the UTC
+// offset, a later reading can correspond to an earlier time.
 func (s *Schedule) nextTimeOfDay(t time.Time) time.Time {
 	least, _ := offsetsAround(t)
 

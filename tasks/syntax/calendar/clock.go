@@ -2,9 +2,10 @@ package calendar
 
 import "time"
 
-// A clock reading is what the clock of a zone shows, held as a time of UTC, which neither skips nor repeats an hour.
+// A "clock reading" is the date and time that a local clock displays. It is represented as a time
+// in UTC, which never skips or repeats an hour.
 
-// offsetAt returns how far the clock of the zone of t is ahead of UTC at t.
+// offsetAt returns the UTC offset of t's time zone at t.
 func offsetAt(t time.Time) time.Duration {
 	_, seconds := t.Zone()
 	return time.Duration(seconds) * time.Second
@@ -29,7 +30,8 @@ func offsetEnd(t time.Time) time.Time {
 // clockOf returns the clock reading at t in the zone of t.
 func clockOf(t time.Time) time.Time { return t.UTC().Add(offsetAt(t)) }
 
-// timeOf returns the one time that stands for a clock reading. A reading that the clock skips comes as much later.
+// timeOf converts a local clock reading, represented in UTC, to a time in zone. A reading that the
+// clock skips is moved forward by the length of the gap.
 func timeOf(clock time.Time, zone *time.Location) time.Time {
 	t := time.Date(clock.Year(), clock.Month(), clock.Day(), clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), zone)
 

@@ -21,7 +21,8 @@ const (
 )
 
 const (
-	// searchYears is the longest time between two days that match: February 29 on a certain day of the week.
+	// searchYears is the longest possible gap between two matching days, which occurs for February
+	// 29 on a given day of the week.
 	searchYears = 40
 	// starBit is the bit by which the library marks a field that contains a plain *.
 	starBit = 1 << 63
@@ -41,7 +42,8 @@ var fieldTexts = [fieldCount]struct{ name, values string }{
 
 var errFields = errors.New("expected a duration such as 15m, or a five-field cron schedule such as '0 2 * * 1-5'")
 
-// parseFields reads the fields of cron, or a word such as @daily. The result works on clock readings, see clockOf.
+// parseFields parses a cron expression, or a word such as @daily. The result operates on local
+// clock readings represented in UTC, as clockOf returns them.
 func parseFields(text string) (*cron.SpecSchedule, error) {
 	fields := strings.Fields(text)
 	eitherDay := false
@@ -68,7 +70,7 @@ func parseFields(text string) (*cron.SpecSchedule, error) {
 	return spec, nil
 }
 
-// parseSpec passes fields to the library.
+// parseSpec parses fields with the cron library, in UTC.
 func parseSpec(fields []string) (*cron.SpecSchedule, error) {
 	parsed, err := cron.ParseStandard("TZ=UTC " + strings.Join(fields, " "))
 	spec, ok := parsed.(*cron.SpecSchedule)
@@ -82,8 +84,9 @@ func parseSpec(fields []string) (*cron.SpecSchedule, error) {
 // If both day fields are restricted, a day must match one of them, and otherwise both.
 func restricts(field string) bool { return field[0] != '*' && field[0] != '?' }
 
-// DaysChangedSinceRelease3 reports whether release 3 combined the two day fields of a text for Parse in another way.
-// There, a field was unrestricted if it contained a * without a step, at any place.
+// DaysChangedSinceRelease3 reports whether release 3 combined the two day fields of the cron
+// expression text differently from this release. Release 3 treated a field as unrestricted if it
+// contained a * without a step anywhere.
 func DaysChangedSinceRelease3(text string) bool {
 	fields := strings.Fields(text)
 	if len(fields) != fieldCount {
@@ -100,8 +103,8 @@ func DaysChangedSinceRelease3(text string) bool {
 	return eitherDay != eitherDayBefore
 }
 
-// withoutLongSteps replaces each range whose step passes its end, such as */60, by its first value. Cron reads it so,
-// but the library rejects it.
+// withoutLongSteps replaces each range whose step goes past its end, such as */60, with its first
+// value. That is how cron interprets such a range, but the library rejects it.
 func withoutLongSteps(position int, field string) string {
 	items := strings.Split(field, ",")
 	for i, item := range items {

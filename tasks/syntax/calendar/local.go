@@ -22,11 +22,13 @@ const (
 	zoneDir       = "/usr/share/zoneinfo"
 
 	maxZoneFileBytes = 1 << 20
-	// defaultSummerTime has the dates for a rule that names a summer time without them.
+	// defaultSummerTime supplies the transition dates for a TZ rule that has daylight saving time
+	// but gives no dates.
 	defaultSummerTime = ",M3.2.0,M11.1.0"
 )
 
-// LocalZone returns the zone of FindLocalZone, also if that is only a substitute.
+// LocalZone returns the time zone of this host. It calls FindLocalZone and ignores the warning, so
+// the result may be a substitute.
 func LocalZone() string {
 	zone, _ := FindLocalZone()
 	return zone
@@ -36,17 +38,18 @@ func LocalZone() string {
 // /etc/timezone, in this order. If the zone cannot be known, it returns a substitute, and a warning for the user.
 func FindLocalZone() (zone string, warning error) { return thisHost().zone() }
 
-// RestoreZone returns the zone of a schedule that was submitted on this host and stored without tasks.Start.ExactZone.
-// A host that names its zone neither in TZ nor by a link stored only its offset at the submission. RestoreZone replaces
-// that offset by the zone of the host, and returns any other zone unchanged.
+// RestoreZone returns the time zone of a schedule that was submitted on this host and stored
+// without tasks.Start.ExactZone. If the host's zone had no name in TZ or in a symbolic link, only
+// its UTC offset at submission was stored. RestoreZone replaces that offset with the host's zone,
+// and returns any other stored zone unchanged.
 func RestoreZone(stored string, submitted time.Time) string {
 	return thisHost().restore(stored, submitted)
 }
 
-// host has the sources of the local zone.
+// host holds the settings from which the local time zone is determined.
 type host struct {
-	root    string // stands before the paths of the system
-	tz      string // without a leading colon
+	root    string // a prefix for system paths such as /etc/localtime
+	tz      string // the value of TZ, without a leading colon
 	hasTZ   bool
 	zoneDir string
 	now     time.Time
@@ -76,7 +79,8 @@ func (h host) zone() (string, error) {
 	return zone, nil
 }
 
-// zoneOfTZ returns the zone of the variable TZ. With an error it returns a substitute.
+// zoneOfTZ returns the zone that the TZ variable specifies. On error, it also returns a substitute
+// zone.
 func (h host) zoneOfTZ() (string, error) {
 	if h.tz == "" {
 		return "UTC", nil
@@ -100,7 +104,8 @@ func (h host) zoneOfTZ() (string, error) {
 	return h.zoneOfRule(zone, h.tz)
 }
 
-// zoneOfSystem returns the zone of a process without TZ. With an error it returns a substitute.
+// zoneOfSystem returns the zone that applies when TZ is not set. On error, it also returns a
+// substitute zone.
 func (h host) zoneOfSystem() (string, error) {
 	if runtime.GOOS == "windows" {
 		return h.zoneOfRule(time.Local, "")
@@ -111,14 +116,15 @@ func (h host) zoneOfSystem() (string, error) {
 		return h.zoneOfFile(path)
 	}
 
-	// An image without zone files can still name a zone.
+	// A container image without zone files can still specify a zone name.
 	if name := cmp.Or(linkedName(path), h.configuredName()); name != "" {
 		return name, nil
 	}
 	return "UTC", fmt.Errorf("%s is missing", localtimeFile)
 }
 
-// zoneOfFile returns the zone of a zone file. With an error it returns a substitute.
+// zoneOfFile identifies the zone in the zone file at path. On error, it also returns a substitute
+// zone.
 func (h host) zoneOfFile(path string) (string, error) {
 	data := readSmallFile(path)
 	zone, err := time.LoadLocationFromTZData(path, data)
@@ -134,8 +140,8 @@ func (h host) zoneOfFile(path string) (string, error) {
 		return name, nil
 	}
 
-	// The contents decide, as they do for date: a file can be mounted over the target of a link, and
-	// /etc/timezone can be out of date.
+	// Accept a name only if it agrees with the file's contents, which is what date uses. A file can
+	// be mounted over the target of a link, and /etc/timezone can be out of date.
 	for _, name := range []string{zoneName(path), linkedName(path), h.configuredName()} {
 		if h.isNameOf(zone, name) {
 			return name, nil
@@ -149,8 +155,9 @@ func (h host) zoneOfFile(path string) (string, error) {
 	return h.zoneOfRule(zone, string(lines[len(lines)-1])) // a zone file ends with its present rule
 }
 
-// zoneOfRule returns the form of a zone that has no name, but perhaps a rule of POSIX. With an error it returns the
-// present offset, or UTC if In would reject that.
+// zoneOfRule returns a text that In can parse for a zone that has no name. rule is the zone's POSIX
+// rule, if it has one. On error, it returns the current offset instead, or UTC if In would reject
+// that offset.
 func (h host) zoneOfRule(zone *time.Location, rule string) (string, error) {
 	if name := equivalentZone(zone, h.now); name != "" {
 		return name, nil
@@ -170,13 +177,13 @@ func (h host) zoneOfRule(zone *time.Location, rule string) (string, error) {
 	return offset, errors.New("its clock changes don't match any known zone")
 }
 
-// isNameOf reports whether other hosts understand a name as the zone.
+// isNameOf reports whether other hosts would resolve name to a zone that agrees with zone.
 func (h host) isNameOf(zone *time.Location, name string) bool {
 	if name == "" {
 		return false
 	}
 
-	// In a container, the file Etc/UTC has the zone that was mounted on /etc/localtime.
+	// In a container, the file Etc/UTC contains whichever zone was mounted on /etc/localtime.
 	if name == "Etc/UTC" {
 		name = "UTC"
 	}
@@ -228,10 +235,10 @@ func (h host) restore(stored string, submitted time.Time) string {
 		name = zoneName(h.tz)
 	}
 	if name != "" {
-		return stored // this host would have stored the name
+		return stored // this host would have stored that name rather than an offset
 	}
 
-	// The offset was that of time.Local, which is UTC unless it comes from a file.
+	// The stored offset came from time.Local, which is UTC unless it is loaded from a file.
 	local, err := time.LoadLocationFromTZData(path, readSmallFile(path))
 	if err != nil {
 		local = time.UTC
@@ -256,7 +263,8 @@ func linkedName(path string) string {
 // beforeName matches the text before the name of a zone in a path.
 var beforeName = text.MustCompile(`^(.*zoneinfo[^/]*/)?(posix/|right/)?`)
 
-// zoneName returns the name of a zone with which a text ends, or "".
+// zoneName extracts a valid zone name, such as Europe/Berlin, from a name or the path of a zone
+// file. It returns "" if there is none.
 func zoneName(text string) string {
 	name := beforeName.ReplaceAllString(text, "")
 	if name == "Local" || name == "localtime" || name == "posixrules" { // these differ from host to host

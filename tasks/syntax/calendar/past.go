@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// ParsePast reads a time before now: the last time of day, a date with a time, or how long ago, also in days.
+// ParsePast parses a time in the past. text is a time of day, which means its most recent
+// occurrence, or a date with a time, or a duration before now, such as 12h or 3d.
 func ParsePast(text, zone string, now time.Time) (time.Time, error) {
 	now, err := In(now, zone)
 	if err != nil {

@@ -10,11 +10,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// offsetLayout is the form of a zone that is a fixed offset.
+// offsetLayout is the time layout for a zone that is given as a fixed UTC offset.
 const offsetLayout = "-07:00"
 
-// In returns t in a zone: a name such as Europe/Berlin, an offset such as +05:30, or a rule of POSIX with the dates of
-// summer time, such as CET-1CEST,M3.5.0,M10.5.0/3. "" is the zone of this host. After an error, t is unchanged.
+// In converts t to the given time zone. name is a zone name such as Europe/Berlin, an offset such
+// as +05:30, or a POSIX rule with the dates of daylight saving time, such as
+// CET-1CEST,M3.5.0,M10.5.0/3. An empty name means the zone of this host. On error, t is returned
+// unchanged.
 func In(t time.Time, name string) (time.Time, error) {
 	if name == "" {
 		name = LocalZone()
@@ -28,20 +30,21 @@ func In(t time.Time, name string) (time.Time, error) {
 		return t.In(zone), nil
 	}
 
-	// A rule without dates is rejected, because UTC+3 would be three hours behind UTC.
+	// Reject a rule without dates, because POSIX would read UTC+3 as three hours behind UTC.
 	if zone := loadRule(name); zone != nil && strings.Contains(name, ",") {
 		return t.In(zone), nil
 	}
 	return t, fmt.Errorf("unknown time zone %.80q: expected a name such as Europe/Berlin", name)
 }
 
-// ruleStart matches the abbreviation and the offset with which a rule of POSIX begins.
+// ruleStart matches the abbreviation and the offset at the start of a POSIX time zone rule.
 var ruleStart = text.MustCompile(`^([A-Za-z]{3,}|<[-+A-Za-z0-9]{3,}>)[-+]?([01]?[0-9]|2[0-4])([^0-9]|$)`)
 
-// noRule is the abbreviation of the local time in a ruleFile whose rule is invalid.
+// noRule is the zone abbreviation that a file from ruleFile falls back to if its rule is invalid.
 const noRule = "?"
 
-// loadRule returns the zone of a rule of POSIX, see tzset(3), or nil if the rule is invalid.
+// loadRule returns the zone for a POSIX rule as described in tzset(3), or nil if the rule is
+// invalid.
 func loadRule(rule string) *time.Location {
 	if !ruleStart.MatchString(rule) {
 		return nil
@@ -69,15 +72,17 @@ func ruleFile(rule string) []byte {
 	return fmt.Appendf(nil, "%s%s\n%s\n", block, block, rule) // one block for version 1, and one for version 2
 }
 
-// comparedYears is the period in which the days of the week repeat, and with them the dates of summer time.
+// comparedYears is how far ahead two zones are compared. After that period the days of the week
+// repeat, and so do the dates of daylight saving time.
 const comparedYears = 28
 
-// agree reports whether the clocks of two zones show the same from a time on.
+// agree reports whether zones a and b have the same local time at from and at all later times.
 func agree(a, b *time.Location, from time.Time) bool {
 	return agreeAtChanges(a, b, from) && agreeAtChanges(b, a, from)
 }
 
-// agreeAtChanges reports whether b has the offset of a at from, and at each later change of a.
+// agreeAtChanges reports whether b has the same UTC offset as a, both at from and whenever a's
+// offset changes later.
 func agreeAtChanges(a, b *time.Location, from time.Time) bool {
 	until := from.AddDate(comparedYears, 0, 0)
 	for t := from.In(a); !t.IsZero() && t.Before(until); t = offsetEnd(t) {
@@ -88,7 +93,7 @@ func agreeAtChanges(a, b *time.Location, from time.Time) bool {
 	return true
 }
 
-// summerTimeZones has a name for each rule of summer time that is in use.
+// summerTimeZones lists one zone for each daylight saving rule that is in use.
 var summerTimeZones = []string{
 	"Europe/Berlin", "Europe/London", "Europe/Athens", "Europe/Chisinau", "Atlantic/Azores",
 	"America/New_York", "America/Chicago", "America/Denver", "America/Los_Angeles", "America/Anchorage", "America/Adak",
@@ -98,8 +103,8 @@ var summerTimeZones = []string{
 	"Pacific/Auckland", "Pacific/Chatham", "Pacific/Easter", "Pacific/Norfolk",
 }
 
-// equivalentZone returns an offset or a name that agrees with a zone from now on, or "". Agents of all versions read
-// these two forms.
+// equivalentZone returns a fixed offset or a zone name that agrees with zone from now on, or "" if
+// there is none. Agents of all versions understand these two forms.
 func equivalentZone(zone *time.Location, now time.Time) string {
 	if agree(zone, time.UTC, now) {
 		return "UTC"

@@ -1,15 +1,18 @@
-// Package cmdline builds command lines for cmd.exe, the shell of Windows. It is no part of the stable API.
+// Package cmdline builds command lines for cmd.exe, the shell of Windows. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// Windows passes one string to a program, and two parsers read a shell line. First cmd replaces %NAME%, also between
-// quotes, and looks for operators such as & outside of quotes. Then the program that cmd starts splits the rest into
-// arguments; for most programs a backslash before a quote is an escape there.
+// Windows passes a program its arguments as one string, and a shell command goes through two
+// parsers. First cmd expands %NAME%, even inside quotes, and looks for operators such as & outside
+// quotes. Then the program that cmd starts splits the rest into arguments. Most programs treat a
+// backslash before a quote as an escape.
 //
-// So a value stands between quotes. A quote in it needs an escape, and none suits both parsers. All programs read \",
-// but for cmd it ends the quotes; a shell line uses it where that is harmless. cmd stays inside the quotes after "",
-// but programs disagree on its meaning; only the arguments of batch files use it.
+// So values are put in quotes. A quote within a value must be escaped, and no escape suits both
+// parsers. All programs understand \", but cmd takes it as the closing quote, so shell commands use
+// it only where that is harmless. cmd stays inside the quotes after "", but programs disagree on
+// its meaning, so it is used only in the arguments of batch files.
 //
-// cmd has no escape for a percent sign, but it does not search the value of a variable for further variables. A value
-// with a percent sign therefore travels in a variable.
+// cmd has no escape for a percent sign, but it doesn't expand variables within the value of a
+// variable. A value that contains a percent sign is therefore passed in an environment variable.
 package cmdline
 
 import (
@@ -27,20 +30,21 @@ import (
 // the first and the last quote of the line.
 const options = "/D /V:OFF /S /C"
 
-// maxChars is the longest line that cmd accepts, after it has replaced the variables.
+// maxChars is the longest command line that cmd accepts, after it has expanded variables.
 const maxChars = 8191
 
-// variablePrefix begins the names of the variables that carry values.
+// variablePrefix is the name prefix of the environment variables in which values are passed.
 const variablePrefix = "SCAGENT_VALUE_"
 
-// Command is a call of cmd.
+// Command is an invocation of cmd.exe.
 type Command struct {
 	Line string   // the whole command line, with the name of cmd
 	Env  []string // variables that the line needs, as NAME=value
 }
 
-// ForShell returns the call of cmd that runs a shell line. The text arrives as typed. Each value arrives as text in
-// one word. env is the environment of the shell. ForShell returns an error if cmd cannot run the line in this way.
+// ForShell returns the invocation of cmd that runs a shell command. The text parts reach cmd as
+// typed, and each value reaches the program literally, as one word. env is the environment of the
+// shell. ForShell returns an error if cmd cannot run the command in this way.
 func ForShell(parts []tasks.ShellPart, env []string) (Command, error) {
 	parts = joinValues(parts)
 	for _, p := range parts {
@@ -53,7 +57,8 @@ func ForShell(parts []tasks.ShellPart, env []string) (Command, error) {
 	return b.build(parts, env)
 }
 
-// keepsCmdQuoted reports whether the quotes of a value are pairs without a character of cmd's language between them.
+// keepsCmdQuoted reports whether value can be quoted safely for cmd. Its double quotes must come in
+// pairs, with none of cmd's special characters inside a pair.
 func keepsCmdQuoted(value string) bool {
 	pieces := strings.Split(value, `"`)
 	for i := 1; i < len(pieces); i += 2 {
@@ -64,7 +69,7 @@ func keepsCmdQuoted(value string) bool {
 	return len(pieces)%2 == 1
 }
 
-// build returns the call for the result of joinValues.
+// build returns the invocation of cmd for parts, which must have been through joinValues.
 func (b *builder) build(parts []tasks.ShellPart, env []string) (Command, error) {
 	if err := check(parts, env); err != nil {
 		return Command{}, err
@@ -88,7 +93,8 @@ func (b *builder) build(parts []tasks.ShellPart, env []string) (Command, error) 
 	return Command{Line: "cmd " + options + ` "` + line + `"`, Env: b.env}, nil
 }
 
-// ForBatchFile returns the call of cmd that runs a batch file with arguments, as ForShell does.
+// ForBatchFile returns the invocation of cmd that runs a batch file with args, each of which is
+// passed literally. env is the environment of the shell. It returns an error if cmd cannot do that.
 func ForBatchFile(file string, args, env []string) (Command, error) {
 	parts := []tasks.ShellPart{{Text: file, IsValue: true}}
 	for _, arg := range args {
@@ -105,8 +111,9 @@ func IsBatchFile(name string) bool {
 	return strings.HasSuffix(name, ".bat") || strings.HasSuffix(name, ".cmd")
 }
 
-// joinValues moves the backslashes before a value into it, because they would escape its opening quote. It joins
-// values without text between them, because their two quotes would read as one that is doubled.
+// joinValues prepares parts for quoting. It moves backslashes that precede a value into the value,
+// because they would escape its opening quote. It also merges adjacent values, because the two
+// quotes between them would be read as one escaped quote.
 func joinValues(parts []tasks.ShellPart) []tasks.ShellPart {
 	var joined []tasks.ShellPart
 	for _, p := range parts {
@@ -155,7 +162,8 @@ func check(parts []tasks.ShellPart, env []string) error {
 	return nil
 }
 
-// parsesAgain reports whether a text may have a command whose words cmd searches for variables a second time.
+// parsesAgain reports whether text may contain a command in which cmd expands variables a second
+// time.
 func parsesAgain(text string) bool {
 	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 	startsParser := func(word string) bool { return slices.Contains([]string{"call", "cmd", "for", "start"}, word) }
@@ -164,13 +172,14 @@ func parsesAgain(text string) bool {
 	return hasPipe || slices.ContainsFunc(words, startsParser)
 }
 
-// ownVariables are those that cmd sets or computes itself.
+// ownVariables lists the variables that cmd sets or computes itself.
 var ownVariables = []string{
 	"CD", "CMDCMDLINE", "CMDEXTVERSION", "COMSPEC", "DATE", "ERRORLEVEL", "HIGHESTNUMANODENUMBER", "PATHEXT", "PROMPT",
 	"RANDOM", "TIME", "__APPDIR__", "__CD__",
 }
 
-// namesVariable reports whether a value has %NAME% or %NAME:…% with a name that cmd knows.
+// namesVariable reports whether value contains %NAME% or %NAME:…% for a variable that cmd would
+// expand.
 func namesVariable(value string, env []string) bool {
 	for _, piece := range strings.Split(strings.ToUpper(value), "%")[1:] {
 		name, _, _ := strings.Cut(piece, ":")
@@ -186,17 +195,17 @@ func namesVariable(value string, env []string) bool {
 
 // builder builds a line, and follows the state of cmd's parser.
 type builder struct {
-	quoteEscape string // stands before each quote of a value
+	quoteEscape string // inserted before each double quote in a value
 
 	line  []byte
 	env   []string
-	chars int // of the line with its values, in UTF-16
+	chars int // length of the line with its values expanded, in UTF-16 units
 
 	inQuotes bool
 	escaping bool // the line ends with a ^ that applies to the next character
 }
 
-// addText adds text in the language of cmd.
+// addText appends text that cmd should interpret, and tracks its quotes and escapes.
 func (b *builder) addText(text string) {
 	for _, c := range []byte(text) {
 		switch {
@@ -213,9 +222,10 @@ func (b *builder) addText(text string) {
 	b.count(text)
 }
 
-// addValue adds a value. beforeQuote says that the text after it begins with a quote.
+// addValue appends a value so that it is passed literally. beforeQuote says that the text after it
+// begins with a quote.
 func (b *builder) addValue(value string, beforeQuote bool) {
-	if b.escaping { // the ^ would take the meaning from the opening quote
+	if b.escaping { // the ^ would escape the opening quote
 		b.line = b.line[:len(b.line)-1]
 		b.escaping = false
 	}
@@ -243,7 +253,8 @@ func (b *builder) count(text string) {
 	}
 }
 
-// needsQuotes reports whether a value has a meaning for cmd, or is not one word, without quotes.
+// needsQuotes reports whether value must be quoted, because cmd would otherwise interpret it or it
+// wouldn't be one word.
 func needsQuotes(value string) bool {
 	special := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(`_@+:./\-`, r)
@@ -251,8 +262,8 @@ func needsQuotes(value string) bool {
 	return value == "" || strings.HasSuffix(value, `\`) || strings.ContainsFunc(value, special)
 }
 
-// escape returns a value as it stands between quotes: each quote is escaped, and the backslashes before a quote are
-// doubled. beforeQuote says that a quote follows the value.
+// escape prepares value for use inside double quotes. It escapes each quote, and doubles the
+// backslashes before a quote. beforeQuote says that a quote follows the value.
 func (b *builder) escape(value string, beforeQuote bool) string {
 	var word strings.Builder
 	backslashes := 0

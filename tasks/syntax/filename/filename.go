@@ -1,5 +1,6 @@
-// Package filename has the rules for file names and paths of each system. The system is an argument, as in
-// runtime.GOOS, because a path is often used on another host. It is no part of the stable API.
+// Package filename implements each operating system's rules for file names and paths. The system is
+// passed as a GOOS value, because a path is often meant for another host. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 package filename
 
 import (
@@ -26,10 +27,10 @@ func IsAbsSomewhere(path string) bool { return IsAbs("linux", path) || IsAbs("wi
 
 func isLetter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' }
 
-// IgnoresCase reports whether names that differ only in case are one file on the usual file systems of a system.
+// IgnoresCase reports whether the usual file systems of goos are case-insensitive.
 func IgnoresCase(goos string) bool { return goos == "windows" || goos == "darwin" }
 
-// Allowed reports whether a system can store each element of a slash-separated path under its own name.
+// Allowed reports whether every element of a slash-separated path is a valid file name on goos.
 func Allowed(goos, path string) bool {
 	for element := range strings.SplitSeq(path, "/") {
 		if Substitute(goos, element) != element {
@@ -39,8 +40,8 @@ func Allowed(goos, path string) bool {
 	return true
 }
 
-// Substitute returns a name that a system allows in place of one element of a path. Each byte that is not
-// allowed there becomes %XX, as in a URL. A name that is allowed stays, and so do "." and "..".
+// Substitute turns name, one element of a path, into a file name that is valid on goos. Each byte
+// that is not allowed becomes %XX, as in a URL. Valid names, "." and ".." are returned unchanged.
 func Substitute(goos, name string) string {
 	isRestricted := goos == "windows" || goos == "darwin"
 	if !isRestricted || name == "." || name == ".." {
@@ -62,7 +63,8 @@ func Substitute(goos, name string) string {
 	return b.String()
 }
 
-// windowsForbids reports whether the byte at an index must change, so that Windows stores a file under the name.
+// windowsForbids reports whether name[i] must be replaced for name to be a valid file name on
+// Windows.
 func windowsForbids(name string, i int) bool {
 	c := name[i]
 	switch {

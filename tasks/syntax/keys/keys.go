@@ -1,9 +1,6 @@
-// Package keys puts the keys and the sizes of a terminal into one stream. It is not part of the stable API.
-//
-// Each byte is a key, except 0xFF, which UTF-8 does not use:
-//
-//	0xFF 0xFF                 the key 0xFF
-//	0xFF 0x01 rows columns    a new size; each number has two bytes, big-endian
+// Package keys multiplexes a terminal's keystrokes and size changes into one stream. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package keys
 
 import (
@@ -14,12 +11,17 @@ import (
 	"io"
 )
 
+// The stream's format. Each byte is a keystroke, except 0xFF, which UTF-8 does not use:
+//
+//	0xFF 0xFF                 the key 0xFF
+//	0xFF 0x01 rows columns    a new size; each number has two bytes, big-endian
 const (
 	escape  = 0xFF
 	newSize = 0x01
 )
 
-// Writer encodes a stream. Each call writes once, so it is safe for concurrent use if To is.
+// Writer encodes keystrokes and size changes. Each method calls To.Write once, so a Writer is safe
+// for concurrent use if To is.
 type Writer struct{ To io.Writer }
 
 // Write sends keys.
@@ -30,7 +32,7 @@ func (w Writer) Write(keys []byte) (int, error) {
 	return len(keys), nil
 }
 
-// Resize sends a size.
+// Resize sends a new terminal size.
 func (w Writer) Resize(rows, columns uint16) error {
 	b := []byte{escape, newSize}
 	b = binary.BigEndian.AppendUint16(b, rows)
@@ -40,7 +42,8 @@ func (w Writer) Resize(rows, columns uint16) error {
 	return err
 }
 
-// NewReader returns the keys of a stream. Its Read calls resize for each size.
+// NewReader returns a reader of the keystrokes in stream. Its Read method calls resize for each
+// size change that it comes across.
 func NewReader(stream io.ReadCloser, resize func(rows, columns uint16)) io.ReadCloser {
 	return &reader{Closer: stream, in: bufio.NewReader(stream), resize: resize}
 }
@@ -51,7 +54,8 @@ type reader struct {
 	resize func(rows, columns uint16)
 }
 
-// Read waits only for the first key.
+// Read blocks until one keystroke is available, and adds any further ones that are already
+// buffered.
 func (r *reader) Read(p []byte) (n int, err error) {
 	if len(p) == 0 {
 		return 0, nil
@@ -67,7 +71,7 @@ func (r *reader) Read(p []byte) (n int, err error) {
 	return 1 + n, nil
 }
 
-// nextKey returns the next key, and reports the sizes before it.
+// nextKey returns the next keystroke, after calling r.resize for any size changes that precede it.
 func (r *reader) nextKey() (byte, error) {
 	for {
 		b, err := r.in.ReadByte()

@@ -1,7 +1,9 @@
-// Package oldtext reads facts from the sentences of older agents and records, mostly up to release 4, which have no fields for them.
+// Package oldtext extracts information from the messages of older agents and records, mostly up to
+// release 4, which have no structured fields for it.
 //
-// No other Go code parses those sentences; agent/ui/page/oldtext.js does the same for the web page. The texts here are
-// copies of what those releases wrote, so they stay when today's wording changes. A new fact gets a field, and nothing here.
+// No other Go code parses those messages, and agent/ui/page/oldtext.js does the same job for the
+// web page. The strings here are copies of what those releases wrote, so they must not follow
+// changes in the current wording. New information belongs in a field, not in this package.
 package oldtext
 
 import (
@@ -11,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Wait returns the reason in the text of a waiting task, or nil if that is empty. It knows the reasons on which
-// commands branch, and the others are tasks.WaitOther.
+// Wait parses an older agent's explanation of why a task is waiting. It recognizes the reasons that
+// commands act on, and returns tasks.WaitOther for the rest. It returns nil if text is empty.
 func Wait(text string) *tasks.Wait {
 	if text == "" {
 		return nil
@@ -37,10 +39,12 @@ func Wait(text string) *tasks.Wait {
 	return wait
 }
 
-// LastRun returns the short id of the last run in the text of a waiting schedule, or "". The text lacks the whole id.
+// LastRun extracts the short ID of the last run from the status text of a waiting schedule, or
+// returns "". The text doesn't include the full ID.
 func LastRun(text string) string { return between(text, "; last ", " ") }
 
-// Cause returns the facts in the text of an outcome with this code, or nil.
+// Cause reconstructs the tasks.Cause of an outcome from its code and text. It returns nil if it
+// recognizes nothing.
 func Cause(code tasks.Code, text string) *tasks.Cause {
 	if text == "" {
 		return nil
@@ -66,7 +70,8 @@ func Cause(code tasks.Code, text string) *tasks.Cause {
 	return &found
 }
 
-// ResultCause is Cause for a task in a state. A cancelled task may have the code with which its program has ended.
+// ResultCause reconstructs the tasks.Cause of a task's result from its text. It also takes the
+// task's state, because a cancelled task may have the code with which its program ended.
 func ResultCause(state tasks.State, code tasks.Code, text string) *tasks.Cause {
 	if state == tasks.StateCancelled {
 		code = tasks.Cancelled
@@ -94,14 +99,16 @@ func causeCode(code tasks.Code, text string) tasks.CauseCode {
 	return ""
 }
 
-// Barred holds the facts in the text of a task for which no worker is left. Current masters write the same sentence.
+// Barred describes why no worker is left for a task, as parsed from its error text. Current masters
+// write the same sentence.
 type Barred struct {
 	Failure string // the error, with its hints
-	Workers string // those that had this error
-	Others  string // those that had another one
+	Workers string // the workers that had this error
+	Others  string // the workers that had a different error
 }
 
-// NoWorkerLeft splits the text of an outcome, if that ends with tasks.NoWorkerLeftText.
+// NoWorkerLeft parses the text of an outcome that ends with tasks.NoWorkerLeftText. For any other
+// text, found is false.
 func NoWorkerLeft(text string) (facts Barred, found bool) {
 	const start = " (on "
 
@@ -138,21 +145,23 @@ func Progress(text string) *tasks.Progress {
 	return nil
 }
 
-// IsTooOld reports whether the reason why a worker is left out is its version.
+// IsTooOld reports whether why, the reason for excluding a worker, says that its version is too
+// old.
 func IsTooOld(why string) bool { return strings.HasPrefix(why, "too old for ") }
 
-// PoolFailed reports whether the problem of keepers is that the member pool does not start.
+// PoolFailed reports whether problem, an error text from the keepers, says that the member named
+// "pool" failed to start. That member is the master which the keepers' leader runs.
 func PoolFailed(problem string) bool { return strings.HasPrefix(problem, "the member pool") }
 
 // WithKeepers reports whether the message of an error with the code owner_away is about the keepers.
 func WithKeepers(message string) bool { return strings.Contains(message, " with the keepers") }
 
-// UnknownParameter returns the parameter that an error rejects, or "".
+// UnknownParameter returns the name in an "unknown parameter" error message, or "".
 func UnknownParameter(message string) string { return between(message, `unknown parameter "`, `"`) }
 
-// UnknownField returns the field that an error rejects, or "".
+// UnknownField returns the name in an "unknown field" error message, or "".
 func UnknownField(message string) string {
-	_, quoted, _ := strings.Cut(message, "unknown field ") // the error of a batch begins with the number of the line
+	_, quoted, _ := strings.Cut(message, "unknown field ") // a batch's error begins with a line number
 	field, _ := strconv.Unquote(quoted)                    // empty after an error
 	return field
 }
@@ -162,7 +171,8 @@ func UnknownRoute(message string) bool {
 	return strings.HasPrefix(message, "there is nothing at ") || strings.HasPrefix(message, "the method is ")
 }
 
-// RejectedValue returns the option, as the user knows it, whose value only the oldest agents reject, or "".
+// RejectedValue recognizes errors about option values that only the oldest agents reject. It
+// returns the option as the user knows it, such as "-slots 0", or "".
 func RejectedValue(message string) string {
 	switch {
 	case strings.HasSuffix(message, "slots is 0; want 1 to 65536"):
@@ -190,30 +200,31 @@ func LacksEarlierResults(notice string) bool {
 const JoinedOutput = "its output begins with that of earlier attempts, so lines that it prints again when it resumes appear twice; " +
 	"what it had not flushed at the checkpoint is missing, even within a line"
 
-// MissingOutput returns the pattern in the note of a worker up to release 7 which says that no file has matched it.
+// MissingOutput parses the note with which a worker up to release 7 reports that no file matched an
+// output pattern, and returns the pattern.
 func MissingOutput(note string) (pattern string, found bool) {
 	quoted, hasEnd := strings.CutSuffix(strings.TrimPrefix(note, "output "), " was not made")
 	pattern, err := strconv.Unquote(quoted)
 	return pattern, hasEnd && err == nil
 }
 
-// IsHarmlessChangeInRepository reports whether a task has failed for a change in a .git that moves no branch. Workers up to
-// release 7 fail for each change.
+// IsHarmlessChangeInRepository reports whether a task failed only because it changed something in a
+// .git that doesn't move a branch. Workers up to release 7 fail a task for any change there.
 func IsHarmlessChangeInRepository(failure string) bool {
 	name := between(failure, `the task has changed "`, `"`)
 	movesBranch := strings.HasSuffix(name, ".git/HEAD") || strings.HasSuffix(name, ".git/refs/stash") || strings.Contains(name, ".git/refs/heads/")
 	return strings.Contains(failure, "nothing returns into .git") && !movesBranch
 }
 
-// ProjectPath holds the facts in tasks.Cause.NoProjectPath. Current workers write the same sentence as releases 8 and 9,
-// because the commands of those releases print it as it is.
+// ProjectPath is the parsed form of tasks.Cause.NoProjectPath. Current workers write the same
+// sentence as releases 8 and 9, because the commands of those releases print it unchanged.
 type ProjectPath struct {
 	Reason    string // why the worker cannot mount the project at its path
 	StoredIn  string // the quoted name of a file that contains the project's absolute path
 	IsExposed bool   // a task that follows that path can change the user's real files
 }
 
-// OtherProjectPath splits the text of tasks.Cause.NoProjectPath.
+// OtherProjectPath parses the text of tasks.Cause.NoProjectPath.
 func OtherProjectPath(text string) ProjectPath {
 	facts := ProjectPath{Reason: text}
 

@@ -18,5 +18,6 @@ func Text(s string) string {
 	return quotedMarks.Replace(q[1 : len(q)-1])
 }
 
-// quotedMarks are the printable characters that strconv.Quote escapes.
+// quotedMarks undoes strconv.Quote's escaping of backslashes and double quotes, which are
+// printable.
 var quotedMarks = strings.NewReplacer(`\\`, `\`, `\"`, `"`)

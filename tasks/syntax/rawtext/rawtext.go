@@ -1,7 +1,9 @@
-// Package rawtext carries paths and arguments that are not UTF-8 in strings of JSON. It is not part of the stable API.
+// Package rawtext encodes paths and arguments that are not valid UTF-8, so that they survive in
+// JSON strings. It is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 //
-// It serves the fields that agents only store and return. Older agents would reject a second field for the bytes, but
-// they pass an escaped text on unchanged.
+// It is meant for fields that agents only store and return. Older agents would reject a second
+// field for the raw bytes, but they pass an escaped string on unchanged.
 package rawtext
 
 import (
@@ -11,10 +13,10 @@ import (
 	"unicode/utf8"
 )
 
-// prefix begins an escaped text. No path or argument has a NUL.
+// prefix marks an escaped string. It is unambiguous, because no path or argument can contain a NUL.
 const prefix = "\x00base64:"
 
-// Escape returns s as UTF-8. It changes no text that is UTF-8 already.
+// Escape encodes s so that it is valid UTF-8. A string that is already valid is returned unchanged.
 func Escape(s string) string {
 	if utf8.ValidString(s) {
 		return s
@@ -22,7 +24,7 @@ func Escape(s string) string {
 	return prefix + base64.StdEncoding.EncodeToString([]byte(s))
 }
 
-// Unescape reverses Escape. It changes no other text.
+// Unescape reverses Escape. A string that Escape didn't encode is returned unchanged.
 func Unescape(s string) string {
 	encoded, isEscaped := strings.CutPrefix(s, prefix)
 	if !isEscaped {

@@ -1,5 +1,6 @@
-// Package replacement finds replacement strings, such as {} and {1/.}, in the words of a command, and fills in the
-// values of an input of scagent map. It is no part of the stable API.
+// Package replacement finds replacement strings, such as {} and {1/.}, in the words of a command,
+// and fills in the values of an input of scagent map. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 package replacement
 
 import (
@@ -13,13 +14,14 @@ import (
 
 // Input is one input of scagent map.
 type Input struct {
-	Text    string     // if there are several values: all, with tabs between them
-	Values  []string   // nil: the text is the only value
-	Columns [][]string // by number, from 0: the value, or nothing if it is missing
-	Seq     int        // from 1, among all inputs
-	Index   uint32     // of its task: the number of -array, else Seq-1
+	Text    string     // the whole input; several values are joined with tabs
+	Values  []string   // nil if Text is the only value
+	Columns [][]string // the values for {1}, {2} and so on; empty where one is missing
+	Seq     int        // the position among all inputs, starting at 1
+	Index   uint32     // the task's index: its number in -array, or else Seq-1
 
-	// Short is the input without the empty cells that fill up its short rows; nil: it has none.
+	// Short is this input without the empty cells that pad its short rows, or nil if there is no
+	// padding.
 	Short *Input
 }
 
@@ -32,10 +34,11 @@ func InputOf(values []string, seq int) *Input {
 	return in
 }
 
-// Word is text with replacement strings in it.
+// Word is a parsed word of a command, made of literal text and replacement strings.
 type Word []Part
 
-// Part is text or, if Of is not nil, a replacement string, for which Of returns the values.
+// Part is a piece of a Word. It is literal Text if Of is nil. Otherwise it is a replacement string,
+// and Of returns its values for an input.
 type Part struct {
 	Text string
 	Of   func(in *Input) []string
@@ -66,7 +69,7 @@ func (w Word) Fill(in *Input, quote func(string) string) string {
 	return b.String()
 }
 
-// Arguments returns the arguments of a program for an input. There are several if the word is a
+// Arguments expands w into program arguments for an input. It returns several if w is just a
 // replacement string with several values.
 func (w Word) Arguments(in *Input) []string {
 	if w.IsReplacement() {
@@ -75,8 +78,9 @@ func (w Word) Arguments(in *Input) []string {
 	return []string{w.Fill(in, AsIs)}
 }
 
-// Split returns the inputs for which the word names one thing each. If the word has a replacement string with several
-// values, such as {} with -N 2, there is an input for each value. Otherwise the only one is in.
+// Split breaks up in, so that w expands to a single name for each of the resulting inputs. If w
+// contains a replacement string with several values, such as {} with -N 2, there is one input per
+// value. Otherwise the result is just in.
 func (w Word) Split(in *Input) []*Input {
 	hasSeveral := func(p Part) bool { return p.Of != nil && len(p.Of(in)) > 1 }
 	if !slices.ContainsFunc(w, hasSeveral) {
@@ -92,7 +96,8 @@ func (w Word) Split(in *Input) []*Input {
 	return inputs
 }
 
-// LacksValue reports whether a replacement string of the word has no value, as {2} in a last task with one input.
+// LacksValue reports whether a replacement string in w has no value for in. That happens to {2} if
+// the last task of -N 2 gets only one value.
 func (w Word) LacksValue(in *Input) bool {
 	return slices.ContainsFunc(w, func(p Part) bool { return p.Of != nil && len(p.Of(in)) == 0 })
 }
@@ -100,7 +105,8 @@ func (w Word) LacksValue(in *Input) bool {
 // AsIs returns s.
 func AsIs(s string) string { return s }
 
-// Modifiers are the endings of replacement strings, such as / in {1/}, with their effect on the value.
+// Modifiers lists the suffixes of replacement strings, such as / in {1/}, with their effect on the
+// value.
 var Modifiers = []struct {
 	Suffix string
 	Of     func(value string) string
@@ -115,12 +121,12 @@ var Modifiers = []struct {
 // maxReplacementBytes is the longest text between the braces of a replacement string.
 const maxReplacementBytes = 1000
 
-// Parser finds replacement strings in a text. Syntax.Parser makes it.
+// Parser finds replacement strings in a text. Create one with Syntax.Parser.
 type Parser struct {
-	Whole       string   // the string of -I, which stands for the input; may be empty
-	Left, Right string   // the braces of all other strings; empty: there are no others
-	Width       int      // how many values have numbers
-	Names       []string // of the values
+	Whole       string   // the argument of -I, which stands for the whole input; may be empty
+	Left, Right string   // the delimiters of the other replacement strings; empty if there are none
+	Width       int      // the number of numbered values, such as {1} and {2}
+	Names       []string // the names of the values, for {name}
 }
 
 // AllValues returns the values for {}.
@@ -134,7 +140,7 @@ func AllValues(in *Input) []string {
 // Parse returns the parts of a text.
 func (r *Parser) Parse(s string) Word {
 	var w Word
-	start := 0 // of the text after the last replacement string
+	start := 0 // where the text after the last replacement string begins
 	for i := range s {
 		if i < start {
 			continue
@@ -150,8 +156,8 @@ func (r *Parser) Parse(s string) Word {
 	return slices.DeleteFunc(w, func(p Part) bool { return p.Of == nil && p.Text == "" })
 }
 
-// UnknownNames returns the words in braces that are plain text in s, without modifiers. It omits numbers, and the
-// variables of a shell, such as ${name}.
+// UnknownNames returns the words in braces in s that aren't replacement strings, with their
+// modifiers removed. It ignores numbers, and shell variables such as ${name}.
 func (r *Parser) UnknownNames(s string) []string {
 	if r.Left == "" {
 		return nil
@@ -174,11 +180,13 @@ func (r *Parser) UnknownNames(s string) []string {
 	return names
 }
 
-// repeatable matches the end of a text after which a number in braces is a count of a regular expression, or a variable.
+// repeatable matches a text after which a number in braces is a regular expression's repeat count
+// or a shell variable, rather than a replacement string.
 var repeatable = text.MustCompile(`[[:alnum:]\]).$\\]$`)
 
-// LargestUnknownNumber returns the largest number in braces that is plain text in s, or 0. It omits the counts of regular
-// expressions, such as [0-9]{4}, and the variables of a shell, such as ${2}.
+// LargestUnknownNumber returns the largest number in braces in s that isn't a replacement string,
+// or 0. It ignores repeat counts in regular expressions, such as [0-9]{4}, and shell variables,
+// such as ${2}.
 func (r *Parser) LargestUnknownNumber(s string) int {
 	if r.Left == "" {
 		return 0
@@ -221,9 +229,10 @@ func (r *Parser) parseAt(s string) (of func(*Input) []string, length int) {
 	return of, len(r.Left) + len(inner) + len(r.Right)
 }
 
-// valuesFor returns the values for the text between two braces; nil if that is no replacement string.
+// valuesFor returns the function that supplies the values for text, which was found between braces.
+// It returns nil if text isn't a replacement string.
 func (r *Parser) valuesFor(text string) func(*Input) []string {
-	if text == "%" { // the worker knows the number of the slot
+	if text == "%" { // left as it is for the worker, which knows the slot number
 		return func(*Input) []string { return []string{"{%}"} }
 	}
 	if text == "#" {
@@ -241,7 +250,7 @@ func (r *Parser) valuesFor(text string) func(*Input) []string {
 		if n := r.valueIndex(name); n >= 0 {
 			return func(in *Input) []string {
 				if n >= len(in.Columns) {
-					return nil // the last task of -N has fewer
+					return nil // the last task of -N may have fewer values
 				}
 				return mapValues(in.Columns[n], m.Of)
 			}

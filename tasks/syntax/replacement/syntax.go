@@ -9,21 +9,24 @@ import (
 	"strings"
 )
 
-// Syntax says how the words of a job are read. The job stores it, so that a retry reads them alike. The zero value has braces,
-// and no numbered values.
+// Syntax says how replacement strings are recognized in the words of a job. It is stored with the
+// job, so that a retry parses them in the same way. The zero value uses braces and has no numbered
+// values.
 type Syntax struct {
-	Whole   string   // the string of -I; empty: {}
-	Width   int      // how many values have numbers
-	PerTask int      // the number of -N
-	Names   []string // of the values; the tasks store them
+	Whole   string   // the argument of -I; empty means {}
+	Width   int      // the number of numbered values, such as {1} and {2}
+	PerTask int      // the argument of -N
+	Names   []string // the names of the values, which are stored with the tasks
 
-	// In has the values of -in with replacement strings.
+	// In lists the arguments of -in that contain replacement strings.
 	In []string
 
-	// FileWords are those that name a file for each value of a task, such as {}.txt with -N 2.
+	// FileWords lists the words that expand to one file name for each value of a task, such as
+	// {}.txt with -N 2.
 	FileWords []string
 
-	// PlainBraces says that Whole has made text of a word such as {} in the command of the job.
+	// PlainBraces is set if the job's command contains a word such as {} that is literal text
+	// because Whole is set.
 	PlainBraces bool
 }
 
@@ -42,10 +45,11 @@ func (s Syntax) String() string {
 	return v.Encode()
 }
 
-// UnknownSyntax returns the syntax of a job that has stored none. Every number in braces stands for a value.
+// UnknownSyntax returns the syntax to assume for a job that didn't store one. Every number in
+// braces stands for a value.
 func UnknownSyntax() Syntax { return Syntax{Width: math.MaxInt} }
 
-// ParseSyntax reads a text of String. It ignores the parts that it does not understand.
+// ParseSyntax parses the result of Syntax.String. It ignores the parts that it does not understand.
 func ParseSyntax(text string) Syntax {
 	v, _ := url.ParseQuery(text)
 
@@ -68,7 +72,8 @@ func (s Syntax) Parser() *Parser {
 	return p
 }
 
-// bracketsOf returns the halves of a pair of brackets, such as [[]]. For any other text they are empty.
+// bracketsOf splits a pair of brackets, such as [[]], into its opening and closing halves. For any
+// other text both are empty.
 func bracketsOf(whole string) (left, right string) {
 	left, right = whole[:len(whole)/2], whole[len(whole)/2:]
 	if left == "" || strings.Trim(left, "([{<") != "" || strings.Trim(right, ")]}>") != "" {
@@ -99,9 +104,10 @@ func (s Syntax) withBraces() Syntax {
 	return s
 }
 
-// ForRetry returns the syntax for a command or a path that a retry gives to the task of an input. That is the syntax of the
-// job, except that {} and {1} work in every retry. So after -I @, both "echo @" and "scp {} me@host:" get the input once.
-// Braces stay text only beside Whole, and if they were text in the job, as in "find @ -exec cat {} +".
+// ForRetry returns the syntax with which to parse texts, a new command or path that a retry gives
+// to the task for in. It is the job's syntax, except that {} and {1} work in every retry. So after
+// -I @, both "echo @" and "scp {} me@host:" get the input once. Braces remain literal text only if
+// texts also use Whole and braces were literal in the job, as in "find @ -exec cat {} +".
 func (s Syntax) ForRetry(in *Input, texts ...string) Syntax {
 	if s.Whole != "" && s.OccursIn(texts...) && (s.PlainBraces || !s.HidesBraces(texts...)) {
 		return s
@@ -111,8 +117,9 @@ func (s Syntax) ForRetry(in *Input, texts ...string) Syntax {
 	return s.withBraces()
 }
 
-// Argument parses an argument of a program. One of the FileWords becomes an argument for each of its files. It stays one
-// argument if isFile knows the name with all values, such as "a b.txt".
+// Argument parses one argument of a program. If text is in FileWords, the result expands to one
+// argument per file. It remains a single argument if isFile accepts the name made from all values
+// together, such as "a b.txt".
 func (s Syntax) Argument(text string, isFile func(name string) bool) Word {
 	w := s.Parser().Parse(text)
 	if !slices.Contains(s.FileWords, text) {

@@ -1,3 +1,4 @@
-// Package shebang reads the beginning of a file that says how Unix starts it: a #! line, or the mark of a binary program.
-// It is not part of the stable API.
+// Package shebang inspects the first bytes of a file to find out how Unix would run it, either
+// through a #! line or as a binary. It is one of scagent's building blocks, and isn't meant for
+// direct use, though its exported names stay compatible.
 package shebang

@@ -9,16 +9,16 @@ import (
 	"syscall"
 )
 
-// headBytes is how much of a file counts.
+// headBytes is how many bytes at the start of a file are examined.
 const headBytes = 1024
 
-// ReadHead returns the beginning of a file. It reports false unless it can read a regular file.
+// ReadHead returns the first bytes of a file. ok is false if it isn't a readable regular file.
 func ReadHead(file string) (head []byte, ok bool) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil, false
 	}
 
-	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
+	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if it has become a pipe
 	if err != nil {
 		return nil, false
 	}
@@ -33,8 +33,8 @@ func firstLine(head []byte) []byte {
 	return line
 }
 
-// IsPlainText reports whether a file begins with a line of text that names no interpreter. Only that line counts,
-// because a script may carry an archive.
+// IsPlainText reports whether head, the start of a file, is text without a #! line. Only the first
+// line is checked, because a script may have an archive appended.
 func IsPlainText(head []byte) bool {
 	line := firstLine(head)
 	return !bytes.HasPrefix(line, []byte("#!")) && !bytes.Contains(line, []byte{0})
@@ -58,7 +58,8 @@ func IsBinary(head []byte) bool {
 // IsMachO reports whether a file has the format of a program or a library for macOS.
 func IsMachO(head []byte) bool { return IsBinary(head) && !bytes.HasPrefix(head, []byte(elfMagic)) }
 
-// IsExecutable reports whether a file is a binary program, or names an interpreter by its absolute path. The #![…] of Rust does not.
+// IsExecutable reports whether head is the start of a binary, or of a script whose #! line has an
+// absolute path. Rust's #![…] attributes don't qualify.
 func IsExecutable(head []byte) bool {
 	return IsBinary(head) || path.IsAbs(Parse(head).Interpreter)
 }

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Line is a #! line as the kernel splits it. So the CR of a line from Windows is part of its last word.
+// Line is a #! line, split as the kernel splits it. If the file has Windows line endings, the last
+// word therefore ends with a CR.
 type Line struct {
-	Interpreter string // empty: the file has no such line
+	Interpreter string // empty if the file has no #! line
 	Argument    string // the rest of the line
 }
 
@@ -29,7 +30,7 @@ func Parse(head []byte) Line {
 	return Line{Interpreter: line[:end], Argument: strings.TrimLeft(line[end:], blanks)}
 }
 
-// Read returns the #! line of a file, if it can read one.
+// Read returns the #! line of a file, or the zero Line if it has none or can't be read.
 func Read(file string) Line {
 	head, _ := ReadHead(file)
 	return Parse(head)
@@ -40,7 +41,8 @@ func (l Line) Path() string { return strings.TrimSpace(l.Interpreter) }
 
 func (l Line) usesEnv() bool { return path.Base(l.Path()) == "env" }
 
-// Command returns the words that start the script, or nil. It omits an env that would only search the PATH.
+// Command returns the command that runs the script, or nil if there is no #! line. It leaves out
+// env if all that env would do is search PATH.
 func (l Line) Command() []string {
 	program := l.Path()
 	argument := strings.TrimSpace(strings.ReplaceAll(l.Argument, "\t", " "))
@@ -74,7 +76,7 @@ func (l Line) Program() (program string, isCertain bool) {
 	return "", false
 }
 
-// envWords returns the arguments of env without the option that splits them.
+// envWords returns the arguments of env, without a leading -S.
 func (l Line) envWords() []string {
 	words := strings.Fields(l.Argument)
 	if len(words) > 0 && words[0] == "-S" {

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// BashSyntax returns the constructs of a line that bash knows and dash misreads, each once. Their names, such as "&>", contain no
-// data of the line. time and local do not count, because they work with dash too.
+// BashSyntax lists the constructs in line that bash supports and dash misreads, without duplicates.
+// Their names, such as "&>", never include the user's own text. time and local are not reported,
+// because they work with dash too.
 func BashSyntax(line string) (constructs []string) {
 	s := parseAs(syntax.LangBash, line)
 	var own []string // the functions and variables that the line defines
@@ -31,7 +32,8 @@ func BashSyntax(line string) (constructs []string) {
 	return slices.DeleteFunc(constructs, func(construct string) bool { return slices.Contains(own, construct) })
 }
 
-// definedBy returns the name of a function, that of a variable with its dollar sign, or "".
+// definedBy returns the name that n may define: a function name, or a variable name with a dollar
+// sign in front. Otherwise it returns "".
 func definedBy(n syntax.Node) string {
 	switch n := n.(type) {
 	case *syntax.FuncDecl:
@@ -50,7 +52,7 @@ func definedBy(n syntax.Node) string {
 	return ""
 }
 
-// bashConstruct returns the name of a node that needs bash, or "".
+// bashConstruct returns the name of the bash-only construct that n uses, or "".
 func bashConstruct(n syntax.Node) string {
 	switch n := n.(type) {
 	case *syntax.CallExpr:
@@ -99,7 +101,8 @@ func bashConstruct(n syntax.Node) string {
 	return ""
 }
 
-// hasBase reports whether arithmetic has a number such as 10#08.
+// hasBase reports whether an arithmetic expression contains a number with an explicit base, such as
+// 10#08.
 func hasBase(arithmetic *syntax.ArithmExp) (found bool) {
 	syntax.Walk(arithmetic, func(n syntax.Node) bool {
 		w, isWord := n.(*syntax.Word)
@@ -139,7 +142,7 @@ func bashParameter(p *syntax.ParamExp) string {
 		return "${x:1:2}"
 	case p.Repl != nil:
 		return "${x/a/b}"
-	case p.Exp != nil: // a variable of bash with a default is meant for any shell
+	case p.Exp != nil: // a bash variable with a default value is meant to work in any shell
 		operator := p.Exp.Op.String()
 		return nameIf(strings.ContainsAny(operator, "^,@"), "${x"+operator+"}")
 	case p.Param != nil:
@@ -155,7 +158,8 @@ var (
 	braceSequence = text.MustCompile(`\{(-?\d+\.\.-?\d+|[a-zA-Z]\.\.[a-zA-Z])(\.\.-?\d+)?\}`)
 )
 
-// wordExpansion looks at the words of a node in which bash expands braces and patterns. syntax.SplitBraces would ignore backslashes.
+// wordExpansion returns the name of a bash-only brace expansion or pattern in the words of n, or
+// "". It doesn't use syntax.SplitBraces, which ignores backslashes.
 func wordExpansion(n syntax.Node) string {
 	var words []*syntax.Word
 	switch n := n.(type) {
@@ -173,7 +177,7 @@ func wordExpansion(n syntax.Node) string {
 
 		word = escaped.ReplaceAllString(word, `"`)
 		switch {
-		case negatedClass.MatchString(word): // dash matches a caret
+		case negatedClass.MatchString(word): // dash treats the caret as a literal
 			return "[^a]"
 		case braceList.MatchString(word):
 			return "{a,b}"

@@ -9,12 +9,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// NewerBashMark follows the name of a construct in the results of MisreadByBash3. It tells the readers of
-// tasks.Cause.BashSyntax that the command had a bash, but an old one.
+// NewerBashMark is appended to the name of a construct in the results of MisreadByBash3. In
+// tasks.Cause.BashSyntax, it means that the command ran with bash, but an old version.
 const NewerBashMark = " (needs a newer bash)"
 
-// MisreadByBash3 returns the first construct of a line that bash 3.2, the version in macOS, rejects or reads differently than
-// a current bash. The name ends with NewerBashMark, and contains no data of the line. Without such a construct it returns "".
+// MisreadByBash3 returns the first construct in line that bash 3.2, the version in macOS, rejects
+// or interprets differently from a current bash. The name ends with NewerBashMark, and never
+// includes the user's own text. It returns "" if there is no such construct.
 func MisreadByBash3(line string) (construct string) {
 	s := parseAs(syntax.LangBash, line)
 	isFound := s.has(func(n syntax.Node) bool {
@@ -38,7 +39,7 @@ var (
 	newerOptions   = []string{"globstar", "lastpipe", "inherit_errexit", "globasciiranges"}
 )
 
-// newerConstruct returns the name of a node that needs bash 4 or later, or "".
+// newerConstruct returns the name of the construct in n that needs bash 4 or later, or "".
 func (s script) newerConstruct(n syntax.Node) string {
 	isNegative := func(number syntax.ArithmExpr) bool {
 		return number != nil && strings.HasPrefix(strings.TrimLeft(s.source(number), " ("), "-")
@@ -66,7 +67,7 @@ func (s script) newerConstruct(n syntax.Node) string {
 			return "${a[-1]}"
 		case n.Slice != nil && isNegative(n.Slice.Length):
 			return "${x:0:-1}"
-		case n.Exp == nil && n.Param != nil: // one with a default is meant for any shell
+		case n.Exp == nil && n.Param != nil: // a variable with a default value is meant to work in any shell
 			return nameIf(slices.Contains(newerVariables, n.Param.Value), "$"+n.Param.Value)
 		}
 	case *syntax.Redirect:
@@ -139,7 +140,7 @@ func newerCall(call *syntax.CallExpr) string {
 
 func newerDeclaration(d *syntax.DeclClause) string {
 	name := d.Variant.Value
-	if name == "export" { // its -n is old
+	if name == "export" { // bash 3 already has export -n
 		return ""
 	}
 

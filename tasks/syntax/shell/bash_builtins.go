@@ -7,7 +7,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// bashNames are the builtins and the variables that dash lacks. $BASH_VERSION is missing, because portable lines test it.
+// bashNames lists the builtins and variables that dash lacks. $BASH_VERSION is left out, because
+// portable scripts test it.
 var bashNames = []string{
 	"source", "shopt", "pushd", "popd", "mapfile", "readarray", "disown", "builtin", "compgen", "declare", "typeset",
 	"$RANDOM", "$SRANDOM", "$PIPESTATUS", "$BASHPID", "$EPOCHSECONDS", "$EPOCHREALTIME", "$UID", "$EUID", "$HOSTNAME", "$OSTYPE",
@@ -15,7 +16,7 @@ var bashNames = []string{
 
 func isBashName(name string) bool { return slices.Contains(bashNames, name) }
 
-// bashCall returns the name of a builtin or its option if dash lacks that, or "".
+// bashCall returns the name of the builtin or option in call that dash lacks, or "".
 func bashCall(call *syntax.CallExpr) string {
 	name, args := literalCall(call)
 	switch name {
@@ -52,7 +53,9 @@ func bashCall(call *syntax.CallExpr) string {
 	return nameIf(isBashName(name), name)
 }
 
-// bashOption returns a builtin with the first of its options that only bash has, or "". Options are letters.
+// bashOption returns the first bash-only option in args together with the builtin's name, as in
+// "echo -e", or "" if there is none. common lists the option letters that dash also has, and ofBash
+// lists the ones that only bash has.
 func bashOption(builtin string, args []string, common, ofBash string) string {
 	for _, arg := range args {
 		letters, isOption := strings.CutPrefix(arg, "-")

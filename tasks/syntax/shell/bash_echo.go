@@ -17,7 +17,9 @@ var (
 	escapedInQuotes      = text.MustCompile("\\\\([$`\"\\\\\n])")
 )
 
-// EchoDiffersInBash reports whether a line gives echo a sequence such as \t, directly or through a variable that it sets.
+// EchoDiffersInBash reports whether echo would print something different in bash than in dash,
+// because line passes it an escape sequence such as \t, either directly or through a variable that
+// the line sets.
 func EchoDiffersInBash(line string) bool {
 	s := parse(line)
 	hasEscape := func(w *syntax.Word) bool {
@@ -46,7 +48,8 @@ func EchoDiffersInBash(line string) bool {
 	})
 }
 
-// expanded is unquoted without the backslashes that the shell removes. escaped matches those in the literal parts.
+// expanded returns a word with its quotes removed, along with the backslashes that the shell would
+// remove. escaped matches these backslashes in the word's literal parts.
 func expanded(parts []syntax.WordPart, escaped text.Regexp) string {
 	var word strings.Builder
 	for i, part := range parts {

@@ -1,6 +1,7 @@
 package shell
 
-// probes has the constructs of BashSyntax that some other shells know too, such as the sh of BusyBox.
+// probes contains a test command for each bash construct that some other shells support too, such
+// as the sh of BusyBox.
 var probes = []struct{ construct, line string }{
 	{"&>", `[ -z "$(echo a &>/dev/null)" ]`},
 	{">&FILE", `: >&/dev/null`},
@@ -31,7 +32,8 @@ var probes = []struct{ construct, line string }{
 	{"kill -SIG…", `kill -SIGCONT $$`},
 }
 
-// Probe returns a line without side effects that succeeds only in a shell that knows a construct of BashSyntax.
+// Probe returns a command without side effects that succeeds only in a shell that supports
+// construct, a name returned by BashSyntax.
 func Probe(construct string) string {
 	for _, p := range probes {
 		if p.construct == construct {

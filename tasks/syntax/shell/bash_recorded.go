@@ -7,11 +7,13 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// This file finds the bash syntax that release 9 does not know. Workers never look for it, because a stored job would then change
-// its shell with an upgrade. The submitter does, and records the result in the task.
+// This file detects the bash syntax that release 9 doesn't recognize. Workers never look for it,
+// because an upgrade would then change the shell of a stored job. Instead, the submitter looks for
+// it and records the result in the task.
 
-// RecordedBashSyntax returns the constructs of a line that need bash, and that BashSyntax does not find. isSet reports whether the
-// job sets a variable. Such a variable means the same in any shell, and so does one that the line sets.
+// RecordedBashSyntax returns the constructs in line that need bash but that BashSyntax doesn't
+// detect. isSet reports whether the job sets a variable. Variables that the job or the line sets
+// are ignored, because they mean the same in any shell.
 func RecordedBashSyntax(line string, isSet func(name string) bool) (constructs []string) {
 	s := parseAs(syntax.LangBash, line)
 	assigned := s.assignedNames()
@@ -81,7 +83,8 @@ func operandsOf(x syntax.ArithmExpr) []string {
 	return nil
 }
 
-// beginsWithCompound reports whether the program time cannot run a statement. Only bash has time as a keyword.
+// beginsWithCompound reports whether s begins with a compound command, such as a subshell or a
+// loop. The program time can't run those, and only bash has time as a keyword.
 func beginsWithCompound(s *syntax.Stmt) bool {
 	if s == nil || s.Cmd == nil {
 		return false
@@ -96,7 +99,7 @@ func beginsWithCompound(s *syntax.Stmt) bool {
 	return true
 }
 
-// literalCall returns the program of a call, and its arguments as unquoted does.
+// literalCall returns the command name of a call, and its arguments with their quotes removed.
 func literalCall(call *syntax.CallExpr) (name string, args []string) {
 	if len(call.Args) == 0 {
 		return "", nil
@@ -108,7 +111,8 @@ func literalCall(call *syntax.CallExpr) (name string, args []string) {
 	return call.Args[0].Lit(), args
 }
 
-// recordedCall is bashCall for RecordedBashSyntax.
+// recordedCall returns the name of a bash-only use of trap, kill or test in call, or "". It covers
+// the cases that bashCall doesn't detect.
 func recordedCall(call *syntax.CallExpr) string {
 	name, args := literalCall(call)
 	if len(args) < 2 {

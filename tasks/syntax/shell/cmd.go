@@ -8,8 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// unixWord matches a pattern, a home directory, a device, an escape of sh and one of cmd. A backslash before a letter is
-// more likely part of a path for Windows.
+// unixWord matches a word that cmd.exe would treat differently from sh: a glob pattern, a home
+// directory, a device, or a word with either shell's escape character. A backslash before a letter
+// doesn't match, because it is more likely part of a Windows path.
 var unixWord = text.MustCompile(`[*?^]|\[.*\]|^\[$|^~|^/dev/|\\[^\w\\.]`)
 
 // NeedsUnix reports whether the cmd of Windows would read a line differently from sh. Both agree on words, double quotes,
@@ -29,7 +30,7 @@ func differsInCmd(n syntax.Node) bool {
 	case *syntax.File, *syntax.BinaryCmd, *syntax.Subshell, *syntax.DblQuoted, *syntax.Lit:
 		return false
 	case *syntax.Stmt:
-		return n.Negated || n.Semicolon.IsValid() // the field also has the position of &
+		return n.Negated || n.Semicolon.IsValid() // Semicolon is also set for a trailing &
 	case *syntax.Redirect:
 		return n.Op == syntax.RdrInOut || n.Op == syntax.RdrClob
 	case *syntax.CallExpr: // for cmd, the slash in ./run begins an option

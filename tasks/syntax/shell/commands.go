@@ -7,8 +7,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Commands returns the words of each simple command as they were typed, with its variables and without its redirections.
-// A substitution is part of its word.
+// Commands returns the words of each simple command in line, as they were typed. It includes
+// variable assignments and omits redirections. A command substitution remains part of its word.
 func Commands(line string) (commands [][]string) {
 	s := parse(line)
 	s.walk(func(n syntax.Node) bool {
@@ -35,17 +35,20 @@ func sources[N syntax.Node](s script, nodes []N) (words []string) {
 	return words
 }
 
-// builtins need no program, although a host may have one of that name.
+// builtins lists the shell's own commands. They need no program, although a host may have one of
+// the same name.
 var builtins = []string{
 	":", "bg", "break", "cd", "continue", "echo", "export", "false", "fc", "fg", "getopts", "jobs", "kill", "local", "printf", "pwd",
 	"read", "readonly", "set", "shift", "times", "trap", "true", "ulimit", "umask", "unalias", "unset", "wait",
 }
 
-// barriers are commands after which a word may mean something else, or may run only where its program exists.
+// barriers lists the commands at which Programs stops. After them, a word may mean something else,
+// or may be run only if its program exists.
 var barriers = []string{".", "[", "alias", "command", "eval", "exit", "hash", "return", "source", "test", "type", "whereis", "which"}
 
-// Programs returns the unquoted words by which a line calls programs, each once. In doubt it omits a word: it skips
-// commands that are joined by ||, and stops at a condition, a function or a change of PATH.
+// Programs returns the programs that line calls by unquoted names, without duplicates. It errs on
+// the side of leaving one out: it skips commands that are joined by ||, and stops at a conditional,
+// a function definition or a change of PATH.
 func Programs(line string) (names []string) {
 	s := parse(line)
 	if s.file == nil {
@@ -71,7 +74,7 @@ func Programs(line string) (names []string) {
 // calls collects the programs of a statement.
 type calls struct {
 	names       []string
-	stopped     bool // a barrier has passed
+	stopped     bool // a barrier was reached, so later commands are ignored
 	hasFallback bool // the statement has ||
 }
 

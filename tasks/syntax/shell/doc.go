@@ -1,5 +1,7 @@
-// Package shell reads lines for sh and bash. It is not part of the stable API.
+// Package shell analyzes command lines for sh and bash. It is one of scagent's building blocks, and
+// isn't meant for direct use, though its exported names stay compatible.
 //
-// It is the only user of the parser mvdan.cc/sh. A line that cannot be parsed has no commands and no special syntax, so it
-// runs in /bin/sh on any worker, and that shell reports the error.
+// It is the only package that uses the parser mvdan.cc/sh. A line that cannot be parsed is treated
+// as having no commands and no special syntax. It therefore runs in /bin/sh on any worker, and that
+// shell reports the error.
 package shell

@@ -6,7 +6,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// These bound the stack of the parser, which is recursive. No system starts a longer line.
+// These limits protect the stack of the recursive parser. No system would run a longer command line
+// anyway.
 const (
 	maxLineBytes = 128 << 10
 	maxBrackets  = 10_000
@@ -18,10 +19,10 @@ const Placeholder = "_scagent_input_"
 // script is a parsed line.
 type script struct {
 	text string
-	file *syntax.File // nil: the line is not valid
+	file *syntax.File // nil if the line could not be parsed
 }
 
-// parse reads a line as bash or else as sh, for which ((a); b) is valid too.
+// parse parses line as bash or, failing that, as POSIX sh, which also accepts ((a); b).
 func parse(line string) script {
 	if s := parseAs(syntax.LangBash, line); s.file != nil {
 		return s
@@ -35,7 +36,7 @@ func parseAs(language syntax.LangVariant, line string) script {
 		return script{}
 	}
 
-	defer func() { recover() }() // a fault of the parser must not end an agent
+	defer func() { recover() }() // a panic in the parser must not crash the agent
 
 	line = strings.ToValidUTF8(line, "\uFFFD") // shells accept any bytes
 	parser := syntax.NewParser(syntax.Variant(language), syntax.KeepComments(true))
@@ -87,7 +88,8 @@ func unquoted(parts []syntax.WordPart) string {
 	return word.String()
 }
 
-// bare returns a word with a double quote in place of each quoted part and each expansion.
+// bare returns the unquoted literal text of w. Each quoted part and each expansion is replaced by
+// one double quote character.
 func bare(w *syntax.Word) string {
 	var word strings.Builder
 	for _, part := range w.Parts {

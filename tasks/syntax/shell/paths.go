@@ -8,13 +8,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Path is a text that may name a file.
+// Path is a piece of a command that may be a file name.
 type Path struct {
 	Name     string
 	IsOutput bool // a redirection writes to it
 }
 
-// maxNesting is how many levels of lines within words are read, as in sh -c 'wc <FILE'.
+// maxNesting is how many levels of commands inside quoted words are parsed, as in sh -c 'wc <FILE'.
 const maxNesting = 3
 
 // Paths returns the parts of a line or an argument that may be paths, as in --data=FILE, -IDIR or python -c 'open("FILE")'.
@@ -67,7 +67,8 @@ func appendWord(paths []Path, w *syntax.Word, isOutput bool, levels int) []Path 
 
 var stringLiteral = text.MustCompile(`'[^']*'|"[^"]*"`)
 
-// appendPieces splits a text in any language at its punctuation.
+// appendPieces appends the possible paths in code, which may be in any language. They are its
+// string literals, and the pieces between its punctuation.
 func appendPieces(paths []Path, code string) []Path {
 	for _, literal := range stringLiteral.FindAllString(code, -1) {
 		paths = append(paths, Path{Name: literal[1 : len(literal)-1]})

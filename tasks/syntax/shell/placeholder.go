@@ -7,8 +7,9 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// QuotesPlaceholder reports whether a line has Placeholder at a place where single quotes around it would not protect it: inside
-// quotes, backquotes or a here-document, or after a backslash. Each $(…) begins without quotes.
+// QuotesPlaceholder reports whether Placeholder appears in line at a place where single quotes
+// around it would not protect it: inside quotes, backquotes or a here-document, or after a
+// backslash. Quoting starts afresh inside each $(…).
 func QuotesPlaceholder(line string) bool {
 	s := parse(line)
 	return s.has(func(n syntax.Node) bool {
@@ -28,7 +29,8 @@ func QuotesPlaceholder(line string) bool {
 	})
 }
 
-// ComputesPlaceholder reports whether a line has Placeholder in arithmetic, where single quotes do not protect it either.
+// ComputesPlaceholder reports whether Placeholder appears in an arithmetic context in line, where
+// single quotes around it would not protect it.
 func ComputesPlaceholder(line string) bool {
 	return parse(line).has(func(n syntax.Node) bool {
 		switch n := n.(type) {
@@ -44,7 +46,8 @@ func ComputesPlaceholder(line string) bool {
 	})
 }
 
-// hasOwnPlaceholder ignores the commands and the further arithmetic below a node.
+// hasOwnPlaceholder reports whether top contains Placeholder outside any nested command
+// substitution or arithmetic expansion.
 func hasOwnPlaceholder(top syntax.Node) (found bool) {
 	syntax.Walk(top, func(n syntax.Node) bool {
 		switch n := n.(type) {

@@ -1,19 +1,22 @@
-// Package text reads and matches what users type. It is no part of the stable API.
+// Package text reads and matches what users type. It is one of scagent's building blocks, and isn't
+// meant for direct use, though its exported names stay compatible.
 //
 // # Files
 //
-// Read and ReadFile return text that users have written with any editor, as UTF-8. They remove a byte-order mark, and
-// decode UTF-16 if the mark says so. They do not change text without a mark. If text must be UTF-8 and is not, the error
-// names the line and the remedy. The package does not guess code pages.
+// [Read] and [ReadFile] return the contents of a text file as UTF-8, whichever editor wrote it.
+// They remove a byte-order mark, and decode UTF-16 if the mark says so. Text without a mark is left
+// unchanged. If it should be UTF-8 and isn't, the error gives the line and says how to fix it. The
+// package does not guess code pages.
 //
 // # JSON
 //
-// JSONSyntax and JSONError describe the mistakes in a JSON text by its own keys and characters, and say what to write.
+// [JSONSyntax] and [JSONError] describe a mistake in a JSON text in terms of its own keys and
+// characters, and say what to write instead.
 //
 // # Words and patterns
 //
-// Nearest suggests the intended word for a misspelt one.
+// [Nearest] suggests the intended word for a misspelt one.
 //
-// MustCompile compiles a regular expression at its first use. Expressions in variables of packages would otherwise cost
-// every process time and memory at its start.
+// [MustCompile] compiles a regular expression on first use. Otherwise, expressions in package-level
+// variables would cost every process time and memory at startup.
 package text

@@ -8,10 +8,12 @@ import (
 	"strings"
 )
 
-// JSONSyntax returns the first syntax error of a JSON text and its line, or a nil error. If the text ends too early, that
-// is its last line that is not blank. The error has the words of JSONError.
+// JSONSyntax returns the first syntax error in the JSON text b and its line number, or a nil error
+// if there is none. If the text ends too early, line is its last non-blank line. The error is
+// worded like the errors of JSONError.
 //
-// The errors of json.Decoder and json.Compact are no substitute: their offsets do not count from the start of the text.
+// The errors of json.Decoder and json.Compact can't be used for this, because their offsets aren't
+// relative to the start of the text.
 func JSONSyntax(b []byte) (line int, err error) {
 	b = bytes.TrimRight(b, " \t\r\n")
 
@@ -23,8 +25,9 @@ func JSONSyntax(b []byte) (line int, err error) {
 	return Line(b, int(syntax.Offset)-1), &jsonError{describeSyntax(b, syntax), syntax}
 }
 
-// JSONError returns an error that encoding/json has returned for the text b, as one line without the types and terms of Go.
-// The result wraps err. whole names the text for an error about all of it, as in "the file".
+// JSONError rewords err, which encoding/json returned for the text b, as one line without Go types
+// or terms. The result wraps err. whole is what to call the text in an error about all of it, such
+// as "the file".
 func JSONError(b []byte, err error, whole string) error {
 	var wrongType *json.UnmarshalTypeError
 	if errors.As(err, &wrongType) {
@@ -44,7 +47,7 @@ func IsJSONSyntax(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*json.SyntaxError))
 }
 
-// jsonError is an error of encoding/json in other words.
+// jsonError is an error from encoding/json, reworded for users.
 type jsonError struct {
 	text  string
 	cause error

@@ -10,7 +10,8 @@ import (
 
 const wantedValue = "a value: a string in double quotes, a number, true, false, null, a list or an object"
 
-// wantedAt has what JSON allows at a place, by the words of encoding/json for that place. The first match counts.
+// wantedAt maps phrases in the syntax errors of encoding/json to a description of what JSON expects
+// at that point. The first match is used.
 var wantedAt = []struct{ place, wanted string }{
 	{"beginning of object key", "a key in double quotes"},
 	{"beginning of value", wantedValue},
@@ -36,7 +37,7 @@ func describeSyntax(b []byte, err *json.SyntaxError) string {
 		return "it ends too early"
 	}
 
-	// encoding/json reports the end of a text within a word or a number as a space.
+	// If the text ends within a word or a number, encoding/json complains about a space.
 	at := min(max(int(err.Offset)-1, 0), len(b)-1)
 	found, _ := utf8.DecodeRune(b[at:])
 	if strings.HasPrefix(said, "invalid character ' '") && found != ' ' {

@@ -13,14 +13,15 @@ import (
 var (
 	// embedded matches the names of embedded structs, which encoding/json includes in paths.
 	embedded = MustCompile(`\b[A-Z][A-Za-z]*\.|\b[a-z]+[A-Z][A-Za-z]*\.`)
-	// listIndex matches the positions in a path.
+	// listIndex matches the list indexes in a path, such as [1].
 	listIndex = MustCompile(`\[[0-9]+\]`)
 )
 
-// describeType names a value of the wrong type in b, and the type that its place needs.
+// describeType says which value in b has the wrong type, and which type is expected there.
 func describeType(b []byte, err *json.UnmarshalTypeError, whole string) string {
-	// The field lacks positions in lists and keys of maps. The offset has them, but in a type that decodes itself it
-	// counts from the start of that value.
+	// err.Field lacks list indexes and map keys. The path derived from err.Offset includes them,
+	// but can't always be trusted, because within a type that decodes itself the offset is relative
+	// to the start of that value.
 	field := embedded.ReplaceAllString(err.Field, "")
 	path := pathAt(b, err.Offset)
 	if keys := listIndex.ReplaceAllString(path, ""); field != "" && strings.HasPrefix(keys+".", field+".") {
@@ -29,17 +30,17 @@ func describeType(b []byte, err *json.UnmarshalTypeError, whole string) string {
 	return fmt.Sprintf("%s is %s, expected %s", cmp.Or(printed(field), whole), foundType(err.Value), wantedType(err.Type))
 }
 
-// printed returns a path for a message of one line.
+// printed escapes and shortens path for use in a one-line message.
 func printed(path string) string {
 	quoted := fmt.Sprintf("%.200q", path)
 	return quoted[1 : len(quoted)-1]
 }
 
-// level is a list or an object around a value.
+// level is a JSON list or object that encloses the value being read.
 type level struct {
 	isList bool
-	tokens int    // so far, at this level; keys count
-	key    string // the last one
+	tokens int    // tokens read at this level so far, including keys
+	key    string // the most recent key
 }
 
 // pathAt returns the path of the value whose first token ends at offset or later, as in task.inputs[1].name.
@@ -88,7 +89,7 @@ func pathOf(levels []level) string {
 	return strings.TrimPrefix(path.String(), ".")
 }
 
-// foundType returns the type of a JSON value as an error names it. value is the name in encoding/json.
+// foundType translates encoding/json's name for a JSON type into the words used in error messages.
 func foundType(value string) string {
 	switch value {
 	case "array":
@@ -101,7 +102,7 @@ func foundType(value string) string {
 	return fmt.Sprintf("a %.50s", value)
 }
 
-// wantedType returns the type of the JSON value for a Go type, as an error names it.
+// wantedType describes the JSON value that the Go type t expects, for an error message.
 func wantedType(t reflect.Type) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()

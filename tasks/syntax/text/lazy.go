@@ -5,10 +5,12 @@ import (
 	"sync"
 )
 
-// Regexp is a regexp.Regexp that is compiled at the first call of a method. The methods are those of regexp.Regexp.
+// Regexp is a regular expression that is compiled on first use. Its methods behave like the
+// regexp.Regexp methods of the same name.
 type Regexp func() *regexp.Regexp
 
-// MustCompile returns an expression. Its methods panic if the pattern is invalid.
+// MustCompile returns a Regexp that compiles pattern on first use. If the pattern is invalid, its
+// methods panic.
 func MustCompile(pattern string) Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }

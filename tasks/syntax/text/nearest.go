@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// longest bounds the words that are compared. People do not type longer ones.
+	// longest is the maximum length of the words that are compared. People do not type longer ones.
 	longest = 64
 
 	// In a short word, one changed letter usually makes a different word, as with host and post.

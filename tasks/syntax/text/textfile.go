@@ -35,8 +35,9 @@ var marks = []struct {
 	{"\xfe\xff", UTF16BE, unicode.BigEndian},
 }
 
-// NewReader returns a reader of the text of r, and its mark. It waits for the first byte of
-// r. It does not change text without a mark.
+// NewReader detects a byte-order mark at the start of r, and returns a reader of the remaining text
+// as UTF-8. It blocks until the first byte of r is available. Text without a mark is left
+// unchanged.
 func NewReader(r io.Reader) (io.Reader, Mark) {
 	b := bufio.NewReader(r)
 	first, _ := b.Peek(1) // b returns an error again when it is read
@@ -75,7 +76,7 @@ func Read(r io.Reader, name string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// ReadFile reads a file as Read does.
+// ReadFile reads the text file at path, of at most limit bytes, and returns it as UTF-8.
 func ReadFile(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -85,7 +86,8 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 	return Read(f, path, limit)
 }
 
-// Decode returns raw as UTF-8 without a mark. The error names the line and the encoding.
+// Decode converts raw to UTF-8 and removes its byte-order mark. If raw isn't valid text, the error
+// gives the line and the likely encoding.
 func Decode(raw []byte) ([]byte, error) {
 	r, mark := NewReader(bytes.NewReader(raw))
 	b, err := io.ReadAll(r)
@@ -99,8 +101,9 @@ func Decode(raw []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Check returns an error if b, a text with that mark or a line of it, is not valid. The error
-// text continues a sentence that begins with the name of the text.
+// Check returns an error if b, a decoded text or one of its lines, isn't valid. mark is the
+// byte-order mark with which the text began. The error message is meant to follow the name of the
+// text, as in "line 3 contains a NUL byte".
 func Check(b []byte, mark Mark) error {
 	i := firstBad(b, mark)
 	switch {

@@ -10,16 +10,18 @@ const (
 	cacheDivisor = 2
 	diskDivisor  = 10
 
-	// diskInterval is the time between two checks of the free space while there are such inputs.
+	// diskInterval is how often the free space is checked while there are prefetched inputs that no
+	// runner has opened.
 	diskInterval = 100 * time.Millisecond
 )
 
-// limitLocked returns how many bytes the inputs may take.
+// limitLocked returns how many bytes of disk space the prefetched inputs may use.
 func (f *Fetcher) limitLocked(freeBytes int64) int64 {
 	return min(f.cache.CacheBytes()/cacheDivisor, (freeBytes+f.aheadBytes)/diskDivisor)
 }
 
-// makeRoom removes the inputs that take too much of the disk once a runner has fetched and copied size bytes.
+// makeRoom removes the prefetched inputs that would exceed the disk limit after a runner has
+// fetched and copied an input of size bytes.
 func (f *Fetcher) makeRoom(size int64) {
 	f.mu.Lock()
 	hasInputs := f.aheadBytes > 0
@@ -42,8 +44,9 @@ func (f *Fetcher) makeRoom(size int64) {
 	}
 }
 
-// shedLocked removes inputs, those of the last tasks first, until they take at most limit bytes. For each it returns a
-// channel that is closed when its download has ended.
+// shedLocked removes prefetched inputs until they take up at most limit bytes, starting with the
+// ones that are needed last. For each removed input, it returns a channel that is closed when its
+// download has ended.
 func (f *Fetcher) shedLocked(limit int64) (shed []<-chan struct{}) {
 	for _, line := range slices.Backward(f.lines[:]) {
 		for _, w := range slices.Backward(line) {

@@ -1,23 +1,27 @@
-// Package prefetch fetches the inputs of a worker's next tasks into its cache while the present ones run.
+// Package prefetch downloads the inputs of a worker's next tasks into its cache while the current
+// tasks run.
 //
-// The worker tells a Fetcher which tasks it expects (Want), and when it no longer does (Forget). Runners open their
-// inputs through Open. Nothing depends on a download of the Fetcher: if it fails, or its file has left the cache, Open
-// fetches the input again and reports its own error.
+// The worker tells a [Fetcher] which tasks it expects (Want), and when it no longer expects them
+// (Forget). Runners open their inputs through Open. Prefetching is only an optimization: if a
+// download fails, or its file has been evicted, Open fetches the input again and reports its own
+// error.
 //
 // # Order
 //
-// Inputs are fetched in the order in which they are needed: those of running attempts, then those of queued attempts,
-// then those of announced tasks. A large input has the link for itself, and the next download connects just before its
-// end. Small ones, up to windowBytes together, travel at the same time, so that they share a round trip. When a runner
-// needs a missing input, a large download for a later task is interrupted, and continues afterwards.
+// Inputs are fetched in the order in which they are needed: first for running attempts, then for
+// queued attempts, and then for announced tasks. A large input gets the connection to itself, and
+// the next download connects just before it finishes. Small inputs, up to windowBytes in total, are
+// downloaded concurrently, so that they share a round trip. When a runner needs a missing input, a
+// large download for a later task is interrupted, and resumed afterwards.
 //
 // # Disk
 //
-// Inputs that no runner has opened yet take at most half of the cache, and a tenth of the space that would be free
-// without them. The Fetcher checks this several times a second, and before a runner opens an input. It removes the
-// inputs of the last tasks while they take more.
+// Inputs that no runner has opened yet may take up at most half of the cache, and a tenth of the
+// space that would be free without them. The Fetcher checks this several times a second, and before
+// a runner opens an input. While they take up more, it removes the inputs that are needed last.
 //
 // # Goroutines
 //
-// One goroutine runs while the Fetcher has inputs, and one for each download. Close waits for them.
+// One goroutine runs while the Fetcher has inputs, and another for each download. Close waits for
+// them.
 package prefetch

@@ -7,13 +7,15 @@ import (
 )
 
 const (
-	// windowBytes bounds the inputs that travel at the same time. A larger input travels alone.
+	// windowBytes limits the total size of concurrent downloads. A larger input is downloaded on
+	// its own.
 	windowBytes = 1 << 20
-	// maxDownloads bounds their number.
+	// maxDownloads limits the number of concurrent downloads.
 	maxDownloads = 16
 )
 
-// wakeLocked makes the goroutine of run look for work, and starts it if there is any.
+// wakeLocked tells the background goroutine, run, to look for work. It starts that goroutine if
+// necessary.
 func (f *Fetcher) wakeLocked() {
 	if !f.running && len(f.inputs) > 0 && !f.closed {
 		f.running = true
@@ -46,8 +48,8 @@ func (f *Fetcher) run() {
 	}
 }
 
-// step removes or fetches inputs, as the free space of the disk allows. again is the time until the next step, or 0 if
-// only a change needs one.
+// step removes or fetches inputs, as the free disk space allows. goesOn is false if no inputs are
+// left. again is the time until the next step, or 0 if none is needed until something changes.
 func (f *Fetcher) step(freeBytes int64) (goesOn bool, again time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -66,7 +68,8 @@ func (f *Fetcher) step(freeBytes int64) (goesOn bool, again time.Duration) {
 	return f.running, again
 }
 
-// startLocked starts downloads in the order of need, up to the first that has to wait. The inputs may take limit bytes.
+// startLocked starts downloads in the order in which they are needed, and stops at the first one
+// that has to wait. The prefetched inputs may use at most limit bytes.
 func (f *Fetcher) startLocked(limit int64) {
 	for _, line := range f.lines {
 		for _, w := range line {
@@ -107,7 +110,8 @@ func (f *Fetcher) startWishLocked(w *wish, limit int64) bool {
 	return true
 }
 
-// hasWindowLocked reports whether an input of a size may travel beside those that do.
+// hasWindowLocked reports whether a download of size bytes may start alongside the ones that are
+// running.
 func (f *Fetcher) hasWindowLocked(size int64) bool {
 	travelling := f.openBytes
 	for _, in := range f.downloads {

@@ -9,25 +9,26 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxWaiting bounds the tasks that do not run yet and whose inputs are fetched. Further ones fetch them when they run.
+// maxWaiting limits the number of queued and announced tasks whose inputs are prefetched. Any
+// further tasks fetch their inputs when they run.
 const maxWaiting = 256
 
 // Cache is where OpenFunc leaves the contents that it has fetched.
 type Cache interface {
-	// Has reports whether a content is on this node. It must not block.
+	// Has reports whether the blob with this hash is on this node. It must not block.
 	Has(hash string) bool
-	// Arrived returns how many bytes of a content its running download has stored.
+	// Arrived returns how many bytes of a blob its running download has stored so far.
 	Arrived(hash string) int64
-	// Evict removes a content, or a part of it, unless it is in use. It must not block.
+	// Evict removes a complete or partial blob, unless it is in use. It must not block.
 	Evict(hash string)
-	// Settle waits until removed contents no longer take space.
+	// Settle waits until the space of evicted blobs has been freed.
 	Settle()
 	// CacheBytes returns the size of the cache, and FreeBytes the free space of its disk.
 	CacheBytes() int64
 	FreeBytes() int64
 }
 
-// OpenFunc opens a content, which it fetches from a node unless the Cache has it.
+// OpenFunc opens the content c, fetching it from node unless it is in the Cache.
 type OpenFunc func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
 
 // ContextFunc returns the context for the download of a content.
@@ -44,13 +45,13 @@ const (
 	urgencies
 )
 
-// Key names a task, and the node that has its inputs.
+// Key identifies a task, and the node that has its inputs.
 type Key struct {
 	Node string
 	Task tasks.ID
 }
 
-// wish has the inputs of one task that were missing when the Fetcher learned of it.
+// wish lists the inputs of one task that weren't cached when the Fetcher learned of the task.
 type wish struct {
 	urgency Urgency
 	inputs  []*input
@@ -64,7 +65,7 @@ const (
 	missing state = iota
 	loading
 	loaded
-	leftToRunner // a runner has asked for it, its download has failed, or the cache got it otherwise
+	leftToRunner // no prefetch needed: a runner asked for it, its download failed, or it is cached
 )
 
 // input is a content that one or more tasks need. Fetcher.mu guards it, except for constant fields.
@@ -73,16 +74,16 @@ type input struct {
 	content tasks.Content // constant
 	context ContextFunc   // constant
 
-	wishes  int // how many have it
+	wishes  int // the number of tasks that need it
 	state   state
 	counted bool               // its size is part of Fetcher.aheadBytes
-	stop    context.CancelFunc // of the download; nil unless one runs
+	stop    context.CancelFunc // cancels the download; nil unless one is running
 	stopped chan struct{}      // closed when the download has ended
 
-	progress progress // of the download
+	progress progress // the progress of its download
 }
 
-// Fetcher fetches inputs ahead.
+// Fetcher downloads the inputs of a worker's upcoming tasks before they are needed.
 type Fetcher struct {
 	cache Cache
 	open  OpenFunc
@@ -92,11 +93,11 @@ type Fetcher struct {
 	// mu guards the fields below. It is not held over I/O.
 	mu         sync.Mutex
 	wishes     map[Key]*wish
-	lines      [urgencies][]*wish // the oldest first
+	lines      [urgencies][]*wish // one queue for each urgency, the oldest first
 	inputs     map[string]*input  // by hash
-	downloads  []*input           // those that run
-	openBytes  int64              // of the missing inputs for which runners wait
-	aheadBytes int64              // of the inputs that take disk space, and that no runner has opened
+	downloads  []*input           // the inputs that are being downloaded
+	openBytes  int64              // total size of the missing inputs for which runners are waiting
+	aheadBytes int64              // total size of the inputs on disk that no runner has opened
 	running    bool               // the goroutine of run exists
 	closed     bool
 }
@@ -138,7 +139,8 @@ func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content, contextOf Con
 	f.wakeLocked()
 }
 
-// missingLocked returns the inputs for the contents that the cache lacks, or has only for other tasks to come.
+// missingLocked registers and returns an input for each of contents that isn't cached, or is cached
+// only because it was prefetched for another task.
 func (f *Fetcher) missingLocked(node string, contents []tasks.Content, contextOf ContextFunc) (inputs []*input) {
 	for _, c := range contents {
 		in := f.inputs[c.Blob]
@@ -163,7 +165,8 @@ func (f *Fetcher) Forget(k Key) {
 	f.forgetLocked(k)
 }
 
-// Withdraw is Forget for a task that is only announced.
+// Withdraw forgets a task that has only been announced. It does nothing if the task is already
+// queued or running.
 func (f *Fetcher) Withdraw(k Key) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -172,7 +175,7 @@ func (f *Fetcher) Withdraw(k Key) {
 	}
 }
 
-// WithdrawAll withdraws the tasks for whose node from reports true.
+// WithdrawAll forgets the announced tasks of all nodes for which from returns true.
 func (f *Fetcher) WithdrawAll(from func(node string) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -216,7 +219,8 @@ func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content) (io.R
 	stopped := f.claim(c.Blob)
 	f.makeRoom(c.Size)
 
-	// After the download has closed its file, the runner is the only user, and can move the file and not copy it.
+	// Wait for the download to close its file. The runner is then its only user, and can move it
+	// instead of copying it.
 	if stopped != nil {
 		select {
 		case <-stopped:
@@ -233,7 +237,8 @@ func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content) (io.R
 	return f.open(ctx, node, c)
 }
 
-// claim keeps an input from being interrupted or removed. If it is being downloaded, the result is closed at the end.
+// claim protects an input that a runner needs from being interrupted or removed. If the input is
+// being downloaded, claim returns a channel that is closed when the download ends.
 func (f *Fetcher) claim(hash string) (stopped <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -244,7 +249,7 @@ func (f *Fetcher) claim(hash string) (stopped <-chan struct{}) {
 	}
 
 	f.uncountLocked(in)
-	if in.state != missing || in.content.Size <= windowBytes { // a large one delays later ones until passOn
+	if in.state != missing || in.content.Size <= windowBytes { // a large missing input holds up later downloads until passOn
 		in.state = leftToRunner
 	}
 	if in.stop == nil {
@@ -253,7 +258,7 @@ func (f *Fetcher) claim(hash string) (stopped <-chan struct{}) {
 	return in.stopped
 }
 
-// passOn lets the inputs behind one that a runner has opened travel.
+// passOn marks an input as opened by its runner, so that the downloads queued behind it can start.
 func (f *Fetcher) passOn(hash string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -265,7 +270,8 @@ func (f *Fetcher) passOn(hash string) {
 	}
 }
 
-// addOpen adds to the bytes for which runners wait. Large downloads for later tasks yield to them.
+// addOpen adjusts the number of bytes for which runners are waiting. An increase interrupts large
+// downloads for later tasks.
 func (f *Fetcher) addOpen(bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

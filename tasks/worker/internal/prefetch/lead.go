@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A download needs several round trips before its first byte. The link would be idle meanwhile. So the next download
-// starts that much before the end of a large one.
+// A download needs several round trips before its first byte arrives, during which the connection
+// would be idle. So the next download is started that long before a large one ends.
 
 const (
-	// progressInterval is the time between two looks at a large download.
+	// progressInterval is how often the progress of a large download is checked.
 	progressInterval = 25 * time.Millisecond
-	// maxLead bounds how long before its end the next one starts.
+	// maxLead is the longest that the next download may start before a large one ends.
 	maxLead = 500 * time.Millisecond
 )
 
@@ -39,10 +39,12 @@ func (p *progress) note(arrived, size int64) {
 	p.endsSoon = left <= min(lead, maxLead)
 }
 
-// isWatched reports whether the progress of a running download matters.
+// isWatched reports whether in is a large download that isn't about to end, so that its progress
+// must be monitored.
 func (in *input) isWatched() bool { return in.content.Size > windowBytes && !in.progress.endsSoon }
 
-// noteProgress looks at the large download, of which only one is not about to end.
+// noteProgress updates the progress of the large download that isn't about to end. There is at most
+// one.
 func (f *Fetcher) noteProgress() {
 	var in *input
 	f.mu.Lock()
