@@ -5,7 +5,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Types for images, see package schema.
+// Aliases of the types for container images, which package schema documents.
 type (
 	ImageSpec        = schema.ImageSpec
 	ImageVariantSpec = schema.ImageVariantSpec
@@ -20,5 +20,5 @@ type (
 // CodeImage is the error code for a reference that the agent cannot resolve to an image.
 const CodeImage = schema.CodeImage
 
-// ImageSpecOf returns the spec of an image, or nil for nil.
+// ImageSpecOf converts an image to its JSON form. It returns nil if image is nil.
 func ImageSpecOf(image *tasks.Image) *ImageSpec { return schema.ImageSpecOf(image) }

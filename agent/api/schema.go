@@ -291,5 +291,5 @@ func UnknownInvitation(id string) error {
 	return schema.UnknownInvitation(id)
 }
 
-// MaxUnavailable is the longest time in an AvailableRequest.
+// MaxUnavailable is the upper limit for AvailableRequest.ForSeconds.
 const MaxUnavailable = schema.MaxUnavailable

@@ -16,17 +16,19 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// TempDir is the directory in the state directory with the journals of running backups.
+// TempDir is the subdirectory of the state directory that holds copies of the journals while a
+// backup is in progress.
 const TempDir = "backup-tmp"
 
-// ReplicaDir is the directory in the state directory with a keeper's copy of the pool's jobs.
+// ReplicaDir is the subdirectory of the state directory that holds a keeper's copy of the pool's
+// jobs.
 const ReplicaDir = "pool"
 
-// keyFile is the last file of an archive, so its absence shows that the archive was cut.
+// keyFile is written last, so an archive without it is known to be truncated.
 const keyFile = "node.key"
 
-// settingsFiles are the optional files with the identity and the settings. With "host", an agent that starts from the
-// copy looks for the original before it runs the queue.
+// settingsFiles lists the optional files with the agent's identity and settings. "host" is included
+// so that an agent started from the backup looks for the original agent before it runs the queue.
 var settingsFiles = []string{
 	"boot", "owner.json", "host", "names.json", "settings.json", "peers.json",
 	"secret", "removals.json", "keepers.json", "keepers-ended.json", "api-token",
@@ -38,10 +40,11 @@ type Source struct {
 	Node     string
 	Journal  *journal.Journal
 	Blobs    *blob.Store
-	Keeper   *keeper.Keeper // nil if the agent cannot be one
+	Keeper   *keeper.Keeper // nil if the agent can't be a keeper
 }
 
-// WriteTar writes the state of one moment as a tar archive. A slow writer delays no job.
+// WriteTar writes a consistent snapshot of the agent's state as a tar archive. Jobs aren't delayed
+// if w is slow.
 func (s Source) WriteTar(ctx context.Context, w io.Writer) error {
 	parent := filepath.Join(s.StateDir, TempDir)
 	if err := os.MkdirAll(parent, 0o700); err != nil {
@@ -63,7 +66,8 @@ func (s Source) WriteTar(ctx context.Context, w io.Writer) error {
 		}
 	}
 
-	// The snapshot of the blobs begins first, so that it has each blob that a copied record names.
+	// Begin the blob snapshot first, so that it includes every blob that the copied records refer
+	// to.
 	a.blobs = s.Blobs.Snapshot()
 
 	if err := s.Journal.Snapshot(filepath.Join(temp, "journal", s.Node), a.openSpools, master.BackupMark()); err != nil {
@@ -77,7 +81,7 @@ type archive struct {
 	tar      *tar.Writer
 	stateDir string
 	blobs    *blob.Snapshot
-	spools   []*os.File     // open, so that they outlast the acks of their results
+	spools   []*os.File     // kept open, because a spool is deleted once its result is acknowledged
 	replica  *keeper.Backup // nil unless the agent is a keeper
 }
 
@@ -111,7 +115,7 @@ func (a *archive) close() {
 	}
 }
 
-// write sends all files. temp has the copies of the journals.
+// write adds all files to the archive. temp is the directory with the copies of the journals.
 func (a *archive) write(temp string) error {
 	blobFiles := a.sealBlobs()
 	for _, name := range settingsFiles {
@@ -145,7 +149,8 @@ func (a *archive) write(temp string) error {
 	return a.tar.Close()
 }
 
-// sealBlobs returns the names of the blobs' files in the state directory.
+// sealBlobs finishes the blob snapshots, and returns the paths of their files relative to the state
+// directory.
 func (a *archive) sealBlobs() (names []string) {
 	for _, file := range a.blobs.Seal() {
 		names = append(names, path.Join("blobs", filepath.Base(file)))
@@ -159,7 +164,7 @@ func (a *archive) sealBlobs() (names []string) {
 	return names
 }
 
-// checkBlobs returns an error if a needed file may have gone before it was sent.
+// checkBlobs returns an error if a needed blob may have been deleted before it was sent.
 func (a *archive) checkBlobs() error {
 	if err := a.blobs.Err(); err != nil || a.replica == nil {
 		return err

@@ -40,9 +40,12 @@ func isInside(dir, top string) bool {
 	return filename.WithinOnHost(resolved, top)
 }
 
-// Unpack writes an archive of WriteTar to a directory that has passed CheckDestination. Until all files are on the disk, the
-// directory has the file home.IncompleteBackup, which stays after an error.
-// The directory gets mode 0700. A root agent that starts from it lets its tasks traverse it, like any state directory.
+// Unpack extracts an archive from WriteTar into dir, which must have passed CheckDestination. It
+// marks dir with the file home.IncompleteBackup until all files are on disk, and leaves that marker
+// in place after an error.
+//
+// The directory gets mode 0700. If a root agent later starts from it, the agent lets tasks traverse
+// it, as with any state directory.
 func Unpack(archive io.Reader, dir string) error {
 	if err := home.MakeStateDir(dir); err != nil {
 		return err
@@ -89,7 +92,8 @@ func unpackFiles(archive *tar.Reader, root *os.Root) error {
 			return err
 		}
 
-		// The agent compares the time of its settings with that of its secret.
+		// Preserve modification times, because the agent compares the time of its settings file
+		// with the time of its secret.
 		if err := root.Chtimes(header.Name, header.ModTime, header.ModTime); err != nil {
 			return err
 		}

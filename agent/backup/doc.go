@@ -1,9 +1,13 @@
-// Package backup copies the state directory of a running agent. It is not part of the stable API.
+// Package backup copies the state directory of a running agent. It is one of scagent's building
+// blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// The agent sends a tar archive (archive.go), and the command unpacks it with the rights of its user (destination.go).
-// The copy has the records of one moment and the files that they name, so an agent starts from it as after a crash.
-// On a keeper it also has the pool's jobs. Marks in the journals tell the master and the keeper that they start from a
-// backup, which may lack later events. It has no streams of standard input, because these do not outlast a start.
+// The agent sends a tar archive (archive.go), and the command unpacks it with its own user's
+// permissions (destination.go). The copy contains the journal's records at a single moment and the
+// files that they refer to, so an agent starts from it as it would after a crash. A keeper's backup
+// also contains the pool's jobs. The copied journals are marked, so that the master and the keeper
+// know that they are starting from a backup and may have missed later events.
 //
-// Only the queue of the agent's current identity is copied, not those of other identities in the same state directory.
+// A backup omits streams of standard input, which don't survive a restart anyway. It includes only
+// the queue of the agent's current identity, even if the state directory has queues of other
+// identities.
 package backup

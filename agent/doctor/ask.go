@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 )
 
-// What identifies the program at an address.
+// What classifies what an Asker found at an address.
 type What byte
 
 // The results of an Asker.
@@ -27,14 +27,14 @@ const (
 	Node             // an agent that answers this host
 	Secured          // an agent with a secret, where this host has none
 	Unsecured        // an agent without a secret, where this host has one
-	OtherSecret      // an agent with another secret
+	OtherSecret      // an agent with a different secret
 	Expired          // an agent whose certificate is not valid at this host's time
 	HangsUp          // a program that closes the connection without an answer
 	NotAgent         // another program
 	Refused          // the host answers, but no program listens at the port
 	NoAnswer         // connections are dropped, or there is no such host
-	NoHost           // the system cannot reach the host, see Answer.Err
-	NotAllowed       // this node must not connect to the address, see Answer.Err
+	NoHost           // the system can't reach the host; Answer.Err says why
+	NotAllowed       // this node must not connect to the address; Answer.Err says why
 )
 
 // Process identifies a running agent. It is the answer to a request for NodePath.
@@ -47,21 +47,23 @@ type Process struct {
 // Answer is the result of a request to an address.
 type Answer struct {
 	What    What
-	Process // a Node
-	// Ahead is how far the clock of the other host is ahead of this one's, if Dated.
+	Process // set if What is Node
+	// Ahead is how far the other host's clock is ahead of this host's. It is valid only if Dated is
+	// set.
 	Ahead time.Duration
 	Dated bool
 	Err   error // why What is not Node
 }
 
-// Asker identifies the program at an address. It is constant.
+// Asker identifies the program that listens at an address. Its fields must not change once it is in
+// use.
 type Asker struct {
 	// May returns an error if this node must not connect to "ip:port". nil allows all addresses.
 	May func(addr string) error
 	// Dial connects to "ip:port" over TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Secure performs the TLS handshake of a pool with a secret, for HTTP. nil: this node has no
-	// secret.
+	// Secure performs the TLS handshake for HTTP in a pool with a secret. It is nil if this node
+	// has no secret.
 	Secure func(ctx context.Context, c net.Conn) (net.Conn, error)
 }
 
@@ -71,19 +73,19 @@ const (
 
 	// NodePath is the path at which a node says who it is.
 	NodePath = "/scagent/v1/node"
-	// secured is the beginning of the answer to plain HTTP from a node with a secret.
+	// secured is how a node with a secret begins its response to plain HTTP.
 	secured = "this pool has a secret"
 )
 
 // Ask connects to an address and identifies the program there.
 func (a *Asker) Ask(ctx context.Context, at netip.AddrPort) Answer { return a.ask(ctx, at, 0) }
 
-// Large reports whether a Node answers a request that needs several full packets.
+// Large reports whether the agent at an address answers a request that fills several packets.
 func (a *Asker) Large(ctx context.Context, at netip.AddrPort) bool {
 	return a.ask(ctx, at, 4<<10).What == Node
 }
 
-// ask sends a request that is larger by ballast bytes.
+// ask identifies the program at an address, using a request that is padded with ballast bytes.
 func (a *Asker) ask(ctx context.Context, at netip.AddrPort, ballast int) Answer {
 	if a.May != nil {
 		if err := a.May(at.String()); err != nil {
@@ -114,7 +116,7 @@ func (a *Asker) ask(ctx context.Context, at netip.AddrPort, ballast int) Answer 
 		return Answer{What: Expired, Err: err}
 	}
 
-	// A request without TLS shows whether the node has another secret or none.
+	// Try again without TLS, to learn whether the node has a different secret or none.
 	if c, err = a.dial(ctx, at); err != nil {
 		return notReached(err)
 	}
@@ -141,7 +143,7 @@ func notReached(err error) Answer {
 	switch {
 	case errno.Is(err, syscall.ECONNREFUSED):
 		what = Refused
-	case errno.Is(err, syscall.ECONNRESET): // as soon as it was open
+	case errno.Is(err, syscall.ECONNRESET): // the connection was reset as soon as it opened
 		what = HangsUp
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, &timeout) && timeout.Timeout():
 		what = NoAnswer
@@ -149,7 +151,7 @@ func notReached(err error) Answer {
 	return Answer{What: what, Err: err}
 }
 
-// request requests the identity of the node at the other end of a connection, and closes it.
+// request asks the node at the other end of c for its identity, and closes c.
 func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) Answer {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()

@@ -29,33 +29,35 @@ const (
 	// maxExamined limits the number of examined nodes of each sort: present members, failed
 	// members, and other nodes that announce themselves.
 	maxExamined = 8
-	// settleTime is the time after the start in which the answers to the first announcements arrive.
+	// settleTime is how long after the agent's start a diagnosis waits, so that replies to the
+	// first announcements can arrive.
 	settleTime = 2 * time.Second
-	// deafAfter is the number of sent announcements after which the node should have received one of
-	// its own.
+	// deafAfter is how many announcements a node must have sent before it expects to have received
+	// one of them itself.
 	deafAfter = 3
 )
 
 // Doctor examines an agent and the nodes around it. Its fields are constant.
 type Doctor struct {
-	Here    Here      // what does not change: Port, Cluster, Version, Bound and Multicast
-	Started time.Time // of the agent
+	Here    Here      // the fields that never change: Port, Cluster, Version, Bound and Multicast
+	Started time.Time // when the agent started
 	Health  *Health
 	Pool    *membership.Pool
-	Beacon  *beacon.Beacon // nil without announcements
+	Beacon  *beacon.Beacon // nil if this node doesn't announce itself on the LAN
 	Asker   *Asker
-	PKI     *secret.PKI  // nil without certificates of the user's own authority
-	Far     func() error // see Here
+	PKI     *secret.PKI  // nil unless the certificates come from the user's own CA
+	Far     func() error // supplies Here.Far
 	Join    []string     // addresses that are examined too if there are no other members
-	Iface   string       // for announcements; empty: all
+	Iface   string       // the interface for announcements; empty for all
 	Keepers func(context.Context) api.Keepers
 	Storage func(context.Context) []schema.Storage // may be nil
-	Machine bool                                   // the network is that of this host, and not one for tests
+	Machine bool                                   // the network is the real one, not a test network
 
-	StaleSecretFile *api.StaleSecretFile // nil: the file is in order
+	StaleSecretFile *api.StaleSecretFile // nil if the secret file is up to date
 	// RemovedAt returns the name of the removed host at an address. It is nil if no host was removed.
 	RemovedAt func(context.Context, netip.AddrPort) (name string, ok bool)
-	// FindSplit reports whether two removals have split the pool. It is nil if this node has adopted none.
+	// FindSplit reports whether conflicting runs of `scagent remove` have split the pool. It is nil
+	// if this node hasn't applied any removal.
 	FindSplit func(context.Context) (f api.Finding, found bool)
 }
 
@@ -105,7 +107,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 		out.Checked = append(out.Checked, aside.String())
 	}
 
-	if here.Others > 0 { // other clusters on the same network are not a problem then
+	if here.Others > 0 { // this node has found its pool, so other clusters nearby aren't a problem
 		peers = slices.DeleteFunc(peers, func(p Peer) bool {
 			foreign := p.Heard == beacon.OtherCluster && !p.Asked
 			if foreign {
@@ -128,7 +130,8 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	return out, nil
 }
 
-// withoutLabels removes the labels from the further lines of a message, because a finding has its own field for the remedy.
+// withoutLabels strips "hint:" and "note:" from a message, because a finding has a separate field
+// for the remedy.
 var withoutLabels = strings.NewReplacer("; hint: ", "; ", "; note: ", "; ")
 
 func hasCause(c api.Cause) func(api.Finding) bool {
@@ -178,7 +181,7 @@ func canMulticast(name string) bool {
 	})
 }
 
-// suspects returns the nodes to examine, and findings about names without an address.
+// suspects returns the nodes to examine, and a finding for each name that can't be resolved.
 func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peers []Peer, unresolved []api.Finding) {
 	own := d.Pool.Self().Endpoints
 	add := func(p Peer) {
@@ -187,7 +190,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 		}
 		if i := slices.IndexFunc(peers, func(o Peer) bool { return o.At == p.At }); i >= 0 {
 			peers[i].Heard = max(peers[i].Heard, p.Heard)
-			if p.Member { // the announcement is older
+			if p.Member { // being a member supersedes an earlier announcement
 				peers[i].Member = true
 				peers[i].Heard = 0
 				peers[i].Reason = p.Reason
@@ -245,7 +248,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 		}
 	}
 
-	examined := map[bool]int{} // present and failed members
+	examined := map[bool]int{} // counts of present (true) and failed (false) members
 	for i := range members {
 		m := &members[i]
 		reachedOtherwise := m.Closed || m.Relayed // it accepts no connections
@@ -261,7 +264,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 	return peers, unresolved
 }
 
-// suspectOf returns a member as a node to examine.
+// suspectOf converts a member to a Peer for examination.
 func suspectOf(m *membership.Member) Peer {
 	return Peer{
 		At:     m.AddrPort,
@@ -275,8 +278,9 @@ func suspectOf(m *membership.Member) Peer {
 	}
 }
 
-// isOfEndedCommand reports whether a node was the agent of a command that has ended, although gossip still lists it.
-// A silent one counts too, because nobody can open its random port in advance.
+// isOfEndedCommand reports whether p was the temporary agent of a command that has ended, although
+// gossip still lists it. This includes such an agent that merely doesn't answer, because nobody
+// could have opened its random port in a firewall.
 func isOfEndedCommand(p Peer) bool {
 	return p.ofCommand && !p.Asked && p.Answer.What != Node
 }

@@ -1,13 +1,14 @@
-// Package doctor finds out why a node does not see another one, or gets no work.
-// It is no part of the stable API.
+// Package doctor finds out why a node can't see another one, or gets no work. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 //
-// An Asker connects to an address and identifies the program there (ask.go). PathMTU measures
-// whether packets of the size of gossip reach a host (path.go). OpenPort returns the command that
+// An Asker connects to an address and identifies the program there (ask.go). PathMTU checks whether
+// packets as large as gossip packets reach a host (path.go). OpenPort returns the command that
 // opens a port in this host's firewall (firewall.go).
 //
-// The caller collects these observations in a Here and in a Peer for each other node. Judge turns
-// them into findings with remedies (judge.go). It uses nothing else, so each cause can be
-// tested without a network.
+// The caller collects these observations in a Here for this node, and a Peer for each other node.
+// Judge turns them into findings with remedies (judge.go). It relies only on those observations, so
+// every cause can be tested without a network.
 //
-// This package connects only to addresses that the caller names.
+// This package connects only to addresses that the caller supplies.
 package doctor

@@ -14,14 +14,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// toolTimeout bounds a command of a firewall's tool.
+// toolTimeout limits how long a firewall command may run.
 const toolTimeout = 2 * time.Second
 
 // host gives access to the firewall of this host. Tests replace it.
 type host struct {
 	system  string // runtime.GOOS
 	has     func(program string) bool
-	read    func(path string) string // empty: the file cannot be read
+	read    func(path string) string // returns "" if the file can't be read
 	run     func(ctx context.Context, args ...string) (out string, ok bool)
 	program func() (string, error) // os.Executable
 }
@@ -55,16 +55,17 @@ func find(program string) string {
 	return ""
 }
 
-// OpenPort returns the command that opens a port for TCP and UDP in the firewall of this host, and
-// the port of announcements for UDP. It is empty if no tool for that was found.
+// OpenPort returns the command that opens a port for TCP and UDP in this host's firewall, along
+// with the UDP port for announcements. It returns "" if it finds no firewall tool.
 func OpenPort(ctx context.Context, port uint16) string { return thisHost.openPort(ctx, port) }
 
-// OpenPortElsewhere returns the commands of OpenPort for another host, whose firewall is unknown.
+// OpenPortElsewhere returns alternative commands for ufw, firewalld and nft that open a port on
+// another host, whose firewall is unknown.
 func OpenPortElsewhere(port uint16) string {
 	return ufw(port) + ", or " + firewalld(port) + ", or " + nft(defaultChains, port)
 }
 
-// defaultChains is the usual chain of nftables for packets to the host.
+// defaultChains contains the usual nftables chain for incoming packets.
 var defaultChains = []string{"inet filter input"}
 
 func (h *host) openPort(ctx context.Context, port uint16) string {
@@ -104,8 +105,8 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 // appleFirewall controls the firewall of macOS.
 const appleFirewall = "/usr/libexec/ApplicationFirewall/socketfilterfw"
 
-// admitProgram returns the command that opens the firewall of macOS, which knows programs and no ports. It is empty if
-// the firewall is off.
+// admitProgram returns the command that lets this binary through the macOS firewall, which filters
+// by program rather than by port. It returns "" if the firewall is off.
 func (h *host) admitProgram(ctx context.Context) string {
 	state, ok := h.run(ctx, appleFirewall, "--getglobalstate")
 	if !ok || strings.Contains(state, "disabled") {

@@ -19,13 +19,16 @@ const (
 	cacheStep = 256 << 20
 )
 
-// roomPauses separate the checks of a full disk after a task has ended, whose files are about to go.
+// roomPauses are the delays between extra checks of a full disk after a task has ended, because its
+// files are about to be removed.
 var roomPauses = backoff.Pauses{First: 20 * time.Millisecond, Max: roomEvery}
 
-// WatchFitness marks the worker as unavailable while this host cannot run tasks. Otherwise
-// the worker would fail each task at once, and get the next one. The first test program
-// starts some seconds after the agent, or when a task could not be started, because many
-// hosts may start at once. shrink removes cached contents from a full disk.
+// WatchFitness marks the worker as unavailable whenever this host can't run tasks. Otherwise the
+// worker would fail each task at once, and be given the next one. It runs until ctx ends, and calls
+// shrink to remove cached contents when the disk is full.
+//
+// It checks the host by starting a test program. Because many hosts may start at once, the first
+// check comes a few seconds after the agent starts, or earlier if a task fails to start.
 func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes int64) int64) {
 	w := fitnessWatch{
 		checkRoom: func(was string) string { return fitness.Room(&h.Fitness, was) },
@@ -50,10 +53,10 @@ type fitnessWatch struct {
 	turned    wake.Signal
 
 	room     string // the last result of checkRoom
-	tried    string // that of tryTask
+	tried    string // the last result of tryTask
 	triedAt  time.Time
 	shrunkAt time.Time
-	pause    time.Duration // before the next early check; 0: none is due
+	pause    time.Duration // the delay before the next early check; 0 if none is due
 }
 
 func (w *fitnessWatch) run(ctx context.Context) {
@@ -90,12 +93,13 @@ func (w *fitnessWatch) try() {
 	w.triedAt = time.Now()
 }
 
-// wait returns when the next check is due, or false when ctx ends.
+// wait blocks until the next check is due. It returns false if ctx ends first.
 func (w *fitnessWatch) wait(ctx context.Context) bool {
 	var turned wake.Signal
 	var early <-chan time.Time
 
-	// The task that has filled the disk frees it with its end, so the next task must not wait for the beat.
+	// A task that filled the disk frees the space when it ends. Check again soon after, so that the
+	// next task needn't wait for the regular check.
 	if lacksRoom := w.room != fitness.Fit || w.tried == fitness.DiskFull; lacksRoom {
 		turned = w.turned
 		if w.pause > 0 && w.pause < roomEvery {

@@ -27,28 +27,29 @@ const (
 	loadEvery = 10 * time.Second
 )
 
-// Health decides whether the worker of an agent gets tasks, and tells the pool.
+// Health decides whether an agent's worker should get tasks, and announces that to the pool.
 type Health struct {
-	// These fields are constant from the start of the pool on.
+	// These fields must not change once the pool has started.
 	Pool    *membership.Pool
-	Worker  *worker.Worker // nil without the role
-	Fitness workdir.Config // of the worker
+	Worker  *worker.Worker // nil if the agent isn't a worker
+	Fitness workdir.Config // the worker's settings, for the fitness checks
 	Logger  *slog.Logger
 
 	unable wake.Signal // an attempt could not be started
 	busy   wake.Signal // the number of slots in use has changed
-	turned wake.Signal // the same, for WatchFitness
+	turned wake.Signal // like busy, but received by WatchFitness
 
 	mu        sync.Mutex // guards the fields below
 	available bool       // what the user has set
 	draining  bool
 	remote    remoteHold
-	unfit     string // why no task can run here, see package fitness; empty: tasks can run
-	paused    string // why a guest accepts no tasks, see fitness.IsPause; empty: it accepts them
+	unfit     string // why no task can run here, from package fitness; empty if tasks can run
+	paused    string // why a -guest worker is paused; empty if it isn't
 	stateErr  error  // why the state directory cannot be used
 }
 
-// remoteHold is what other members have asked of a worker. They cannot change what its own user has set.
+// remoteHold records that another member has drained this worker or made it unavailable. It is
+// stored separately, because other members can't override the local user's settings.
 type remoteHold struct{ unavailable, draining bool }
 
 // NewHealth returns the Health of an agent whose worker is healthy.
@@ -56,7 +57,8 @@ func NewHealth(available bool) *Health {
 	return &Health{available: available, unable: wake.New(), busy: wake.New(), turned: wake.New()}
 }
 
-// Wanted reports whether the worker is set available, and whether it drains. It combines local and remote requests.
+// Wanted reports whether the worker is set to be available, and whether it is draining. It combines
+// the requests of the local user and of other members.
 func (h *Health) Wanted() (available, draining bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -74,10 +76,12 @@ func (h *Health) WantedLocally() (available, draining bool) {
 	return h.available, h.draining
 }
 
-// RestoreRemoteUnavailable applies a stored remote setting. It must be called before the pool starts.
+// RestoreRemoteUnavailable restores the stored fact that another member made this worker
+// unavailable. It must be called before the pool starts.
 func (h *Health) RestoreRemoteUnavailable() { h.remote.unavailable = true }
 
-// SetRemotelyAvailable is SetAvailable for another member. It can only end a drain that DrainRemotely began.
+// SetRemotelyAvailable sets whether the worker should get tasks, at the request of another member.
+// It can end a drain only if DrainRemotely began it.
 func (h *Health) SetRemotelyAvailable(available bool) {
 	h.change(func() {
 		if available && h.remote.draining && !h.draining && h.Worker != nil {
@@ -87,13 +91,15 @@ func (h *Health) SetRemotelyAvailable(available bool) {
 	})
 }
 
-// EndRemoteUnavailable is SetRemotelyAvailable(true), except that a worker that drains continues to do so.
+// EndRemoteUnavailable undoes SetRemotelyAvailable(false). A worker that is draining continues to
+// drain.
 func (h *Health) EndRemoteUnavailable() { h.change(func() { h.remote.unavailable = false }) }
 
-// DrainRemotely is Drain for another member.
+// DrainRemotely drains the worker as Drain does, at the request of another member.
 func (h *Health) DrainRemotely(ctx context.Context) error { return h.drain(ctx, &h.remote.draining) }
 
-// SetAvailable sets whether the worker should get tasks. If it should, that ends the draining.
+// SetAvailable sets whether the worker should get tasks. Making it available also ends a drain that
+// Drain began.
 func (h *Health) SetAvailable(available bool) {
 	h.change(func() {
 		if available && h.draining && !h.remote.draining && h.Worker != nil {
@@ -104,7 +110,7 @@ func (h *Health) SetAvailable(available bool) {
 	})
 }
 
-// EndUnavailable is SetAvailable(true), except that a worker that drains continues to do so.
+// EndUnavailable undoes SetAvailable(false). A worker that is draining continues to drain.
 func (h *Health) EndUnavailable() { h.change(func() { h.available = true }) }
 
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended. It returns the
@@ -119,7 +125,7 @@ func (h *Health) drain(ctx context.Context, flag *bool) error {
 	return h.Worker.Drain(ctx)
 }
 
-// SetUnfit sets the reason why no task can run here; fitness.Fit: tasks can run.
+// SetUnfit records why no task can run here. Pass fitness.Fit when tasks can run again.
 func (h *Health) SetUnfit(reason string) {
 	h.change(func() {
 		switch reason {
@@ -134,7 +140,7 @@ func (h *Health) SetUnfit(reason string) {
 	})
 }
 
-// SetPaused sets the reason why a guest accepts no new tasks; empty: it accepts them.
+// SetPaused records why a -guest worker accepts no new tasks. Pass "" when it accepts them again.
 func (h *Health) SetPaused(reason string) {
 	h.change(func() {
 		switch reason {
@@ -148,7 +154,7 @@ func (h *Health) SetPaused(reason string) {
 	})
 }
 
-// SetStateError sets why the state directory cannot be used; nil: it can.
+// SetStateError records why the state directory can't be used. Pass nil when it is usable again.
 func (h *Health) SetStateError(err error) {
 	h.change(func() {
 		switch {
@@ -172,8 +178,8 @@ func (h *Health) CheckState() error {
 	return nil
 }
 
-// change calls edit with the lock held, and then tells the pool whether the worker accepts tasks. It gives
-// a reason only if the host is the cause.
+// change calls edit with h.mu held, and then tells the pool whether the worker accepts tasks. It
+// announces a reason only if the cause is the host's condition, rather than a user's request.
 func (h *Health) change(edit func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -214,8 +220,8 @@ func (h *Health) NoteBusy(int) {
 	h.turned.Send()
 }
 
-// WatchBusy tells the pool how many slots and GPUs are in use when that has changed, at most once per
-// busyInterval, because small tasks change it many thousand times a second.
+// WatchBusy tells the pool how many slots and GPUs are in use whenever that changes. It does so at
+// most once per busyInterval, because small tasks change the number thousands of times a second.
 func (h *Health) WatchBusy(ctx context.Context) {
 	for wake.Wait(ctx, h.busy) {
 		h.Pool.SetBusy(int(h.Worker.Load().Busy))
@@ -228,12 +234,13 @@ func (h *Health) WatchBusy(ctx context.Context) {
 // not block.
 func (h *Health) NoteUnable() { h.unable.Send() }
 
-// Beat returns a channel that is ready after at most d, when other periodic work of the agent runs too.
+// Beat returns a channel that fires within d, timed to coincide with the agent's other periodic
+// work.
 type Beat func(d time.Duration) <-chan time.Time
 
-// WatchLoad tells the pool how busy the host is. Load.Others excludes the tasks that run here, because
-// masters know about them. Their share of the load is estimated as the mean number of busy slots,
-// over a minute like the load itself.
+// WatchLoad tells the pool how busy the host is. Load.Others excludes the tasks that run here,
+// because masters already know about them. Their share of the load is estimated as the number of
+// busy slots, averaged over a minute like the load itself.
 func (h *Health) WatchLoad(ctx context.Context, beat Beat, host facts.Facts) {
 	cpus := float64(host.CPUs)
 	own := 0.0
@@ -252,8 +259,9 @@ func (h *Health) WatchLoad(ctx context.Context, beat Beat, host facts.Facts) {
 	}
 }
 
-// damp returns the value to announce. That is the last announced value while v differs from it by
-// less than a step, otherwise v in whole steps. So a busy host does not gossip about every change.
+// damp returns the value to announce for the measurement v, so that a busy host doesn't gossip
+// about every change. If v is less than a step away from the last announced value, it returns that
+// value. Otherwise it rounds v to a multiple of step.
 func damp(announced, v, step float64) float64 {
 	switch {
 	case step <= 0:

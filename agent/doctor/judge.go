@@ -19,38 +19,40 @@ import (
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
-// maxSkew is the largest harmless difference of two clocks. Signed requests allow two minutes.
+// maxSkew is the largest difference between two clocks that is considered harmless. Signed requests
+// tolerate two minutes.
 const maxSkew = time.Minute
 
-// Here is the state of an agent and of its host.
+// Here contains the observations about this agent and its host, as input for Judge.
 type Here struct {
-	Port    uint16 // of the agent
-	Open    string // the result of OpenPort
+	Port    uint16 // the agent's port
+	Open    string // the command that opens the port, from OpenPort
 	Cluster string
 	Version string
 	System  string // runtime.GOOS
 	PKI     bool   // the certificates come from the user's own authority
-	Others  int    // other members that are present
-	// CertificateEnd is when this node's certificate of the PKI ends, if that is soon.
+	Others  int    // the number of other members that are present
+	// CertificateEnd is when this node's certificate from the user's CA expires. It is zero unless
+	// that is soon.
 	CertificateEnd time.Time
 
 	Loopback  bool  // the agent announces an address that only this host can reach
 	Bound     bool  // the user chose the agent's address, with -bind or -advertise
-	Far       error // why the addresses of this host cannot be used without a secret; nil: they can
+	Far       error // why this host's addresses can't be used without a secret; nil if they can
 	Mute      bool  // no interface supports multicast
 	Deaf      bool  // the agent does not receive its own announcements
-	Unsent    error // why the announcements leave on no interface; nil: they do
+	Unsent    error // why announcements can't be sent on any interface; nil if they can
 	Closed    bool  // members have tried to connect to this node, and failed
 	Multicast bool  // the node announces itself
 
-	Unfit                         string // see package fitness
-	Paused                        string // see fitness.IsPause
+	Unfit                         string // why tasks can't run, from package fitness
+	Paused                        string // why a -guest worker is paused
 	Dir                           string // where tasks run
 	StateGone                     error
 	Worker, Draining, Unavailable bool
 }
 
-// Peer is what was observed of another node.
+// Peer contains the observations about another node, as input for Judge.
 type Peer struct {
 	At    netip.AddrPort
 	Name  string // empty: unknown
@@ -58,15 +60,15 @@ type Peer struct {
 
 	Member bool   // a present member of this node's pool
 	Failed bool   // a failed member
-	Pool   bool   // the member pool, which the leader of the keepers runs
-	Reason string // why it gets no tasks, see membership.Member
+	Pool   bool   // the member "pool", which the keepers' leader runs
+	Reason string // why it gets no tasks, as in membership.Member
 
-	ofCommand bool // a temporary agent that only sends tasks
+	ofCommand bool // a temporary agent that only submits tasks
 
-	Heard   beacon.Kind // 0: no announcement was received
+	Heard   beacon.Kind // what its announcements showed; 0 if none was received
 	Answer  Answer
 	Cluster error  // the result of membership.Pool.CheckCluster
-	UDP     error  // why no packet was answered; nil: one was, or none was sent
+	UDP     error  // why a UDP ping failed; nil if it succeeded or wasn't sent
 	MTU     int    // the largest packet that its host answered; 0: unknown
 	NIC     string // the interface of this host that leads to it
 }
@@ -81,7 +83,7 @@ func (p *Peer) String() string {
 // host returns the name of the peer's host, or its address if the name is unknown.
 func (p *Peer) host() string { return cmp.Or(tasks.Line(p.Name), p.At.Addr().String()) }
 
-// order has the most important cause first.
+// order lists the causes, most important first.
 var order = []api.Cause{
 	api.CauseNoAgent, api.CausePortTaken, api.CauseLoopback, api.CauseNoNetwork, api.CauseName, api.CauseFarAway, api.CauseCertificate, api.CauseSecretHere,
 	api.CauseSecretThere, api.CauseSplit, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
@@ -132,7 +134,7 @@ func finding(c api.Cause, remedy, format string, a ...any) api.Finding {
 	return api.Finding{Cause: c, Text: fmt.Sprintf(format, a...), Remedy: remedy}
 }
 
-// network returns the problems of this host that keep the node from all others.
+// network returns the problems on this host that cut the node off from all others.
 func (h *Here) network() (list []api.Finding) {
 	switch {
 	case h.Loopback && h.Bound:
@@ -266,8 +268,8 @@ func unreached(p *Peer) api.Finding {
 	return api.Finding{}
 }
 
-// blocked returns the finding for a node that this one can connect to, if other traffic or the
-// clocks keep the two apart.
+// blocked returns the finding for a node that accepts connections from this one, but still can't
+// work with it, for example because other traffic is blocked or the clocks differ.
 func (h *Here) blocked(p *Peer) api.Finding {
 	expectsAnnouncements := h.Multicast && !h.Deaf && !h.Loopback
 	isUnheardNode := !p.Member && p.Answer.What == Node && p.Heard == 0
@@ -301,15 +303,15 @@ func openThere(p *Peer) string {
 	return "open the port in that host's firewall with: " + OpenPortElsewhere(p.At.Port())
 }
 
-// forGood adds the remedy for a failed member that will not return.
+// forGood extends remedy with how to remove p for good, if p is a failed member.
 func forGood(p *Peer, remedy string) string {
-	if p.Failed && p.Name != "" && !p.Pool { // the member pool moves to the next leader
+	if p.Failed && p.Name != "" && !p.Pool { // the member "pool" needs no removal: the next leader restarts it
 		return remedy + "; if it's gone for good, remove it with: scagent force-leave " + tasks.QuoteWord(p.Name)
 	}
 	return remedy
 }
 
-// work returns the problems that keep tasks from this node.
+// work returns the problems that keep this node from getting tasks.
 func (h *Here) work() (list []api.Finding) {
 	if h.StateGone != nil {
 		list = append(list, finding(api.CauseStateGone, "restart the agent", "this host rejects tasks: %v", h.StateGone))
@@ -333,14 +335,14 @@ func (h *Here) work() (list []api.Finding) {
 	return list
 }
 
-// pauses has a text and a remedy for each reason of a guest.
+// pauses gives the text and the remedy for each reason why a -guest worker can be paused.
 var pauses = map[string]struct{ text, remedy string }{
 	fitness.OnBattery: {"it's on battery", "connect its power supply, and wait a minute"},
 	fitness.HostBusy:  {"other programs use more than half of its CPUs", "wait until a minute after they finish"},
 }
 
-// unfitness has a text and a remedy for each reason of package fitness. WHERE in a remedy is
-// replaced by the location of the file system.
+// unfitness gives the text and the remedy for each reason that package fitness reports. WHERE in a
+// remedy is replaced by the location of the file system.
 var unfitness = map[string]struct{ text, remedy string }{
 	fitness.DiskFull:    {"the disk is full", "free some space on the disk WHERE"},
 	fitness.InodesFull:  {"the file system is out of inodes", "remove files from the file system WHERE"},

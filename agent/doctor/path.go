@@ -16,18 +16,19 @@ import (
 // GossipBytes is the largest IP packet that gossip sends, with its headers.
 const GossipBytes = 1428
 
-// sizes are the sizes of the IP packets that PathMTU sends, with the headers of IPv4.
+// sizes lists the sizes of the packets that PathMTU sends, including their IPv4 headers.
 var sizes = [...]int{84, 576, 1000, 1200, 1280, 1380, GossipBytes}
 
 const (
-	echoTries = 3 // of each size: the system may learn of a smaller MTU from the first
+	echoTries = 3 // tries for each size, because the first may only teach the system a smaller MTU
 	echoWait  = 300 * time.Millisecond
 	icmpBytes = 28 // headers of IPv4 and ICMP
-	ident     = 8  // random bytes at the beginning of the contents
+	ident     = 8  // length of the random ID that starts each payload
 )
 
-// PathMTU sends ICMP echo requests to a host. It returns the size of the largest packet that was
-// answered, at most GossipBytes, or 0 without an answer or if this process may not send any.
+// PathMTU sends ICMP echo requests to a host, and returns the size of the largest packet that was
+// answered, up to GossipBytes. It returns 0 if there was no answer, or if this process may not send
+// ICMP.
 func PathMTU(ctx context.Context, to netip.Addr) (largest int) {
 	c, err := openICMP(to)
 	if err != nil {
@@ -43,7 +44,7 @@ func PathMTU(ctx context.Context, to netip.Addr) (largest int) {
 		for i, n := range sizes {
 			needed := try > 0 || i == 0 || n == GossipBytes // the sizes between are needed only if the largest is lost
 			if needed && !answered[n] {
-				c.send(n, append(id[:], make([]byte, n-icmpBytes-ident)...)) // after an error the answer is missing
+				c.send(n, append(id[:], make([]byte, n-icmpBytes-ident)...)) // a failed send just goes unanswered
 			}
 		}
 
@@ -67,7 +68,8 @@ type echoes struct {
 	request, reply icmp.Type
 }
 
-// openICMP opens a raw socket, which needs root, or else one that some systems allow to all users.
+// openICMP opens a raw ICMP socket, which needs root. If that fails, it tries the unprivileged ICMP
+// socket that some systems offer.
 func openICMP(to netip.Addr) (*echoes, error) {
 	e := &echoes{request: ipv4.ICMPTypeEcho, reply: ipv4.ICMPTypeEchoReply}
 	rawNetwork, userNetwork := "ip4:icmp", "udp4"
@@ -88,7 +90,7 @@ func openICMP(to netip.Addr) (*echoes, error) {
 	return e, err
 }
 
-// send sends a request with the size as its number.
+// send sends an echo request, with size as its sequence number.
 func (e *echoes) send(size int, contents []byte) {
 	m := icmp.Message{Type: e.request, Body: &icmp.Echo{ID: int(contents[0])<<8 | int(contents[1]), Seq: size, Data: contents}}
 	if b, err := m.Marshal(nil); err == nil {
@@ -96,8 +98,8 @@ func (e *echoes) send(size int, contents []byte) {
 	}
 }
 
-// receive returns the size of the request that the next packet answers, or 0 if its contents do
-// not begin with id.
+// receive reads the next packet, and returns the size of the request that it answers. It returns 0
+// unless the packet is an echo reply whose payload begins with id.
 func (e *echoes) receive(id []byte) (size int, err error) {
 	b := make([]byte, GossipBytes)
 	n, _, err := e.conn.ReadFrom(b)

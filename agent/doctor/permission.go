@@ -11,13 +11,15 @@ import (
 const allowLocalNetwork = "allow the app that started the agent in System Settings > Privacy & Security > Local Network, " +
 	"or start the agent in Apple's Terminal or as a launchd daemon"
 
-// mayLackPermission reports whether err is the one with which macOS 15 and later keep a program from the LAN.
+// mayLackPermission reports whether err is the error that macOS 15 and later return when a program
+// lacks the Local Network permission.
 func (h *Here) mayLackPermission(err error) bool {
 	return h.System == "darwin" && errors.Is(err, syscall.EHOSTUNREACH)
 }
 
-// unpermitted returns the finding for a node on the LAN that macOS may keep this one from. A host that is off can cause the
-// same error, so the remedy covers both.
+// unpermitted returns the finding for a node on the LAN that may be unreachable because macOS
+// denies this agent the Local Network permission. A host that is off can cause the same error, so
+// the remedy covers both cases.
 func (h *Here) unpermitted(p *Peer) api.Finding {
 	isOnLAN := p.At.Addr().IsPrivate() || p.At.Addr().IsLinkLocalUnicast() || p.Heard != 0
 	if !isOnLAN || !h.mayLackPermission(p.Answer.Err) {

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// staleSecretFile returns the finding for a file that has the secret from before a removal, if there is one.
+// staleSecretFile returns a finding if the secret file still contains the secret that `scagent
+// remove` replaced.
 func (d *Doctor) staleSecretFile() []api.Finding {
 	f := d.StaleSecretFile
 	if f == nil {
@@ -21,7 +22,7 @@ func (d *Doctor) staleSecretFile() []api.Finding {
 		`%s still contains the secret from before "scagent remove", and the new one is only in the state directory: %s`, f.Path, f.Cause)}
 }
 
-// findSplit returns the finding for a pool that two removals have split, if there is one.
+// findSplit returns a finding if conflicting runs of `scagent remove` have split the pool.
 func (d *Doctor) findSplit(ctx context.Context) []api.Finding {
 	if d.FindSplit == nil {
 		return nil
@@ -33,7 +34,8 @@ func (d *Doctor) findSplit(ctx context.Context) []api.Finding {
 	return nil
 }
 
-// withSplit puts a split in place of the findings about different secrets. Their remedy would let a removed host in again.
+// withSplit replaces the findings about different secrets with the finding in split, if there is
+// one. Their remedy, which is to copy the secret, would let a removed host back in.
 func withSplit(findings, split []api.Finding) []api.Finding {
 	if len(split) == 0 {
 		return findings
@@ -43,8 +45,9 @@ func withSplit(findings, split []api.Finding) []api.Finding {
 	return Sort(append(findings, split...))
 }
 
-// withoutRemoved drops the hosts that scagent remove has shut out, because they are no fault. It returns a line
-// for each.
+// withoutRemoved filters out the peers that `scagent remove` has shut out, because it is expected
+// that they can't connect. It returns the remaining peers, and a line of text for each removed
+// host.
 func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Peer, lines []string) {
 	if d.RemovedAt == nil {
 		return peers, nil
@@ -72,7 +75,8 @@ func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Pee
 	return others, lines
 }
 
-// withZone adds the interface to a link-local address from which an announcement has come.
+// withZone adds the IPv6 zone (the interface) to a link-local address, if an announcement from that
+// address has revealed it.
 func (d *Doctor) withZone(at netip.AddrPort) netip.AddrPort {
 	if d.Beacon == nil {
 		return at
@@ -85,7 +89,8 @@ func (d *Doctor) withZone(at netip.AddrPort) netip.AddrPort {
 	return at
 }
 
-// warnOfRemoved adds a warning to each advice to share the secret, because a removed host is not always recognized.
+// warnOfRemoved adds a caveat to every remedy that advises sharing the secret, because a removed
+// host isn't always recognized.
 func (d *Doctor) warnOfRemoved(findings []api.Finding) {
 	for i, f := range findings {
 		if d.RemovedAt != nil && f.Cause == api.CauseSecret {

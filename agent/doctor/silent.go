@@ -9,8 +9,8 @@ import (
 // errSilent is the error of a program that accepts a connection and sends nothing.
 var errSilent = errors.New("it doesn't answer")
 
-// silentMember returns the finding for a member that does not answer, if the advice for an unknown address would be
-// wrong for it.
+// silentMember returns the finding for a known member that doesn't answer, in the cases where the
+// general advice for an unknown address would be wrong.
 func silentMember(p *Peer) api.Finding {
 	known := p.Member || p.Failed
 	switch {

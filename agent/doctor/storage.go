@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
-// judgeStorage returns the problems with the room for jobs. Each cause gets one finding.
+// judgeStorage returns the problems with disk space for jobs. It combines all hosts into one
+// finding for each cause.
 func judgeStorage(all []schema.Storage) (list []api.Finding) {
 	var full, unread []string
 	for _, s := range all {

@@ -19,29 +19,32 @@ func isAgentNumber(n int) bool { return 1 <= n && n <= maxN }
 
 // Options configure a Home. The zero Options are the defaults.
 type Options struct {
-	StateDir string // the state directory itself, in place of a numbered one
+	StateDir string // use this state directory instead of a numbered one
 	Group    string // a group that may open the socket, by name or number
 	Env      *Env   // default: OSEnv
 
-	// Owner is the agent that will use the home. Without StateDir it gets back the directory that
-	// it had before, if that is free. Default: the first free directory is used.
+	// Owner identifies the agent that will use the home. If StateDir is empty, the agent gets back
+	// the directory that it had before, provided that it is free. Default: the first free directory
+	// is used.
 	Owner *Owner
-	// Distance chooses among several free directories of Owner: the lowest value is used, and the
-	// lowest number among equals. Default: all are equal.
+	// Distance ranks the free directories that belong to Owner, if there are several. The lowest
+	// value wins, and ties go to the lowest number. Default: all are equal.
 	Distance func(stateDir string) int
-	// Queued returns the number of queued tasks in a state directory. A directory with tasks of
-	// another cluster than Owner's is not used. Default: no directory has queued tasks.
+	// Queued returns the number of queued tasks in a state directory. A directory isn't used if it
+	// has queued tasks for a cluster other than Owner's. Default: no directory has queued tasks.
 	Queued func(stateDir string) (int, error)
 
-	// Fit judges a directory that names no program, for an Owner that is one. Default: HasNoJobs.
+	// Fit rates how well a state directory suits Owner. It is called only if Owner is a program
+	// that embeds an agent, and the directory doesn't record a program. Default: HasNoJobs.
 	Fit func(stateDir string) Fit
 	// IsHere reports whether a directory was last used on this host. Default: all were.
 	IsHere func(stateDir string) bool
-	// Services keeps the services of one program apart. Default: all its agents are copies.
+	// Services tells apart the different services that run the same program, so that they don't
+	// share state directories. Default: all agents of a program are copies of one service.
 	Services Services
 }
 
-// errNumber is the error for a number that another agent has.
+// errNumber means that another agent is using the requested number.
 var errNumber = errors.New("the number is in use")
 
 // Claim reserves the first free number and its state directory for this process, and creates the
@@ -77,8 +80,8 @@ func Claim(o Options) (*Home, error) {
 	return h, nil
 }
 
-// CheckGroup returns the number of a group for Options.Group, or -1 without one. It returns an error if
-// an agent of this user cannot give its socket to the group.
+// CheckGroup resolves a value of Options.Group to a group ID, or returns -1 if group is empty. It
+// returns an error if this user isn't allowed to assign a socket to that group.
 func (e *Env) CheckGroup(group string) (gid int, err error) {
 	if group == "" {
 		return -1, nil
@@ -118,7 +121,8 @@ func (h *Home) takeNumbered(o *Options) error {
 		}
 	}
 
-	// Without such a directory, the agent takes the first one that is free together with its number.
+	// No earlier directory is available, so take the first one for which both the directory and its
+	// number are free.
 	for n := 1; n <= maxN; n++ {
 		err := h.takeWithNumber(o, base, n, numbers)
 		var queue *queueError
@@ -135,7 +139,8 @@ func (h *Home) takeNumbered(o *Options) error {
 func (h *Home) takeWithNumber(o *Options, base string, n int, numbers numbering) error {
 	dir := numbered(base, n)
 
-	// Even a short lock could cost the owner its directory, if that starts at the same time.
+	// Check the owner before locking. Even a brief lock could make the rightful owner lose its
+	// directory, if it is starting at the same time.
 	if was, _ := ReadOwner(dir); o.Owner != nil && was.Program != "" && o.fitOf(dir, was) == IsForeign {
 		return errForeign
 	}
@@ -145,7 +150,7 @@ func (h *Home) takeWithNumber(o *Options, base string, n int, numbers numbering)
 		err := h.take(o, dir, 1, 1)
 		h.hasSwapped = err == nil
 
-		if !errors.Is(err, errNumber) { // otherwise the program runs, and keeps its name
+		if !errors.Is(err, errNumber) { // with errNumber, the program is running and keeps number 1
 			return err
 		}
 	}
@@ -190,7 +195,8 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 	return checkSocketPath(h.Socket)
 }
 
-// IncompleteBackup is a file that marks a state directory until its backup has finished.
+// IncompleteBackup is the name of a marker file that a backup directory contains until the backup
+// has finished.
 const IncompleteBackup = "backup-incomplete"
 
 func checkComplete(stateDir string) error {
@@ -247,8 +253,8 @@ func (h *Home) lockState() error {
 	return err
 }
 
-// openBackup gives a backup, which is private, the mode of a state directory. A backup has a key, and no lock until
-// its first start.
+// openBackup changes the private mode of a restored backup to the usual mode of a state directory,
+// which matters only for root. It recognizes a backup by its having a key but no lock file yet.
 func (h *Home) openBackup() error {
 	_, noKey := os.Lstat(h.Path("node.key"))
 	_, noLock := os.Lstat(h.Path("lock"))
@@ -258,11 +264,12 @@ func (h *Home) openBackup() error {
 	return os.Chmod(h.StateDir, h.env.stateMode())
 }
 
-// MakeStateDir creates a directory and its missing parents, as an agent of this user does for its state.
+// MakeStateDir creates a directory and its missing parents, with the mode that this user's agents
+// use for state directories.
 func MakeStateDir(dir string) error { return makeDirs(dir, OSEnv().stateMode()) }
 
-// stateMode returns the mode of state directories. Tasks that run as another user than root must
-// reach their work directories.
+// stateMode returns the mode for state directories. Root's directories can be traversed by others,
+// because tasks that run as another user must reach their work directories.
 func (e *Env) stateMode() fs.FileMode {
 	if e.UID == 0 {
 		return 0o711
@@ -270,7 +277,8 @@ func (e *Env) stateMode() fs.FileMode {
 	return 0o700
 }
 
-// Unlisted returns a home without number and socket, whose state directory stays.
+// Unlisted returns a home in stateDir that has no number or socket, so Find doesn't see it. Unlike
+// with Temporary, Release keeps the directory.
 func Unlisted(stateDir string) (*Home, error) {
 	if err := checkComplete(stateDir); err != nil {
 		return nil, err
@@ -283,8 +291,8 @@ func Unlisted(stateDir string) (*Home, error) {
 	return h, nil
 }
 
-// Temporary returns a home without number and socket. Its state directory is new, below parent or the usual
-// place if that is empty. Release removes it.
+// Temporary returns a home without a number or a socket. It creates a new state directory in
+// parent, or in the system's temporary directory if parent is empty. Release removes it.
 func Temporary(parent string) (*Home, error) {
 	dir, err := os.MkdirTemp(parent, "scagent-")
 	if err != nil {
@@ -298,7 +306,8 @@ func Temporary(parent string) (*Home, error) {
 	return h, nil
 }
 
-// Cause returns err without the path, for messages that name it already.
+// Cause strips the path from a *fs.PathError, for messages that already mention it. It returns
+// other errors unchanged.
 func Cause(err error) error {
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) {

@@ -18,9 +18,9 @@ var (
 	errUnknownNetNS = errors.New("that agent hasn't announced its network namespace yet")
 )
 
-// Dialer connects to an agent that Find returned. The number of an agent that ends can pass to an
-// agent of another network namespace at any time, so the Dialer checks each connection before it
-// returns it. Its methods may be called from any goroutine.
+// Dialer connects to an agent that Find returned. When an agent ends, an agent in another network
+// namespace can take over its number at any time, so the Dialer checks every connection before
+// returning it. It is safe for concurrent use.
 type Dialer struct {
 	env *Env
 
@@ -61,7 +61,7 @@ func (d *Dialer) Dial(ctx context.Context) (net.Conn, error) {
 	return nil, err
 }
 
-// connect opens a connection to a, and makes a the agent of later connections.
+// connect opens a connection to a. If that succeeds, later connections go to a too.
 func (d *Dialer) connect(ctx context.Context, a Agent) (net.Conn, error) {
 	c, err := d.env.dialInNetNS(ctx, a.Socket)
 	if err != nil {
@@ -103,9 +103,9 @@ func (e *Env) dialInNetNS(ctx context.Context, socket string) (net.Conn, error) 
 
 // listenerNetNS returns the network namespace of the agent at the other end of c.
 //
-// An agent removes the announcement of its predecessor before it listens. An announcement that is
-// read after connecting is therefore not that of an earlier agent. There is no announcement while
-// the agent starts or its disk is full.
+// An agent removes its predecessor's announcement before it listens, so an announcement that is
+// read after connecting can't be stale. If there is none, because the agent is starting or its disk
+// is full, listenerNetNS asks the kernel.
 func listenerNetNS(c *net.UnixConn, socket string) (uint64, error) {
 	var a Announcement
 	announced := ReadJSON(strings.TrimSuffix(socket, ".sock")+".json", &a)
@@ -115,7 +115,8 @@ func listenerNetNS(c *net.UnixConn, socket string) (uint64, error) {
 	return peerNetNS(c)
 }
 
-// mayBeInNetNS reports whether a client in the network namespace ns may choose an agent.
+// mayBeInNetNS reports whether a is in the network namespace ns, or might be but can't be checked
+// for lack of permission.
 func (e *Env) mayBeInNetNS(a Agent, ns uint64) bool {
 	if a.Up {
 		return a.NetNS == ns

@@ -19,7 +19,7 @@ import (
 type Env struct {
 	UID    int // effective user id; 0 is root, -1 on Windows, which has none
 	Getenv func(string) string
-	// Root is put before /run, /var/lib and /tmp. Default: nothing.
+	// Root is a prefix for the paths /run, /var/lib and /tmp. Default: none.
 	Root string
 	// NetNS returns the inode of the network namespace, 0 on systems without them.
 	NetNS func() (uint64, error)
@@ -55,7 +55,8 @@ func (e *Env) runtimeDirs(uid int) []string {
 	return dirs
 }
 
-// rootDirs is runtimeDirs for root, which has a second directory if the first belongs to a service.
+// rootDirs returns the directories in which root's agents may have their sockets. There is a second
+// one if the system directory belongs to a service's user.
 func (e *Env) rootDirs() []string {
 	system := e.systemDir()
 	own := system + "-root"
@@ -67,8 +68,9 @@ func (e *Env) rootDirs() []string {
 	return []string{system}
 }
 
-// searchedDirs returns runtimeDirs and the usual place of XDG_RUNTIME_DIR, which is not set in cron,
-// after su and in tasks.
+// searchedDirs returns the directories in which to look for the sockets of the user uid. Besides
+// runtimeDirs, it includes the usual location of XDG_RUNTIME_DIR, because that variable isn't set
+// in cron, after su or in tasks.
 func (e *Env) searchedDirs(uid int) []string {
 	dirs := e.runtimeDirs(uid)
 	usual := e.Root + "/run/user/" + strconv.Itoa(uid) + "/scagent"
@@ -78,8 +80,9 @@ func (e *Env) searchedDirs(uid int) []string {
 	return dirs
 }
 
-// systemDir returns the directory for the sockets of system agents. These run as root, or as the
-// user of a service for which a service manager made the directory. Only root can create it.
+// systemDir returns the directory for the sockets of system-wide agents, which only root can
+// create. Such agents run as root, or as the user of a service for which a service manager created
+// the directory.
 func (e *Env) systemDir() string {
 	if runtime.GOOS == "darwin" {
 		return e.Root + "/var/run/scagent" // there is no /run
@@ -87,7 +90,7 @@ func (e *Env) systemDir() string {
 	return e.Root + "/run/scagent"
 }
 
-// isService reports whether a directory belongs to another user than root.
+// isService reports whether dir belongs to a user other than root.
 func isService(dir string) bool {
 	fi, err := os.Stat(dir)
 	if err != nil {
@@ -102,8 +105,8 @@ func isDir(path string) bool {
 	return err == nil && fi.IsDir()
 }
 
-// stateBase returns the parent of the user's state directories. It is empty if the environment
-// names none.
+// stateBase returns the parent of the user's state directories, or "" if the environment doesn't
+// define one.
 func (e *Env) stateBase() string {
 	if runtime.GOOS == "windows" {
 		if d := e.Getenv("LOCALAPPDATA"); d != "" {
@@ -136,7 +139,7 @@ func (e *Env) stateBase() string {
 }
 
 // claimDir returns the directory for the sockets of the user's agents, and creates it if necessary.
-// Members of a group can pass through a shared one.
+// If shared is set, it chooses a directory that members of the socket's group can traverse.
 func claimDir(env *Env, shared bool) (string, error) {
 	dirs := env.runtimeDirs(env.UID)
 	if len(dirs) == 0 {
@@ -168,7 +171,7 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 			return noPlace(err)
 		}
-	case env.UID < 0: // Windows, where the parent is that of the state directories too
+	case env.UID < 0: // Windows, where the same parent also contains the state directories
 		if err := os.MkdirAll(filepath.Dir(dir), mode); err != nil {
 			return noPlace(err)
 		}
@@ -219,7 +222,7 @@ func makeDirs(dir string, mode fs.FileMode) error {
 	return fsutil.SyncDir(filepath.Dir(dir))
 }
 
-// anyUser allows any owner in checkDir.
+// anyUser is a uid for checkDir that accepts any owner.
 const anyUser = -2
 
 // checkDir returns an error if users other than uid could create sockets in dir.

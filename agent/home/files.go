@@ -13,10 +13,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// ReadFile returns the first max bytes of a regular file, and its FileInfo. Its error for other
-// files is a *fs.PathError, as if they could not be opened.
+// ReadFile returns the first max bytes of a regular file, and its FileInfo. For any other kind of
+// file, it returns a *fs.PathError, as if the file couldn't be opened.
 func ReadFile(path string, max int64) ([]byte, fs.FileInfo, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // or a FIFO without a writer would block
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // without O_NONBLOCK, a FIFO with no writer would block
 	if err != nil {
 		return nil, nil, err
 	}
@@ -40,14 +40,16 @@ func ReadJSON(path string, v any) bool {
 	return err == nil && json.Unmarshal(b, v) == nil
 }
 
-// WriteFile replaces a file atomically: after a power failure it has either the old contents or all
-// of the new ones. The new file has its mode, whatever the umask, before it gets its name.
+// WriteFile replaces a file atomically: after a power failure, it has either the old contents or
+// all of the new ones. The file gets exactly this mode, regardless of the umask, before it is
+// renamed into place.
 func WriteFile(path string, b []byte, mode fs.FileMode) error {
 	prepare := func(f *os.File) error { return f.Chmod(mode) }
 	return fsutil.WriteAtomically(path, b, fsutil.WriteOptions{Prepare: prepare})
 }
 
-// WriteJSON is WriteFile for a value as one line of JSON, which only the owner can read.
+// WriteJSON atomically replaces a file with v, encoded as one line of JSON. Only the owner can read
+// the file.
 func WriteJSON(path string, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -56,8 +58,8 @@ func WriteJSON(path string, v any) error {
 	return WriteFile(path, append(b, '\n'), 0o600)
 }
 
-// RewriteFile is WriteFile, except that it creates the directory if necessary, and that the new file keeps the
-// owner and group of an existing one.
+// RewriteFile replaces a file atomically, like WriteFile. It also creates the directory if
+// necessary, and preserves the owner and group of an existing file.
 func RewriteFile(path string, b []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

@@ -25,8 +25,8 @@ type Agent struct {
 // ErrNoAgent is the error when no agent runs on this host, as far as this user can see.
 var ErrNoAgent = errors.New("no agent is running")
 
-// cannotUse returns the error when agents run on this host, but a client without an address may use none of
-// them.
+// cannotUse returns the error for the case that agents are running on this host, but Find can't
+// choose any of them.
 func cannotUse(agents []Agent) error {
 	list := make([]string, len(agents))
 	for i, a := range agents {
@@ -42,7 +42,7 @@ func cannotUse(agents []Agent) error {
 // NoAccessError is the error when this user may not open the socket of an agent.
 type NoAccessError struct {
 	Socket string
-	Group  string // may open it, besides the owner; empty: none
+	Group  string // the group that may also open it, if any
 }
 
 func (e *NoAccessError) Error() string {
@@ -60,13 +60,15 @@ func NoAccess(socket string) *NoAccessError {
 	return &NoAccessError{Socket: socket, Group: socketGroup(socket)}
 }
 
-// Find returns the agent for a client without an address: that with the lowest number of the same
-// user and network namespace, else root's. It returns the agent inside a program only if there is no other.
-// Its error is ErrNoAgent if no agent runs,
-// and a *NoAccessError if this user may not open the socket of the only ones. Connect with a Dialer.
+// Find returns the agent that a client should use when it was given no address. That is the
+// lowest-numbered agent of the same user and network namespace, or else one of root's. An agent
+// embedded in a program is chosen only if there is no other. Connect to the result with a Dialer.
+//
+// The error is ErrNoAgent if no agent is running, and a *NoAccessError if this user may not open
+// the socket of any candidate.
 func Find() (*Agent, error) { return OSEnv().Find() }
 
-// Find is the function Find for this environment.
+// Find works like the package-level Find, but uses e instead of the process's environment.
 func (e *Env) Find() (*Agent, error) {
 	ns, err := e.NetNS()
 	if err != nil {
@@ -114,7 +116,7 @@ func (e *Env) Find() (*Agent, error) {
 // such agent, the error is ErrNoAgent.
 func FindHTTP(urls ...string) (*Agent, error) { return OSEnv().FindHTTP(urls...) }
 
-// FindHTTP is the function FindHTTP for this environment.
+// FindHTTP works like the package-level FindHTTP, but uses e instead of the process's environment.
 func (e *Env) FindHTTP(urls ...string) (*Agent, error) {
 	ns, err := e.NetNS()
 	if err != nil {
@@ -139,8 +141,9 @@ func (e *Env) users() []int {
 	return []int{e.UID}
 }
 
-// agents yields the running agents of these users. For each user, the lowest number is first. It opens the files of
-// an agent only when the caller gets that far, because the lock files of all earlier agents remain.
+// agents yields the running agents of this user and then of root, each in order of their numbers.
+// It opens an agent's files only when the caller gets that far, because lock files accumulate from
+// all the agents that have ever run.
 func (e *Env) agents() iter.Seq[Agent] {
 	return func(yield func(Agent) bool) {
 		for _, uid := range e.users() {
@@ -170,9 +173,9 @@ func (e *Env) candidates(uid int) (all []candidate) {
 	return all
 }
 
-// candidatesIn returns the candidates of a directory. It ignores a directory that others can write
-// to: no agent uses one, and anyone could have made the socket. The system's directory may belong
-// to any user, because only root can give it away.
+// candidatesIn returns the agent lock files in dir. It ignores a directory that others can write
+// to, because no agent uses one, and anyone could have created a socket there. The system directory
+// may belong to any user, because only root can change its owner.
 func candidatesIn(dir string, uid int, system string) (found []candidate) {
 	err := checkDir(dir, uid)
 	if err != nil && dir == system {
@@ -202,7 +205,7 @@ func (c candidate) read(uid int) (a Agent, isRunning bool) {
 	a.Up = ReadJSON(path+".json", &a.Announcement)
 
 	held, err := locked(path + ".lock")
-	if errors.Is(err, fs.ErrPermission) { // another user's
+	if errors.Is(err, fs.ErrPermission) { // the lock belongs to another user, so check the pid instead
 		held = a.Up && running(a.Pid)
 	}
 	return a, held

@@ -1,4 +1,5 @@
 package home
 
-// gone returns false, so that takeLock does not wait: locks end with their process here.
+// gone always returns false, so that takeLock doesn't wait. On Windows, locks end with their
+// process.
 func gone(int) bool { return false }

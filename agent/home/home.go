@@ -15,53 +15,57 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Home has the files of one agent. Its exported fields are constant.
+// Home manages the files of one agent: its state directory, socket and locks. Its exported fields
+// never change.
 type Home struct {
-	N        int     // the number that Claim reserved; 0: a temporary home, without socket
+	N        int     // the number that Claim reserved; 0 for a home without a socket
 	StateDir string  // absolute path of the state directory, which only this agent uses
-	Socket   string  // path of the socket of the local API when Claim returned, see Where
+	Socket   string  // path of the API socket when Claim returned; Where gives the current one
 	Moved    bool    // Claim chose a state directory that belonged to an agent of another cluster
-	Passed   []error // one for each free state directory that has queued tasks of another cluster
+	Passed   []error // an error for each free directory that was skipped for another cluster's queued tasks
 
-	// Predecessor had the state directory before. It is zero for a new one.
+	// Predecessor is the previous owner of the state directory. It is zero for a new directory.
 	Predecessor Owner
 
 	group string // Options.Group
-	gid   int    // its number; -1 without one
+	gid   int    // the group's ID, or -1 if there is none
 	env   *Env
-	dir   string // of the socket
+	dir   string // the directory that contains the socket
 
 	stateInfo  fs.FileInfo // of StateDir
-	hasSwapped bool        // Claim has given a new directory the number 1, see numbering
+	hasSwapped bool        // Claim swapped numbers to give a new directory the number 1
 
-	program    *Owner            // without a name; nil unless the home is that of a copy of a program
-	services   Services          // see Options
-	isHere     func(string) bool // see Options
-	startsHere sync.Map          // the ProgramDir.LastStart of other directories of this host, by their paths
+	program    *Owner            // the owner without its name; nil unless a program embeds the agent
+	services   Services          // from Options
+	isHere     func(string) bool // from Options
+	startsHere sync.Map          // by path, the ProgramDir.LastStart of other directories known to be this host's
 
 	mu         sync.Mutex // guards the fields below
-	n          int        // the current number: N, unless another agent has taken that, see Mend
-	number     *lock      // of n
-	state      *lock      // of StateDir
+	n          int        // the current number: N, unless Mend had to choose another
+	number     *lock      // the lock on n
+	state      *lock      // the lock on StateDir
 	unrecorded *ownerFile // the owner of StateDir while the disk is too full to record it; otherwise nil
 	listener   *Listener  // nil before Listen
 	announced  []byte     // nil before Announce
 }
 
-// Announcement is the content of N.json, which describes the agent that has the number.
+// Announcement describes a running agent to its clients. It is stored in N.json, where N is the
+// agent's number.
 type Announcement struct {
 	Pid       int    `json:"pid"`
 	NetNS     uint64 `json:"netns"` // inode of its network namespace
 	ID        string `json:"id"`    // node id
 	Name      string `json:"name"`
-	Group     string `json:"group,omitempty"`      // may open the socket, as the owner may
+	Group     string `json:"group,omitempty"`      // the group that may also open the socket
 	HTTP      string `json:"http,omitempty"`       // URL of the API over TCP, http://IP:PORT
-	TokenFile string `json:"token_file,omitempty"` // with the token that this API requires
+	TokenFile string `json:"token_file,omitempty"` // the file with the token for the API over TCP
 	StateDir  string `json:"state_dir"`
-	// SecretFile is the file with the secret, or the one that the agent would write for an invitation.
+	// SecretFile is the path of the agent's secret. Without a secret, it is where the agent would
+	// write one for an invitation.
 	SecretFile string    `json:"secret_file,omitempty"`
 	StartedAt  time.Time `json:"started_at"`
-	// Program names the program that embeds the agent, or is Command. It is empty up to release 8.
+	// Program is the name of the program that embeds the agent, or Command for scagent itself.
+	// Releases up to 8 leave it empty.
 	Program string `json:"program,omitempty"`
 }
 
@@ -69,8 +73,9 @@ func (h *Home) socket() string { return filepath.Join(h.dir, strconv.Itoa(h.n)+"
 
 func (h *Home) announcement() string { return filepath.Join(h.dir, strconv.Itoa(h.n)+".json") }
 
-// Where returns the current path of the socket. It differs from Home.Socket if that was removed and
-// another agent has taken its number, see Mend. It is empty if the agent has no socket.
+// Where returns the current path of the socket, or "" if the agent has none. It differs from
+// Home.Socket if the agent's files were removed and another agent took its number, so that Mend had
+// to choose a new one.
 func (h *Home) Where() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -129,8 +134,8 @@ func cannotGive(group string) error {
 	return fmt.Errorf("this user can't assign the API socket to the group %q; hint: join the group, run the agent as root, or choose another group with -api-group", group)
 }
 
-// Access returns the mode of the socket, and the group that may open it besides its owner, as the
-// file system has them. Both are empty if there is no socket.
+// Access returns the socket's current mode in the file system, and the group that may open it
+// besides its owner. Both are empty if there is no socket.
 func (h *Home) Access() (mode, group string) {
 	socket := h.Where()
 	fi, err := os.Lstat(socket)
@@ -169,7 +174,8 @@ func (h *Home) Announce(a Announcement) error {
 	return err
 }
 
-// writeAnnouncement reports whether there was room for the announcement. Mend calls it again.
+// writeAnnouncement writes N.json. If the disk is full, it returns false without an error, and Mend
+// tries again later.
 func (h *Home) writeAnnouncement() (written bool, err error) {
 	err = WriteFile(h.announcement(), h.announced, 0o644)
 	if err != nil && !fsutil.NoSpace(err) {
@@ -179,11 +185,86 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 }
 
 // Path returns the path of a file or directory in the state directory.
+//
+// # Layout of the state directory
+//
+// Most entries are created on first use. The files are:
+//
+//	lock                   locked while an agent uses the directory
+//	node.key, boot         the node's key, and the number of its last start
+//	owner.json             the agent that the directory belongs to:
+//	                       {"version":1,"cluster":"prod","name":"n1","program":"scagent"}.
+//	                       For an embedded agent, "service" is a service.Record. "first" marks a swapped number
+//	keys.json              marks the directory that stores the keyed jobs for all copies of its program
+//	contact.json           how those copies reach its agent, as a Contact: {"node":"…","addr":"127.0.0.1:44201"}
+//	port-wanted            locked while a new copy waits for the port that this copy has inherited
+//	left.json              the number of unfinished jobs that a copy left behind when it stopped
+//	caretaker              locked while another running copy has taken over the directory
+//	wanted                 locked while a new copy waits for the caretaker to give the directory back
+//	host ¹                 the machine, hardware addresses and host name at the last start:
+//	                       {"machine":"…","cards":["02:…"],"name":"h1"}
+//	names.json ¹           the first host name, and the node names that were derived from host names:
+//	                       {"machine":"…","hostname":"h1","names":["h1","h2"]}
+//	settings.json ¹        settings that were changed at run time (package state)
+//	peers.json ¹           addresses of members, for the next start
+//	secret                 replacements for the secret that the node has received from the pool
+//	removals.json          removals of hosts, and each member's key until 30 days after it was last seen
+//	keepers.json           the keepers that the node knows
+//	keepers-ended.json     the last 32 sets of keepers that ended on this node:
+//	                       [{"pool":"NODE","epoch":0,"boot":1798588800000}]. An entry doesn't apply to a replica
+//	                       in which the member "pool" has a later boot. Older releases omit "boot"
+//	backup-incomplete      marks a backup that hasn't finished
+//	api-token              the token for the API over TCP, if the agent serves that
+//	hook-positions         for each hook and sender, the last event that started the hook (package hook)
+//	blobs-families.json    the blobs with each project's versions and results, which can supply its files
+//	blobs-senders.json     hosts with slow links, and the blobs from them that can supply chunks
+//
+// The directories are:
+//
+//	journal/NODE              the journal of the node with this ID: tasks.db, with large values in values
+//	blobs                     inputs, results and checkpoints
+//	streams                   standard input that tasks read while it arrives
+//	spools                    the output of attempts whose results no master has acknowledged
+//	env, images, git/mirrors  cached directories: setups, image layers and mirrors of repositories
+//	homes                     cached directories: the caches that project tasks keep in HOME
+//	git/home                  git's home directory, with its configuration
+//	work/agent-N              the work directories of one start, including those kept by -keep-failed and
+//	                          idle ones in laid-out. The file .brood identifies their processes after a crash
+//	hooks                     the work directories of hooks
+//	backup-tmp                copies of the journal for backups in progress, removed at every start
+//	reserve                   empty directories, which the agent removes so that it can start on a full disk
+//	pool                      a keeper's replica of the pool's jobs
+//	pool-set-aside-TIME-N     a replica that was set aside, with a note in set-aside.json
+//	copy-of-NODE              the former state of a directory that turned out to be a copy of another node's
+//
+// ¹ Fields may be added without a new version.
+//
+// The journal has version 2, and the other files have version 1. An agent starts even if a file is
+// missing or has a newer version than it knows, except for node.key and the journal.
+//
+// # Cached directories
+//
+// Package dircache describes the layout of a cache entry, and the packages environment, rootfs, git
+// and workdir describe the files in it. The size in "ready" is decimal, and "about" is optional:
+// {"label":"npm …","files":5120}. At startup, an agent removes the entries that lack "ready" or
+// contain "changing", which exists while git updates a mirror. There are three more paths:
+//
+//	task  in env: the path at which the setup ran, and at which tasks see it
+//	home  in homes: the path at which tasks see their HOME
+//	top   in images: marks the top layer of an image
+//
+// A worker replaces an entry that has lost "ready", "kept" or some of its files. To detect that, it
+// counts the files before each use if there are at most 1,000. It counts a larger entry only after
+// a restart and after a failed task, so a task may run into the damage first. After each count, it
+// pauses for 100 times as long as the count took.
+//
+// Setups from release 4 have this format and are kept, though setups for -git run again. That
+// release's images (images/KEY) and mirrors (git/own, git/uid-N) are removed.
 func (h *Home) Path(name string) string { return filepath.Join(h.StateDir, name) }
 
-// Release gives the number and the state directory back, and removes the socket and the
-// announcement. Its error names the files that could not be removed; the number is free anyway. It
-// may be called twice.
+// Release gives up the number and the state directory, and removes the socket and the announcement.
+// If files can't be removed, the error lists them, but the number is freed anyway. It is safe to
+// call Release twice.
 func (h *Home) Release() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -194,7 +275,7 @@ func (h *Home) Release() error {
 	}
 
 	h.releaseLocks()
-	if h.N == 0 && h.stateInfo == nil { // see Temporary
+	if h.N == 0 && h.stateInfo == nil { // the home came from Temporary
 		errs = append(errs, os.RemoveAll(h.StateDir))
 	}
 	return errors.Join(errs...)

@@ -29,7 +29,8 @@ func (h *Home) MarkLeaving(d time.Duration) {
 // Holder is the process that has locked a state directory.
 type Holder struct {
 	Pid int
-	// LeavesBy is the latest time at which the process expects to release the directory. It is zero unless it is stopping.
+	// LeavesBy is the latest time at which the process expects to release the directory. It is zero
+	// unless the process is stopping.
 	LeavesBy time.Time
 }
 
@@ -50,15 +51,16 @@ func HolderOf(stateDir string) (h Holder, ok bool, err error) {
 	var leavingPid int
 	var deadline int64
 	fmt.Sscanf(string(content), "%d %s\nleaving %d %d", &h.Pid, &scope, &leavingPid, &deadline) // the second line is optional
-	if leavingPid == h.Pid && deadline > 0 {                                                    // an older release leaves the line of its predecessor in place
+	if leavingPid == h.Pid && deadline > 0 {                                                    // an older release leaves its predecessor's second line in place
 		h.LeavesBy = time.UnixMilli(deadline)
 	}
 	return h, scope == pidScope(), nil
 }
 
-// AwaitLeaving waits until no agent is on its way out of stateDir or, if that is empty, out of any of the user's numbered
-// state directories. Otherwise a restarted agent would find its directory in use, and start as another node.
-// It calls onWait with the id of each process that it waits for.
+// AwaitLeaving waits for an agent that is shutting down to release stateDir. If stateDir is empty,
+// it does so for all of the user's numbered state directories. Without this wait, a restarted agent
+// would find its directory in use, and start as a different node. onWait is called with the ID of
+// each process that it waits for.
 func (e *Env) AwaitLeaving(ctx context.Context, stateDir string, onWait func(pid int)) {
 	dirs := []string{stateDir}
 	if stateDir == "" {

@@ -12,16 +12,16 @@ import (
 	"github.com/scagent/scagent/tasks/exec/account"
 )
 
-// Listener is the socket of an agent. It accepts connections of the users that may use it, and
-// closes others. The mode of the socket also keeps other users out, but it can be changed, and an
+// Listener is an agent's API socket. It accepts connections from permitted users, and closes all
+// others. The socket's mode also keeps other users out, but isn't enough: it can be changed, and an
 // open socket can be passed to another process.
 type Listener struct {
-	uid     int // may connect, as root may
-	gid     int // members may connect; -1: no group
+	uid     int // the agent's user, who may connect, as may root
+	gid     int // the group whose members may connect, or -1
 	refused atomic.Uint64
 
 	path   func() string
-	socket atomic.Pointer[net.UnixListener] // see replace
+	socket atomic.Pointer[net.UnixListener] // swapped by replace
 	closed atomic.Bool
 }
 
@@ -51,7 +51,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Refused returns how many connections of other users were closed.
+// Refused returns how many connections were closed because their user isn't permitted.
 func (l *Listener) Refused() uint64 { return l.refused.Load() }
 
 // Close closes the socket. Home.Release removes its file.
@@ -60,12 +60,12 @@ func (l *Listener) Close() error {
 	return l.socket.Load().Close()
 }
 
-// Addr returns the address of the socket. The address of the net.UnixListener is the one at which
-// it was created.
+// Addr returns the socket's current address. The underlying net.UnixListener knows only the path at
+// which it was created.
 func (l *Listener) Addr() net.Addr { return &net.UnixAddr{Name: l.path(), Net: "unix"} }
 
-// replace continues with a new socket, after the old one was removed. Accepted connections stay
-// open.
+// replace switches to a new socket, after the old socket's file was removed. Accepted connections
+// stay open.
 func (l *Listener) replace(by *net.UnixListener) {
 	old := l.socket.Swap(by)
 	old.SetUnlinkOnClose(false) // the name belongs to the new socket
@@ -86,11 +86,11 @@ func (l *Listener) isOwner(p peer) bool { return p.uid == 0 || p.uid == l.uid }
 // conn is a connection of an admitted user.
 type conn struct {
 	*net.UnixConn
-	user      func() string // returns "" after errNoPeers
+	user      func() string // returns "" if the system doesn't report the user
 	ownsAgent bool
 }
 
-// OwnsAgent reports whether the user is that of the agent, or root.
+// OwnsAgent reports whether the connection comes from the agent's own user or from root.
 func (c *conn) OwnsAgent() bool { return c.ownsAgent }
 
 // User returns the name of the user that opened the connection.
@@ -114,7 +114,8 @@ type peer struct {
 // socket restricts access.
 var errNoPeers = errors.New("this system does not identify the user of a connection")
 
-// peerOf returns the user that opened a connection. Without groups it may omit the supplementary ones.
+// peerOf returns the user that opened a connection. If groups is false, it may omit the
+// supplementary groups.
 func peerOf(c *net.UnixConn, groups bool) (p peer, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

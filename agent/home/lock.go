@@ -17,7 +17,7 @@ import (
 // lock is a locked file. The process holds the lock until it calls release or ends.
 type lock struct{ f *os.File }
 
-// release may be called for nil.
+// release gives up the lock. It does nothing if l is nil.
 func (l *lock) release() {
 	if l != nil {
 		filelock.ReleaseClaim(l.f)
@@ -42,12 +42,12 @@ func (l *lock) check() error {
 	return err
 }
 
-// tryLock locks a file, and creates it if necessary. Its error is filelock.ErrLocked if another process
-// holds the lock. On systems other than Linux, this also happens while a client checks the lock;
-// the agent then uses the next number.
+// tryLock locks a file, and creates it if necessary. It returns filelock.ErrLocked if another
+// process holds the lock. On systems other than Linux, that also happens while a client is checking
+// the lock, and the agent then uses the next number.
 //
-// tryLock writes the id of this process into the file, for holderGone. If that fails, later calls
-// of takeLock do not wait for the lock.
+// tryLock writes this process's ID into the file, so that holderGone can read it. If the write
+// fails, later calls of takeLock won't wait for the lock.
 func tryLock(path string) (*lock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|noFollow, 0o600)
 	if err != nil {
@@ -69,7 +69,8 @@ func tryLock(path string) (*lock, error) {
 	return nil, fmt.Errorf("lock %s: %w", path, err)
 }
 
-// holderLine identifies this process in a lock file. Its length is constant, so that it fits on a full disk.
+// holderLine returns the line that identifies this process in a lock file. Its length is constant,
+// so that it can overwrite the old line on a full disk.
 func holderLine() string { return fmt.Sprintf("%-10d %s\n", os.Getpid(), pidScope()) }
 
 // locked reports whether a process holds the lock of a file.
@@ -93,9 +94,9 @@ var goneWithin = 2 * time.Second
 
 const lockPoll = 10 * time.Millisecond
 
-// takeLock is tryLock, but waits if the process that took the lock has ended. A child that this
-// process had just started keeps its open files, and so the lock, until it executes its program. An
-// agent that is restarted at once must get its place back nevertheless.
+// takeLock locks a file like tryLock, but waits briefly if the process that took the lock has
+// ended. A child that the dead process had just forked keeps its open files, and so the lock, until
+// it calls exec. An agent that restarts immediately must still get its number and directory back.
 func takeLock(path string) (*lock, error) {
 	for deadline := time.Now().Add(goneWithin); ; time.Sleep(lockPoll) {
 		l, err := tryLock(path)
@@ -106,8 +107,8 @@ func takeLock(path string) (*lock, error) {
 }
 
 // holderGone reports whether the process that took the lock has ended. It returns false for a
-// process of another host, because hosts may share a home directory. Earlier versions wrote no
-// pidScope.
+// process on another host, which is possible because hosts may share a home directory. A lock file
+// from an earlier version has no pidScope, and is assumed to be local.
 func holderGone(path string) bool {
 	b, err := os.ReadFile(path)
 	fields := strings.Fields(string(b))
@@ -124,8 +125,8 @@ func holderGone(path string) bool {
 	return err == nil && pid > 0 && gone(pid)
 }
 
-// pidScope identifies the set of processes in which the id of this one is unique: those of the host
-// since it booted, and on Linux those of the PID namespace.
+// pidScope returns a string that identifies where this process's ID is meaningful: on this host
+// since its last boot and, on Linux, in this PID namespace.
 var pidScope = sync.OnceValue(func() string {
 	name, _ := os.Hostname()
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has this file and the next

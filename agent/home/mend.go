@@ -19,9 +19,9 @@ import (
 var ErrStateGone = errors.New("the state directory is gone")
 
 // Mend restores the files by which clients find the agent, and reports whether any was missing.
-// They can disappear when /tmp is cleaned, or with XDG_RUNTIME_DIR when the user logs out. If
-// another agent has taken the number meanwhile, this one gets the next free number, see Where. Mend
-// checks only a few files, so it can be called every few seconds.
+// They can disappear when /tmp is cleaned, or along with XDG_RUNTIME_DIR when the user logs out. If
+// another agent has taken the number in the meantime, this one gets the next free number, and Where
+// returns the new socket. Mend checks only a few files, so it can be called every few seconds.
 //
 // The error wraps ErrStateGone if the state directory is gone.
 func (h *Home) Mend() (made bool, err error) {
@@ -67,8 +67,9 @@ func (h *Home) Mend() (made bool, err error) {
 	return made, nil
 }
 
-// Watch calls Mend at each tick until ctx ends, and logs what it restores. It calls gone with the error
-// while the state directory or the journal in it is missing, otherwise with nil.
+// Watch calls Mend at each tick until ctx ends, and logs what it restores. It also calls gone each
+// time: with an error if the state directory or the journal in it is missing, and otherwise with
+// nil.
 func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal string, gone func(error), logger *slog.Logger) {
 	logged := ""
 	for wake.Wait(ctx, tick()) {
@@ -144,7 +145,7 @@ func (h *Home) mendNumber() error {
 	h.number.release()
 	h.number = l
 	h.n = n
-	return h.clear() // no client uses what is left there
+	return h.clear() // no client uses the files left under that number
 }
 
 func missing(path string) bool {

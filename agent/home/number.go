@@ -5,13 +5,17 @@ import (
 	"path/filepath"
 )
 
-// The number of an agent gives it its socket and its default name. It is usually that of its state directory. But a program that has
-// ended must not cost a new `scagent agent` the name of the host. So that agent swaps numbers with a program in directory 1, for good.
+// An agent's number determines its socket and its default name. It is usually the number of its
+// state directory. However, a program that once used directory 1 must not keep a new `scagent
+// agent` from being named after the host. That agent therefore swaps numbers with directory 1,
+// permanently.
 
-// numbering is the directory that has swapped its number with directory 1, or 1.
+// numbering maps state directories to agent numbers. Its value is the directory that has swapped
+// numbers with directory 1, or 1 if none has.
 type numbering int
 
-// readNumbering returns the numbering of the state directories in base. Hosts that share them have their own.
+// readNumbering returns this host's numbering of the state directories in base. Hosts that share
+// base each have their own numbering.
 func (h *Home) readNumbering(base string) numbering {
 	for _, n := range numbersIn(base) {
 		if dir := numbered(base, n); readOwnerFile(dir).IsFirst && h.isHere(dir) {
@@ -32,7 +36,8 @@ func (first numbering) of(n int) int {
 	return n
 }
 
-// maySwap reports whether an agent that gets the directory n should try the number 1.
+// maySwap reports whether an agent that takes directory n should try to swap numbers with directory
+// 1. That is so for a new, unnamed `scagent agent` if directory 1 belongs to a program.
 func (first numbering) maySwap(o *Options, base string, n int) bool {
 	isUnnamedAgent := o.Owner != nil && o.Owner.Program == Command && o.Owner.Name == ""
 	if first != 1 || n == 1 || !isUnnamedAgent {

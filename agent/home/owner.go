@@ -13,30 +13,32 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// ownerName is the file in the state directory that has the Owner.
+// ownerName is the file in the state directory that records its Owner.
 const ownerName = "owner.json"
 
-// ownerVersion is the format of the file. Newer formats keep "cluster" and "name", so that an older
-// program can still distinguish the agents of a host.
+// ownerVersion is the version of owner.json's format. Newer formats must keep "cluster" and "name",
+// so that an older binary can still tell a host's agents apart.
 const ownerVersion = 1
 
 // Owner identifies the agent that a state directory belongs to. Agents use it to find their own
 // directories again, in whatever order they are started.
 type Owner struct {
 	Cluster string `json:"cluster"`
-	Name    string `json:"name"` // as configured; empty: that of the host
+	Name    string `json:"name"` // the configured name; empty if it comes from the host name
 
-	// Program names the program that embeds the agent, or is Command. It is empty up to release 7.
+	// Program is the name of the program that embeds the agent, or Command for scagent itself.
+	// Releases up to 7 leave it empty.
 	Program string `json:"program,omitempty"`
 }
 
-// ownerFile is the content of that file. An older release that takes the directory for another Owner drops the further fields.
+// ownerFile is the content of owner.json. An older release drops the fields that it doesn't know
+// when it gives the directory to another Owner.
 type ownerFile struct {
 	Version int `json:"version"`
 	Owner
 
-	Service *service.Record `json:"service,omitempty"` // of a program, from release 9 on
-	IsFirst bool            `json:"first,omitempty"`   // see numbering
+	Service *service.Record `json:"service,omitempty"` // only for an embedded agent, from release 9 on
+	IsFirst bool            `json:"first,omitempty"`   // this directory has swapped numbers with directory 1
 }
 
 func readOwnerFile(stateDir string) (f ownerFile) {
@@ -53,7 +55,8 @@ func ReadOwner(stateDir string) (o Owner, ok bool) {
 	return o, o.Cluster != ""
 }
 
-// ReadService is ReadOwner with the record of the owner's service, which may be nil.
+// ReadService returns the owner of a state directory, and the record of the owner's service, which
+// may be nil.
 func ReadService(stateDir string) (Owner, *service.Record) {
 	f := readOwnerFile(stateDir)
 	return f.Owner, f.Service
@@ -70,8 +73,9 @@ func (f ownerFile) write(stateDir string) error {
 	return nil
 }
 
-// ownedBy returns the numbers of the state directories in base that Options.Owner may have had before, in the order in which
-// that agent should try them. A program prefers those with its name, and may have had others.
+// ownedBy returns the numbers of the state directories in base that o.Owner may have used before,
+// in the order in which to try them. For an embedded agent, this includes all directories of its
+// program, and those with the same name come first.
 func ownedBy(base string, o *Options) (numbers []int) {
 	if o.Owner == nil {
 		return nil
@@ -107,10 +111,10 @@ func ownedBy(base string, o *Options) (numbers []int) {
 
 // numbersIn returns the numbers of the state directories in base, in ascending order.
 func numbersIn(base string) (numbers []int) {
-	entries, _ := os.ReadDir(base) // after an error, base does not exist yet, or its first use by Claim fails
+	entries, _ := os.ReadDir(base) // an error means that base doesn't exist yet, or Claim will report it
 	for _, e := range entries {
 		n, err := strconv.Atoi(e.Name())
-		if err == nil && isAgentNumber(n) && strconv.Itoa(n) == e.Name() { // not such as 01
+		if err == nil && isAgentNumber(n) && strconv.Itoa(n) == e.Name() { // skip names such as 01
 			numbers = append(numbers, n)
 		}
 	}

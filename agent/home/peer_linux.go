@@ -22,7 +22,7 @@ func socketPeer(fd int, groups bool) (peer, error) {
 	}
 
 	more, err := peerGroups(fd)
-	if errors.Is(err, unix.ENOPROTOOPT) { // gVisor
+	if errors.Is(err, unix.ENOPROTOOPT) { // gVisor doesn't support SO_PEERGROUPS
 		more = groupsOf(p.uid)
 		err = nil
 	}
@@ -36,7 +36,7 @@ func groupsOf(uid int) []uint32 {
 	if err != nil {
 		return nil
 	}
-	ids, _ := account.GroupIDs(u) // with an error, those that were found
+	ids, _ := account.GroupIDs(u) // after an error, use the groups that were found
 	return ids
 }
 

@@ -5,14 +5,16 @@ import (
 	"time"
 )
 
-// portWantedName is locked by a copy that starts, while it waits for the port that the agent of the directory has inherited.
+// portWantedName is the file that a starting copy of a program locks to ask for the default port,
+// if the directory's agent has inherited that port.
 const portWantedName = "port-wanted"
 
-// portPatience is several times the interval at which a copy looks for that lock.
+// portPatience is how long AskForPort waits. It is several times the interval at which a running
+// copy checks for the request.
 const portPatience = 3 * time.Second
 
-// AskForPort waits until the agent of the directory has closed its inherited port. That agent does not open it again before
-// done is called.
+// AskForPort asks the agent in d to close the default port that it has inherited, and waits up to
+// portPatience for that. The agent won't reopen the port until done is called.
 func (d ProgramDir) AskForPort() (done func()) {
 	wanted, err := tryLock(filepath.Join(d.Path, portWantedName))
 	if err != nil { // another copy was first
@@ -27,5 +29,6 @@ func (d ProgramDir) AskForPort() (done func()) {
 	return wanted.release
 }
 
-// IsPortWanted reports whether a copy that is starting waits for the inherited port.
+// IsPortWanted reports whether another copy of the program is starting, and is waiting for the port
+// that d's agent has inherited.
 func (d ProgramDir) IsPortWanted() bool { return isLocked(d.Path, portWantedName) }

@@ -11,58 +11,68 @@ import (
 	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
-// Several copies of a program that embeds an agent can run on a host. Each has a state directory. One of these has the jobs with keys,
-// and a running copy starts a caretaker in each directory that has jobs and no agent.
+// Several copies of a program that embeds an agent can run on one host, each with its own state
+// directory. One of these directories stores all the jobs that have keys. If a directory has jobs
+// but no agent, a running copy starts an extra agent in it, called a caretaker.
 
-// Command is the Owner.Program of an agent that is no copy of a program.
+// Command is the value of Owner.Program for scagent's own agents, as opposed to agents embedded in
+// other programs.
 const Command = "scagent"
 
-// The files for that.
+// The files through which the copies of a program coordinate.
 const (
-	keysName      = "keys.json" // marks the directory with the keys; it has the Owner without a name
+	keysName      = "keys.json" // marks the directory for keyed jobs; contains the Owner without its name
 	contactName   = "contact.json"
-	leftName      = "left.json" // the number of open jobs, from the stop of a copy until the next use of its directory
+	leftName      = "left.json" // the number of unfinished jobs that a stopped copy left behind
 	caretakerName = "caretaker" // locked by a caretaker
 	wantedName    = "wanted"    // locked by a copy that waits for the caretaker to end
-	keysLockName  = "keys.lock" // beside the state directories; locked while keysName is written
+	keysLockName  = "keys.lock" // next to the state directories; locked while keysName is written
 )
 
-// yieldPatience is how long a copy waits for a caretaker to end, or for another copy to mark a directory.
+// yieldPatience is how long a copy of a program waits for a caretaker to release a directory, or
+// for another copy to choose the directory for keyed jobs.
 const yieldPatience = 10 * time.Second
 
-// Fit says whether a program may have a state directory of release 7 or older, which names no program.
+// Fit rates how well a state directory suits a program that embeds an agent. It is needed for
+// directories from release 7 or older, which don't record their program.
 type Fit int
 
-// The best fit is the lowest.
+// The values of Fit, from best to worst.
 const (
-	HasItsJobs Fit = iota // of functions that the program has
+	HasItsJobs Fit = iota // it has jobs for functions that this program implements
 	HasNoJobs
-	HasFunctions // jobs of other functions, which the program may have enqueued
+	HasFunctions // it has jobs for other functions, which the program may have enqueued
 	MayBeShared  // it has jobs of other kinds; the program uses it without becoming its owner
 	IsForeign    // it belongs to a keeper, or to another program or service
 )
 
-// Services knows the service of an agent inside a program.
+// Services tells apart the different services that run the same program, so that each keeps to its
+// own state directories.
 type Services interface {
-	// RelationTo compares the agent with the last one in a directory that may be of its program.
+	// RelationTo compares this agent's service with the service that last used stateDir, a
+	// directory that may belong to the same program.
 	RelationTo(stateDir string) service.Relation
-	// Claim returns the record for the directory that becomes the agent's own. Its journal is closed.
+	// Claim returns the record to store in the directory that this agent is taking as its own. The
+	// directory's journal is closed during the call.
 	Claim(stateDir string) *service.Record
-	// Adopt returns the record for a directory in which the agent has started a caretaker.
+	// Adopt returns the record to store in a directory whose jobs this agent has taken over with a
+	// caretaker.
 	Adopt(stateDir string) *service.Record
 }
 
-// isOfOtherService reports whether a directory whose owner was must stay apart. services may be nil.
+// isOfOtherService reports whether stateDir, whose last owner is was, belongs to a different
+// service and must be left alone. services may be nil.
 func isOfOtherService(services Services, stateDir string, was Owner) bool {
 	return services != nil && was.Cluster != "" && services.RelationTo(stateDir) != service.Copy
 }
 
 func (o *Owner) isProgram() bool { return o != nil && o.Program != "" && o.Program != Command }
 
-// withoutName returns what all copies of a program have in common.
+// withoutName returns o without its Name, which leaves what all copies of a program have in common.
 func (o Owner) withoutName() Owner { return Owner{Cluster: o.Cluster, Program: o.Program} }
 
-// fitOf returns the fit of a directory whose owner was. That of the same program is better than all others.
+// fitOf rates how well stateDir, whose last owner is was, suits o.Owner. A directory of the same
+// program rates better than any other.
 func (o *Options) fitOf(stateDir string, was Owner) Fit {
 	switch {
 	case was.Program != "" && was.Program != o.Owner.Program, isOfOtherService(o.Services, stateDir, was):
@@ -75,7 +85,8 @@ func (o *Options) fitOf(stateDir string, was Owner) Fit {
 	return HasNoJobs
 }
 
-// takeFromCaretaker is take for a directory that a caretaker has.
+// takeFromCaretaker asks the caretaker in stateDir to stop, waits for that, and then reserves the
+// directory with take.
 func (h *Home) takeFromCaretaker(o *Options, stateDir string, n int) error {
 	wanted, err := tryLock(filepath.Join(stateDir, wantedName))
 	if err != nil { // another copy was first
@@ -90,22 +101,22 @@ func (h *Home) takeFromCaretaker(o *Options, stateDir string, n int) error {
 }
 
 func isLocked(stateDir, name string) bool {
-	held, _ := locked(filepath.Join(stateDir, name)) // an error: there is no such file
+	held, _ := locked(filepath.Join(stateDir, name)) // an error means that the file doesn't exist
 	return held
 }
 
 func isCaredFor(stateDir string) bool { return isLocked(stateDir, caretakerName) }
 
-// ProgramDir is a state directory beside that of a program.
+// ProgramDir is the state directory of one of the copies of a program that embeds an agent.
 type ProgramDir struct {
 	Path     string
 	N        int
-	IsLegacy bool // it names no program, and may be this one's
+	IsLegacy bool // it records no program, but may belong to this one
 	HasKeys  bool
 }
 
-// ProgramDirs returns the state directories of this service on this host, its own too, by their numbers. It returns none unless
-// the home belongs to a program.
+// ProgramDirs returns the state directories of this service on this host, including h's own, in
+// order of their numbers. It returns nil unless a program embeds the agent.
 func (h *Home) ProgramDirs() (dirs []ProgramDir) {
 	if h.program == nil {
 		return nil
@@ -134,8 +145,9 @@ func (h *Home) ProgramDirs() (dirs []ProgramDir) {
 	return dirs
 }
 
-// keepNewestKeys leaves HasKeys to the directory that was marked last. There are several if a directory turns out to be of this
-// service only after the service has chosen another one.
+// keepNewestKeys clears HasKeys in all directories except the one that was marked last. Several can
+// be marked if a directory is recognized as this service's only after the service has chosen
+// another one.
 func keepNewestKeys(dirs []ProgramDir) {
 	var newest *ProgramDir
 	for i := range dirs {
@@ -152,7 +164,8 @@ func keepNewestKeys(dirs []ProgramDir) {
 	}
 }
 
-// KeysMarker returns the path of the file that marks the directory as the one with the keys.
+// KeysMarker returns the path of the file that marks d as the directory for the program's keyed
+// jobs.
 func (d ProgramDir) KeysMarker() string { return filepath.Join(d.Path, keysName) }
 
 func (d ProgramDir) markedAt() time.Time {
@@ -163,7 +176,8 @@ func (d ProgramDir) markedAt() time.Time {
 	return info.ModTime()
 }
 
-// isOfThisHost asks Options.IsHere once for each start in a directory, because that reads the interfaces of the host.
+// isOfThisHost reports whether d was last used on this host. It caches a positive answer until an
+// agent next starts in d, because Options.IsHere reads the host's network interfaces.
 func (h *Home) isOfThisHost(d ProgramDir) bool {
 	start := d.LastStart()
 	if known, _ := h.startsHere.Load(d.Path); known == start {
@@ -177,7 +191,8 @@ func (h *Home) isOfThisHost(d ProgramDir) bool {
 	return isHere
 }
 
-// KeysDir returns the directory that has the keys of the program. Without one, this home takes them.
+// KeysDir returns the directory that stores the keyed jobs for all copies of the program. If there
+// is none yet, h's directory takes that role.
 func (h *Home) KeysDir() (ProgramDir, error) {
 	hasKeys := func(d ProgramDir) bool { return d.HasKeys }
 	if dirs := h.ProgramDirs(); slices.ContainsFunc(dirs, hasKeys) {
@@ -201,15 +216,17 @@ func (h *Home) KeysDir() (ProgramDir, error) {
 	return ProgramDir{Path: h.StateDir, HasKeys: true}, WriteJSON(h.Path(keysName), h.program)
 }
 
-// BelongsToProgram reports whether the home is that of a copy of a program.
+// BelongsToProgram reports whether the state directory belongs to a program that embeds the agent.
 func (h *Home) BelongsToProgram() bool { return h.program != nil }
 
-// InUse reports whether a copy or a caretaker has the directory.
+// InUse reports whether an agent is using d, either a copy of the program or a caretaker.
 func (d ProgramDir) InUse() bool { return isLocked(d.Path, "lock") }
 
-// HandOver records that this copy stops with some open jobs. It returns how many all copies leave, or 0 if one continues.
+// HandOver records that this copy of the program is stopping. open is the number of its unfinished
+// jobs. It returns the total that all stopped copies have left behind, or 0 if another copy is
+// still running.
 func (h *Home) HandOver(open int) (left int) {
-	WriteJSON(h.Path(leftName), open) // after an error, a copy that stops at the same time does not warn
+	WriteJSON(h.Path(leftName), open) // if this fails, a copy that stops at the same time just doesn't warn
 
 	for _, d := range h.ProgramDirs() {
 		var others int
@@ -224,13 +241,15 @@ func (h *Home) HandOver(open int) (left int) {
 	return open
 }
 
-// TakeOver ends HandOver for a directory whose jobs have an agent again.
+// TakeOver removes the record that HandOver left in d, once d's jobs have an agent again.
 func (d ProgramDir) TakeOver() { os.Remove(filepath.Join(d.Path, leftName)) }
 
-// IsWanted reports whether a copy that is starting waits for the directory.
+// IsWanted reports whether a copy of the program is starting, and is waiting for d's caretaker to
+// release it.
 func (d ProgramDir) IsWanted() bool { return isLocked(d.Path, wantedName) }
 
-// Care marks the directory as that of a caretaker, until release is called. It fails if another caretaker has it.
+// Care marks d as being used by a caretaker, an extra agent that runs the jobs of a stopped copy,
+// until release is called. It fails if d already has a caretaker.
 func (d ProgramDir) Care() (release func(), err error) {
 	l, err := tryLock(filepath.Join(d.Path, caretakerName))
 	if err != nil {
@@ -239,7 +258,7 @@ func (d ProgramDir) Care() (release func(), err error) {
 	return l.release, nil
 }
 
-// Adopt makes a directory one of this program and service. The caller has locked it.
+// Adopt records that d belongs to h's program and service. The caller must have locked d.
 func (h *Home) Adopt(d ProgramDir) error {
 	f := readOwnerFile(d.Path)
 	f.Program = h.program.Program
@@ -249,16 +268,16 @@ func (h *Home) Adopt(d ProgramDir) error {
 	return f.write(d.Path)
 }
 
-// Contact says how other copies reach the agent of a directory.
+// Contact tells the other copies of a program how to reach the agent in a state directory.
 type Contact struct {
 	Node string `json:"node"`
 	Addr string `json:"addr"`
 
-	IsHeir       bool `json:"heir,omitempty"`      // it opens the default port when that is free
-	HasInherited bool `json:"inherited,omitempty"` // it has done so
+	IsHeir       bool `json:"heir,omitempty"`      // the agent will open the default port once that is free
+	HasInherited bool `json:"inherited,omitempty"` // the agent has opened the default port
 }
 
-// WriteContact records the contact of this home's agent.
+// WriteContact records how other copies of the program can reach this agent.
 func (h *Home) WriteContact(c Contact) error {
 	if before, _ := (ProgramDir{Path: h.StateDir}).Contact(); before == c {
 		return nil
@@ -266,14 +285,14 @@ func (h *Home) WriteContact(c Contact) error {
 	return WriteJSON(h.Path(contactName), c)
 }
 
-// Contact returns that of the last agent in the directory.
+// Contact returns the Contact of the last agent that used d. ok is false if there is none.
 func (d ProgramDir) Contact() (c Contact, ok bool) {
 	ok = ReadJSON(filepath.Join(d.Path, contactName), &c)
 	return c, ok
 }
 
-// LastStart returns a text that changes with each start of an agent in the directory.
+// LastStart returns a string that changes every time an agent starts in d.
 func (d ProgramDir) LastStart() string {
-	b, _ := os.ReadFile(filepath.Join(d.Path, "boot")) // an error: no agent has started there
+	b, _ := os.ReadFile(filepath.Join(d.Path, "boot")) // an error means that no agent has started there
 	return string(b)
 }

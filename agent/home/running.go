@@ -11,10 +11,11 @@ import (
 // Running returns the agents of this user and of root on this host.
 func Running() []Agent { return OSEnv().Running() }
 
-// Running is the function Running for this environment.
+// Running works like the package-level Running, but uses e instead of the process's environment.
 func (e *Env) Running() []Agent { return slices.Collect(e.agents()) }
 
-// Programs returns the agents inside programs that a client of this user and network namespace may use.
+// Programs returns the agents that are embedded in programs, and that a client of this user and
+// network namespace may use.
 func (e *Env) Programs() (programs []Agent) {
 	ns, err := e.NetNS()
 	if err != nil {
@@ -29,7 +30,8 @@ func (e *Env) Programs() (programs []Agent) {
 	return programs
 }
 
-// isProgram reports whether a user's program embeds the agent. Release 8 says that only in the state directory.
+// isProgram reports whether the agent is embedded in a user's program. Release 8 records that only
+// in the state directory, not in the announcement.
 func (a *Agent) isProgram() bool {
 	if !a.Up {
 		return false
@@ -50,7 +52,9 @@ func (a *Agent) Addr() string {
 	return "unix://" + a.Socket
 }
 
-// SecretPath returns the absolute path of the agent's secret, or "" if it has none. Only Linux can resolve a relative one.
+// SecretPath returns the absolute path of the agent's secret file, or "" if it has none. isKnown is
+// false if the agent announced a relative path that can't be resolved, which is always so outside
+// Linux.
 func (a *Agent) SecretPath() (path string, isKnown bool) {
 	if a.SecretFile == "" || filepath.IsAbs(a.SecretFile) {
 		return a.SecretFile, true

@@ -51,7 +51,7 @@ func listen(path string, gid int) (*net.UnixListener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.SetUnlinkOnClose(false) // its name changes
+	l.SetUnlinkOnClose(false) // the socket is about to be renamed
 
 	if err := publishSocket(path+bindSuffix, path, gid); err != nil {
 		l.Close()
@@ -83,7 +83,7 @@ func groupID(group string) (int, error) {
 		number = g.Gid
 	}
 
-	// 31 bits, because the largest number of 32 bits means "no change" to chown(2).
+	// Allow only 31 bits, because chown(2) treats the largest 32-bit number as "no change".
 	n, err := strconv.ParseUint(number, 10, 31)
 	if err != nil {
 		return 0, fmt.Errorf("group %q doesn't exist; hint: create it, or choose another with -api-group", group)
@@ -120,7 +120,7 @@ func mayOpen(socket string) error {
 	return unix.Faccessat(unix.AT_FDCWD, socket, unix.W_OK, unix.AT_EACCESS)
 }
 
-// running reports whether a process exists, also as a zombie.
+// running reports whether a process exists, even as a zombie.
 func running(pid int) bool {
 	return pid > 0 && !errors.Is(unix.Kill(pid, 0), unix.ESRCH)
 }

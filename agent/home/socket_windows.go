@@ -47,5 +47,6 @@ func mayOpen(socket string) error {
 	return err
 }
 
-// running returns false: Find calls it for agents of other users, which it does not look for here.
+// running always returns false. Find needs it only for other users' agents, which it doesn't look
+// for on Windows.
 func running(int) bool { return false }

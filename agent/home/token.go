@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// tokenName is the file in the state directory with the token of the API over TCP. It survives the
-// agent, so that scripts that read it continue to work.
+// tokenName is the file in the state directory that stores the token for the API over TCP. It is
+// kept across restarts, so that scripts that read it continue to work.
 const tokenName = "api-token"
 
 // tokenBytes is the number of random bytes in a token. The file has them as hexadecimal digits.

@@ -1,8 +1,9 @@
-// Package ui serves the web page of an agent. The page gets all data from the local API, see package
-// api. It is no part of the stable API.
+// Package ui serves an agent's web page, which gets all its data from the local API (package api).
+// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
+// stay compatible.
 //
 // The files are HTML, CSS and ES modules, served without a build step. They load nothing from other
-// sites. Begin to read at page/main.js.
+// sites. To read the code, start at page/main.js.
 package ui
 
 import (
@@ -22,7 +23,7 @@ var files embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// types are the media types of the files. They do not depend on the tables of the host.
+// types maps file extensions to media types, so that they don't depend on the host's MIME tables.
 var types = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".css":  "text/css; charset=utf-8",

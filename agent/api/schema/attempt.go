@@ -1,8 +1,9 @@
 package schema
 
-// AttemptParameter selects the output of one attempt by its number, in GET /v1/tasks/{id}/output and
-// GET /v1/runs/{id}/events.
+// AttemptParameter is the query parameter that selects the output of one attempt by its number, in
+// GET /v1/tasks/{id}/output and GET /v1/runs/{id}/events.
 const AttemptParameter = "attempt"
 
-// CodeUnknownAttempt is the error code for an attempt that a task has not had, or no longer lists.
+// CodeUnknownAttempt is the error code for an attempt number that a task never had, or that is no
+// longer in its list of attempts.
 const CodeUnknownAttempt = "unknown_attempt"

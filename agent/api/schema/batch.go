@@ -6,7 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Batch is a run to which tasks can be added, see master.Batch; *agent.Batch implements it.
+// Batch is a submission to which tasks can be added one by one. *agent.Batch implements it, and
+// master.Batch documents the methods.
 type Batch interface {
 	ID() tasks.ID
 	Hold(t *tasks.Task)

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// The groups of figures that a bench measures, in this order.
+// The groups of measurements in a benchmark, in the order in which they run. The comments list each
+// group's metrics.
 const (
 	BenchLatency    = "latency"    // noop_latency_p50 and noop_latency_p99
 	BenchThroughput = "throughput" // noop_throughput
@@ -16,7 +17,7 @@ const (
 	BenchFanout     = "fanout"     // fanout_p50
 )
 
-// BenchGroups are all groups.
+// BenchGroups lists all groups of measurements, in the order in which they run.
 var BenchGroups = []string{BenchLatency, BenchThroughput, BenchCommand, BenchPayload, BenchFanout}
 
 // Limits and defaults of a BenchRequest.
@@ -30,16 +31,16 @@ const (
 
 // BenchRequest is the body of POST /v1/bench. Fields that are absent or 0 have their defaults.
 type BenchRequest struct {
-	Only []string `json:"only,omitempty"` // groups; empty: all
-	// N is the number of tasks for each figure of functions and commands, and of runs for
-	// a fan-out. Default: as many as fit into a second or two.
+	Only []string `json:"only,omitempty"` // the groups to measure; default: all
+	// N is the number of tasks in each measurement of functions and commands, and the number of
+	// runs in the fan-out measurement. Default: as many as fit into a second or two.
 	N        int    `json:"n,omitempty"`
-	Inflight int    `json:"inflight,omitempty"` // concurrent tasks for a throughput; default: 1000
+	Inflight int    `json:"inflight,omitempty"` // concurrent tasks when measuring throughput; default: 1000
 	Size     int64  `json:"size,omitempty"`     // bytes of a payload; default: 64 MiB
-	Where    string `json:"where,omitempty"`    // selects workers, see package query; default: all
+	Where    string `json:"where,omitempty"`    // a query that selects the workers; default: all
 }
 
-// Figure is one result of a bench.
+// Figure is one measurement from a benchmark.
 type Figure struct {
 	Metric string  `json:"metric"`
 	Value  float64 `json:"value"`
@@ -47,8 +48,8 @@ type Figure struct {
 	N      int     `json:"n"`    // number of measured tasks, transfers or runs
 }
 
-// BenchLine is a line of the answer to POST /v1/bench: a figure or, as the last line, the
-// error that ended the bench.
+// BenchLine is one line of the response to POST /v1/bench. It contains a measurement or, if it is
+// the last line, the error that ended the benchmark.
 type BenchLine struct {
 	*Figure
 	Error *Error `json:"error,omitempty"`

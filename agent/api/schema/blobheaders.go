@@ -1,15 +1,16 @@
 package schema
 
-// These headers of /v1/blobs save copies. Agents before release 7 do not know them.
+// These headers of /v1/blobs avoid copying data. Agents before release 7 don't support them.
 const (
-	// BlockHeader lets the agent keep an upload in memory, see client.PutBlock.
+	// BlockHeader allows the agent to keep an upload in memory. client.PutBlock sets it.
 	BlockHeader = "Scagent-Block"
 
-	// LinkHeader replaces the body of an upload. It has the name of a hard link that the client has made in the directory of
-	// the blobs, which begins with LinkPrefix.
+	// LinkHeader uploads a file without sending a body. The client creates a hard link to the file
+	// in the agent's blob directory, and puts the link's name in this header. The name must begin
+	// with LinkPrefix.
 	LinkHeader = "Scagent-Linked-File"
 	LinkPrefix = "incoming-link"
 
-	// FileHeader has the path of a blob, in the answer to HEAD.
+	// FileHeader is set in the response to HEAD, and contains the path of the blob's file.
 	FileHeader = "Scagent-File"
 )

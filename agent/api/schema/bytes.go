@@ -12,14 +12,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// taskBytes has base64 versions of the fields of a task that may not be UTF-8, and so cannot be JSON
-// strings. A field uses one of the two forms for its whole value.
+// taskBytes contains base64 versions of the task fields that can hold invalid UTF-8, which a JSON
+// string can't represent. Each field is sent either entirely as text or entirely as base64.
 type taskBytes struct {
 	ArgvBase64    [][]byte          `json:"argv_base64,omitempty"`
 	ShellBase64   []byte            `json:"shell_base64,omitempty"`
 	NameBase64    []byte            `json:"name_base64,omitempty"`
 	RefBase64     []byte            `json:"ref_base64,omitempty"`
-	ArgsBase64    [][]byte          `json:"args_base64,omitempty"` // of a file
+	ArgsBase64    [][]byte          `json:"args_base64,omitempty"` // only for tasks of the kind file
 	PreBase64     [][][]byte        `json:"pre_base64,omitempty"`
 	PostBase64    [][][]byte        `json:"post_base64,omitempty"`
 	EnvBase64     map[string][]byte `json:"env_base64,omitempty"`
@@ -77,7 +77,7 @@ func (b *taskBytes) join(t *tasks.Task) error {
 	)
 }
 
-// convertPatterns returns a copy of inputs in which a function has replaced each pattern.
+// convertPatterns returns a copy of inputs with convert applied to each pattern.
 func convertPatterns(inputs []tasks.JobInput, convert func(string) string) []tasks.JobInput {
 	inputs = slices.Clone(inputs)
 	for i := range inputs {

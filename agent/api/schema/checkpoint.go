@@ -11,13 +11,14 @@ import (
 // maxCheckpointSeconds bounds the interval of a checkpoint, so that it fits into a time.Duration.
 const maxCheckpointSeconds = 1e9
 
-// checkpointBody is a tasks.Checkpoint in JSON. A task without a checkpoint has none of these fields, so older agents accept it.
+// checkpointBody is the JSON form of a tasks.Checkpoint. A task without a checkpoint omits all
+// these fields, so older agents still accept it.
 type checkpointBody struct {
 	CheckpointPaths        []string `json:"checkpoint,omitempty"`
-	CheckpointEverySeconds float64  `json:"checkpoint_every_seconds,omitempty"` // absent: 300
+	CheckpointEverySeconds float64  `json:"checkpoint_every_seconds,omitempty"` // default: 300
 }
 
-// checkpointBodyOf returns the fields for a checkpoint, which may be nil.
+// checkpointBodyOf converts c, which may be nil, to its JSON form.
 func checkpointBodyOf(c *tasks.Checkpoint) checkpointBody {
 	if c == nil {
 		return checkpointBody{}
@@ -39,16 +40,17 @@ func (b *checkpointBody) checkpoint() (*tasks.Checkpoint, error) {
 	return nil, nil
 }
 
-// CheckpointStatus is the checkpoint that an agent has for a task. If no copy was saved, it has only Problem.
+// CheckpointStatus describes the checkpoint that an agent stores for a task. If none was saved,
+// only Problem is set.
 type CheckpointStatus struct {
-	Blob           string  `json:"blob,omitempty"` // a tree, see package tasks/tree
+	Blob           string  `json:"blob,omitempty"` // the files, packed by package tasks/tree
 	Size           int64   `json:"size,omitempty"`
 	SavedAt        *Time   `json:"saved_at,omitempty"`
-	AgeSeconds     float64 `json:"age_seconds"`     // by the clock of the agent that has it
-	RunningSeconds float64 `json:"running_seconds"` // behind it, of all attempts that have led to it
+	AgeSeconds     float64 `json:"age_seconds"`     // by the clock of the agent that stores it
+	RunningSeconds float64 `json:"running_seconds"` // total running time of the attempts that led to it
 	Attempt        uint32  `json:"attempt,omitempty"`
 	Worker         string  `json:"worker,omitempty"`
-	Place          string  `json:"place,omitempty"`   // the directory for its files on the host of the submitter
+	Place          string  `json:"place,omitempty"`   // where its files belong on the submitting host
 	Problem        string  `json:"problem,omitempty"` // why the latest state of the task is not saved
 }
 

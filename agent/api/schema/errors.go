@@ -13,28 +13,31 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
-// Error is an error of the API. ErrorBody wraps it in an answer.
+// Error is an error returned by the API. In a response, it is wrapped in an ErrorBody.
 type Error struct {
-	Code    string `json:"code"` // a word that never changes
+	Code    string `json:"code"` // one of the Code constants
 	Message string `json:"message"`
-	Status  int    `json:"-"` // of HTTP
-	// Node is the name of the member that has rejected a forwarded request, as an older one does. It is empty if the
-	// agent itself has rejected the request, and with agents that do not name the member.
+	Status  int    `json:"-"` // the HTTP status
+	// Node is the name of the member that rejected a forwarded request, for example because it runs
+	// an older release. It is empty if the agent itself rejected the request, or if the agent
+	// doesn't report the name.
 	Node string `json:"node,omitempty"`
 
-	// The part of the request that the agent does not know, perhaps because it is older than its client.
+	// These fields identify the part of the request that the agent didn't recognize, perhaps
+	// because the agent is older than the client.
 	UnknownField     string `json:"unknown_field,omitempty"`
 	UnknownParameter string `json:"unknown_parameter,omitempty"`
-	UnknownRoute     bool   `json:"unknown_route,omitempty"` // the path or the method
+	UnknownRoute     bool   `json:"unknown_route,omitempty"` // the path or the method is unknown
 
-	// WithKeepers says, with CodeOwnerAway, that the job is or may be with the keepers.
+	// WithKeepers is set with CodeOwnerAway if the job is, or may be, managed by the keepers.
 	WithKeepers bool `json:"with_keepers,omitempty"`
 
-	// NotAccepted says, with CodeNoMajority, that the keepers certainly lack the submitted job.
+	// NotAccepted is set with CodeNoMajority if it is certain that the keepers didn't store the
+	// submitted job.
 	NotAccepted bool `json:"not_accepted,omitempty"`
 }
 
-// ErrorBody is the body of every answer that is an error.
+// ErrorBody is the body of every error response.
 type ErrorBody struct {
 	Error *Error `json:"error"`
 }
@@ -79,7 +82,7 @@ const (
 	CodeInternal     = "internal"
 )
 
-// The codes for a file of -out-temp that its worker does not supply.
+// The error codes for a temporary file (-out-temp) that its worker can't supply.
 const (
 	CodeTempLost        = "temp_lost"
 	CodeTempUnreachable = "temp_unreachable"
@@ -88,14 +91,16 @@ const (
 // CodeWorkerToken is the code of ErrWorkerToken, and of other errors that a worker token causes.
 const CodeWorkerToken = "worker_token"
 
-// CodeOwnerOnly is the code for a request that only the user of the agent or root may send, over the socket.
+// CodeOwnerOnly is the error code for a request that is allowed only over the unix socket, and only
+// for the agent's user or root.
 const CodeOwnerOnly = "owner_only"
 
-// ErrWorkerToken is the error for nodes that have only a worker token, or a certificate with the same rights.
+// ErrWorkerToken is returned when a node tries to submit a job but has only a worker token, or a
+// certificate with the same rights.
 var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
 	Message: "this host can't submit jobs with a worker token or a certificate of the unit " + secret.WorkerUnit + "; hint: restart the agent with the full secret or another certificate"}
 
-// sentinels maps errors of backends to codes and statuses.
+// sentinels maps the backend's sentinel errors to API codes and HTTP statuses.
 var sentinels = []struct {
 	err    error
 	code   string
@@ -126,13 +131,14 @@ var sentinels = []struct {
 	{taskerr.ErrBlobTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge},
 	{taskerr.ErrStoreFull, CodeDiskFull, http.StatusInsufficientStorage},
 	{taskerr.ErrStoreClosed, CodeClosing, http.StatusServiceUnavailable},
-	{message.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge}, // must follow taskerr.ErrBlobTooLarge, see Error.Unwrap
+	{message.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge}, // must follow taskerr.ErrBlobTooLarge, because Unwrap returns the first match
 	{message.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
 	{context.DeadlineExceeded, CodeTimeout, http.StatusGatewayTimeout},
 }
 
-// ErrorOf returns err as clients see it. That is the *Error that err wraps, if any. Otherwise it is an
-// error with the text of err, and with the code of the sentinel that err wraps or CodeInternal.
+// ErrorOf converts err to the form that clients see. If err wraps an *Error, it returns that.
+// Otherwise the result has err's text and the code of the sentinel error that err wraps, or
+// CodeInternal if there is none.
 func ErrorOf(err error) *Error {
 	var e *Error
 	if errors.As(err, &e) {
@@ -158,8 +164,8 @@ func ErrorOf(err error) *Error {
 	return &Error{Code: CodeInternal, Message: tasks.Clean(err.Error()), Status: http.StatusInternalServerError}
 }
 
-// Unwrap returns the first sentinel error with the code, such as tasks.ErrNoMatch, or nil. So errors.Is
-// works for clients too.
+// Unwrap returns the first sentinel error that maps to e's code, such as tasks.ErrNoMatch, or nil
+// if there is none. This lets clients use errors.Is.
 func (e *Error) Unwrap() error {
 	for _, s := range sentinels {
 		if s.code == e.Code {
@@ -174,8 +180,8 @@ func BadRequest(format string, a ...any) *Error {
 	return &Error{Code: CodeBadRequest, Message: tasks.Clean(fmt.Sprintf(format, a...)), Status: http.StatusBadRequest}
 }
 
-// RejectParameter returns the error for a parameter of a query that the agent does not know. Older clients parse the
-// beginning of its message.
+// RejectParameter returns the error for an unknown query parameter. Older clients parse the
+// beginning of the message, so it must not change.
 func RejectParameter(name, remedy string) *Error {
 	e := BadRequest("unknown parameter %.80q; %s", name, remedy)
 	e.UnknownParameter = tasks.Shorten(name, 80)

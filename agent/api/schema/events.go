@@ -6,8 +6,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Event is an event of GET /v1/events: a member or a task has changed, or an event has
-// arrived over the bus.
+// Event is one event in the stream of GET /v1/events. It reports a change to a member or a task, or
+// a message that was sent on the event bus.
 type Event struct {
 	Seq    uint64      `json:"seq"`
 	Time   Time        `json:"time"`
@@ -15,17 +15,18 @@ type Event struct {
 	Member *Member     `json:"member,omitempty"`
 	Task   *TaskStatus `json:"task,omitempty"` // without its output
 
-	// These fields are set only for events of the bus; From and FromID also for taskReceived.
+	// These fields are set only for events from the bus, except that taskReceived also sets From
+	// and FromID.
 	From    string        `json:"from,omitempty"`    // name of the node that sent it
-	FromID  string        `json:"from_id,omitempty"` // its id
-	Lamport uint64        `json:"lamport,omitempty"` // larger than in every event that the sender had seen
+	FromID  string        `json:"from_id,omitempty"` // ID of the node that sent it
+	Lamport uint64        `json:"lamport,omitempty"` // logical clock: higher than in any event that the sender had seen
 	Request bool          `json:"request,omitempty"` // the sender waits for a reply
-	Data    *message.Data `json:"data,omitzero"`     // the zero Data in events without data, nil only in an Event that a program makes
+	Data    *message.Data `json:"data,omitzero"`     // the zero Data if there is none; nil only in an Event that a program builds itself
 
-	Missed uint64 `json:"missed,omitempty"` // number of requested events that were lost, for the event missed; 0: unknown
+	Missed uint64 `json:"missed,omitempty"` // in a "missed" event: how many requested events were lost, or 0 if unknown
 }
 
-// MaxEventDataBytes limits the data of an event of the bus.
+// MaxEventDataBytes limits the size of the data in an event on the bus.
 const MaxEventDataBytes = 1 << 20
 
 // The default and maximum of SendRequest.TimeoutSeconds.
@@ -34,26 +35,28 @@ const (
 	MaxReplySeconds     = 3600
 )
 
-// SendRequest is the body of POST /v1/events: an event for the bus. A Backend gets a
-// checked one, with Target and, for a request, TimeoutSeconds set.
+// SendRequest is the body of POST /v1/events, which sends an event on the bus. The server validates
+// it before passing it to the Backend, and fills in Target and, for a request, TimeoutSeconds.
 type SendRequest struct {
 	Event  string        `json:"event"`
 	Data   message.Data  `json:"data,omitzero"`
-	Target *tasks.Target `json:"target,omitempty"` // default: all members; of its fields, on, all, where and except
-	// Request asks for replies. The agent waits for them for TimeoutSeconds; 0: 10.
+	Target *tasks.Target `json:"target,omitempty"` // default: all members; only on, all, where and except apply
+	// Request asks the receivers to reply. The agent waits for replies for TimeoutSeconds, which
+	// defaults to 10.
 	Request        bool    `json:"request,omitempty"`
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"`
 }
 
-// Sent answers a SendRequest without Request. Sent is the number of nodes that have the event or,
-// if it is for all members, that will get it. Failed lists the addressed nodes that do not have it.
+// Sent is the response to a SendRequest that doesn't ask for replies. The field Sent is the number
+// of nodes that received the event or, for an event to all members, that will receive it. Failed
+// lists the addressed nodes that didn't receive it.
 type Sent struct {
 	Sent   int     `json:"sent"`
 	Failed []Reply `json:"failed,omitempty"`
 }
 
-// Reply is a line of the answer to a SendRequest with Request: the reply of one node, or
-// the reason why there is none.
+// Reply is one line of the response to a SendRequest that asks for replies. It contains one node's
+// reply, or the reason why there is none.
 type Reply struct {
 	ID    string       `json:"id"`
 	Name  string       `json:"name"`
@@ -65,7 +68,7 @@ type Reply struct {
 // to clients that request them by name.
 const (
 	EventTask     = "task"               // a task that was submitted here has changed its state
-	EventReceived = "taskReceived"       // the worker here starts an attempt; From is its master
+	EventReceived = "taskReceived"       // this node's worker is starting an attempt; From is the task's master
 	EventComplete = "workerTaskComplete" // a task that was submitted here has ended
 )
 

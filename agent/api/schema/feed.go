@@ -5,22 +5,22 @@ import (
 	"github.com/scagent/scagent/agent/feed"
 )
 
-// Feed has the events of GET /v1/events.
+// Feed buffers the events that GET /v1/events delivers.
 type Feed = feed.Feed[Event]
 
 // Subscription is the queue of one reader of a Feed.
 type Subscription = feed.Subscription[Event]
 
-// The limits of the events that a Feed keeps, and of those that wait for each subscriber.
+// These limits apply both to the events that a Feed retains and to the queue of each subscriber.
 const (
 	FeedEvents = feed.MaxEvents
 	FeedBytes  = feed.MaxBytes
 )
 
-// ErrFeedClosed ends every subscription when the agent ends.
+// ErrFeedClosed is the error that ends every subscription when the agent stops.
 var ErrFeedClosed = feed.ErrClosed
 
-// NewFeed returns a Feed without events.
+// NewFeed returns an empty Feed.
 func NewFeed() *Feed { return feed.New(headOf, setHead, EventReceived, EventComplete) }
 
 func headOf(e *Event) feed.Head {

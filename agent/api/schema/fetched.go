@@ -2,10 +2,11 @@ package schema
 
 import "github.com/scagent/scagent/tasks"
 
-// FetchedParameter makes DELETE /v1/tasks/{id}/outputs keep the files that an unsuccessful job has made or takes.
+// FetchedParameter is a query parameter of DELETE /v1/tasks/{id}/outputs. It keeps the files if the
+// job that produced them, or a job that uses them, hasn't succeeded.
 const FetchedParameter = "fetched"
 
-// KeptFiles is the answer to DELETE /v1/tasks/{id}/outputs.
+// KeptFiles is the response to DELETE /v1/tasks/{id}/outputs. It says whether the files were kept.
 type KeptFiles struct {
-	For tasks.ID `json:"kept_for,omitzero"` // the job that has not succeeded; zero: the files were removed
+	For tasks.ID `json:"kept_for,omitzero"` // the job that may still need the files; zero if they were removed
 }

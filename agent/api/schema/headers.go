@@ -1,14 +1,13 @@
 package schema
 
-// SizeHeader has the size of an upload without Content-Length. On a full disk, the agent removes ended jobs for an upload
-// only if it knows that the upload then fits.
+// SizeHeader gives the size of an upload that has no Content-Length. When the disk is full, the
+// agent removes ended jobs to make space only if it knows that the upload will then fit.
 const SizeHeader = "Scagent-Size"
 
-// CacheHeader, with the value 1, makes an upload stay in the cache after its tasks. Older agents ignore it.
+// CacheHeader, with the value 1, keeps an upload in the cache after the tasks that use it have
+// ended. Older agents ignore it.
 const CacheHeader = "Scagent-Cache"
 
-// The errors of this file explain why a host gets no answer about the jobs of the keepers. They state only what the
-// host has seen.
-
-// IncompleteHeader is set on a list that lacks the jobs of the keepers, because they have not answered.
+// IncompleteHeader is set on a list response that is missing the keepers' jobs, because the keepers
+// didn't answer.
 const IncompleteHeader = "Scagent-Incomplete"

@@ -6,24 +6,24 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// HostTask is a line of GET /v1/here: a task that runs on the agent's host, for any user of the pool. It has no id,
-// because an id is enough to read or cancel a job.
+// HostTask is an element of GET /v1/here: a task that is running on the agent's host, whoever
+// submitted it. It omits the ID, because anyone who knows an ID can read or cancel the job.
 type HostTask struct {
-	Owner     string     `json:"owner,omitempty"` // USER@HOST, as the submitting node states it; older nodes state none
+	Owner     string     `json:"owner,omitempty"` // USER@HOST, as claimed by the submitting node; empty for older nodes
 	From      string     `json:"from"`            // name of the node that has sent the task
-	Name      string     `json:"name,omitempty"`  // of the job
+	Name      string     `json:"name,omitempty"`  // the job's name
 	Command   string     `json:"command"`
 	Kind      tasks.Kind `json:"kind"`
 	Slots     int        `json:"slots"`
 	StartedAt time.Time  `json:"started_at"`
 	Stopping  bool       `json:"stopping,omitempty"`
-	Waiting   string     `json:"waiting,omitempty"` // why its program cannot go on
+	Waiting   string     `json:"waiting,omitempty"` // why its program can't continue
 
-	// The figures of the task's processes. They are absent for functions, before the program starts, and on other
-	// systems than Linux.
-	CPUPercent  *float64 `json:"cpu_percent,omitempty"`  // at the moment; 100 is one processor
+	// The resource usage of the task's processes. It is absent for functions, before the program
+	// starts, and on systems other than Linux.
+	CPUPercent  *float64 `json:"cpu_percent,omitempty"`  // current usage; 100 is one CPU
 	CPUSeconds  *float64 `json:"cpu_seconds,omitempty"`  // since the start
-	MemoryBytes *int64   `json:"memory_bytes,omitempty"` // the sum of their resident memory
+	MemoryBytes *int64   `json:"memory_bytes,omitempty"` // total resident memory
 
 	// GPUs lists the cards that the task has reserved, separated by commas, such as "0,1".
 	GPUs string `json:"gpus,omitempty"`
@@ -33,27 +33,29 @@ type HostTask struct {
 type AvailableRequest struct {
 	Available *bool `json:"available"`
 
-	// Now stops the running tasks, with their grace. They run elsewhere, and the attempt does not count. The worker
-	// then also rejects tasks with Target.Force.
+	// Now stops the running tasks, giving each its grace period. They run again elsewhere, and the
+	// stopped attempt doesn't count. The worker then also rejects tasks with Target.Force.
 	Now bool `json:"now,omitempty"`
-	// Spare is a task that Now does not stop: the one that sends the request.
+	// Spare exempts one task from Now. A task that sends this request uses it to avoid stopping
+	// itself.
 	Spare tasks.ID `json:"spare,omitzero"`
-	// ForSeconds is the time after which the worker is available again; 0: not by itself.
+	// ForSeconds makes the worker available again after this time. With 0, it stays unavailable
+	// until told otherwise.
 	ForSeconds float64 `json:"for_seconds,omitempty"`
 }
 
 // Availability answers PUT /v1/available.
 type Availability struct {
 	Available bool      `json:"available"`
-	Until     time.Time `json:"until,omitzero"` // when the worker is available again; absent: not by itself
+	Until     time.Time `json:"until,omitzero"` // when the worker becomes available again; absent if there is no time limit
 
-	// Stopping is the number of tasks that the request has asked to stop. AtMostOnce of these fail, because they must not
-	// start twice.
+	// Stopping is the number of tasks that this request is stopping. AtMostOnce is how many of them
+	// will fail, because they must not start twice.
 	Stopping   int `json:"stopping,omitempty"`
 	AtMostOnce int `json:"at_most_once,omitempty"`
 }
 
-// MaxUnavailable is the longest time after which a worker can become available by itself.
+// MaxUnavailable is the upper limit for AvailableRequest.ForSeconds.
 const MaxUnavailable = 366 * 24 * time.Hour
 
 // Check returns an error if the request is incomplete or contradicts itself.

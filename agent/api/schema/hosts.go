@@ -60,11 +60,11 @@ type HostsRequest struct {
 	Change HostChange `json:"change"`
 }
 
-// HostOutcome is what one host made of a HostChange.
+// HostOutcome is the result of a HostChange on one host.
 type HostOutcome struct {
 	ID    string `json:"id"`
 	Name  string `json:"name"`
-	Error string `json:"error,omitempty"` // why the host did not do it
+	Error string `json:"error,omitempty"` // why the host didn't make the change
 
-	Availability *Availability `json:"availability,omitempty"` // after a change of availability
+	Availability *Availability `json:"availability,omitempty"` // set after a change of availability
 }

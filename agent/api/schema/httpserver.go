@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// HeaderTimeout limits the time for the head of a request and, without the token, for the
-// whole request.
+// HeaderTimeout limits the time that a client may take to send a request's headers. For a client
+// without the token, it limits the whole request.
 const HeaderTimeout = 5 * time.Second
 
 // NewServer returns an HTTP server for the local API. It closes connections that send no
@@ -35,7 +35,7 @@ func NewServer(h http.Handler) *http.Server {
 	}
 }
 
-// Caller is the origin of a request whose user is known, such as a connection over a unix socket.
+// Caller identifies the user who sent a request. Connections over the unix socket implement it.
 type Caller interface{ User() string }
 
 type userKey struct{}
@@ -53,7 +53,8 @@ func UserOf(ctx context.Context) string {
 	return ""
 }
 
-// IsFromOwner reports whether the request with this context is known to come from the user of the agent, or from root.
+// IsFromOwner reports whether the request with this context is known to come from the agent's own
+// user or from root.
 func IsFromOwner(ctx context.Context) bool {
 	c, ok := ctx.Value(userKey{}).(interface{ OwnsAgent() bool })
 	return ok && c.OwnsAgent()

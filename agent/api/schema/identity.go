@@ -7,13 +7,15 @@ import (
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// These parameters add the other parts of an ownership.Identity to OwnerParameter.
+// These query parameters accompany OwnerParameter, and carry the Hosts and Node of an
+// ownership.Identity.
 const (
 	OwnerHostsParameter = "owner_hosts"
 	OwnerNodeParameter  = "owner_node"
 )
 
-// IdentityOf returns the identity of the client that has received info.
+// IdentityOf returns the client's identity as a job owner, given the Info that the agent sent to
+// that client.
 func IdentityOf(info *Info) ownership.Identity {
 	if len(info.OwnerHosts) == 0 {
 		return ownership.Identity{Owner: info.Owner}
@@ -21,7 +23,7 @@ func IdentityOf(info *Info) ownership.Identity {
 	return ownership.Identity{Owner: info.Owner, Hosts: info.OwnerHosts, Node: info.ID}
 }
 
-// OwnerQuery returns the parameters for a list with the jobs of a user.
+// OwnerQuery returns the query parameters that restrict a list to the jobs of who.
 func OwnerQuery(who ownership.Identity) url.Values {
 	q := url.Values{}
 	if who.Owner == "" {
@@ -38,7 +40,7 @@ func OwnerQuery(who ownership.Identity) url.Values {
 	return q
 }
 
-// ParseOwnerQuery is the reverse of OwnerQuery.
+// ParseOwnerQuery reads an identity from the query parameters that OwnerQuery produces.
 func ParseOwnerQuery(q url.Values) (ownership.Identity, error) {
 	who := ownership.Identity{Owner: q.Get(OwnerParameter), Node: q.Get(OwnerNodeParameter)}
 	if hosts := q.Get(OwnerHostsParameter); hosts != "" {

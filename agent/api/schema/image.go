@@ -15,7 +15,8 @@ import (
 // CodeImage is the error code for a reference that the agent cannot resolve to an image.
 const CodeImage = "bad_image"
 
-// ImageSpec is the image of a task. With Name alone it is a reference in a registry, which is a string in JSON.
+// ImageSpec is the JSON form of a task's container image. If only Name is set, it refers to an
+// image in a registry, and is encoded as a plain string.
 type ImageSpec struct {
 	Name     string             `json:"name"`
 	Digest   string             `json:"digest,omitempty"`
@@ -28,7 +29,8 @@ type ImageVariantSpec struct {
 	Env      []string    `json:"env,omitempty"` // NAME=value
 	Layers   []LayerSpec `json:"layers"`        // the lowest first
 
-	// Snapshot says that Layers are the listing and the packs of -image mine.
+	// Snapshot marks a snapshot of the user's own software (-image mine). Layers then contains its
+	// file listing and its packs of file contents.
 	Snapshot bool `json:"snapshot,omitempty"`
 
 	// The configuration of the image, as in tasks.ImageVariant.
@@ -73,7 +75,7 @@ func (s *ImageSpec) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// ImageSpecOf returns the spec of an image, or nil for nil.
+// ImageSpecOf converts an image to its JSON form. It returns nil if image is nil.
 func ImageSpecOf(image *tasks.Image) *ImageSpec {
 	if image == nil {
 		return nil
@@ -91,8 +93,8 @@ func ImageSpecOf(image *tasks.Image) *ImageSpec {
 	return s
 }
 
-// WithoutConfig returns the spec for tasks that do not use the configuration of the image, or nil for nil. Agents of
-// release 4 accept only such a spec.
+// WithoutConfig returns a copy of s without Entrypoint, Cmd, WorkDir and User, for tasks that don't
+// use them. Agents of release 4 reject those fields. It returns nil if s is nil.
 func (s *ImageSpec) WithoutConfig() *ImageSpec {
 	if s == nil {
 		return nil
@@ -105,7 +107,8 @@ func (s *ImageSpec) WithoutConfig() *ImageSpec {
 	return plain
 }
 
-// Image returns the image without the sizes of its layers, or nil for nil. That of a reference has no variants.
+// Image converts s to a tasks.Image, leaving the layer sizes unset. For a registry reference, the
+// result has no variants. It returns nil if s is nil.
 func (s *ImageSpec) Image() *tasks.Image {
 	if s == nil {
 		return nil
@@ -131,12 +134,16 @@ type PlatformsRequest struct {
 // Platforms answers POST /v1/platforms with the platforms for which a task needs variants of its image.
 type Platforms struct {
 	Platforms []string `json:"platforms"`
-	// Unmatched says that no worker matches. Platforms are then those of all members.
+	// Unmatched is set if no worker matches the target. Platforms then lists the platforms of all
+	// members.
 	Unmatched bool `json:"unmatched,omitempty"`
 }
 
-// Fetch calls fetch with the platforms. If no worker matches, the task will wait for an unknown one. An image
-// that has none of the platforms is then fetched for the Linux platforms that it has.
+// Fetch gets an image for p.Platforms by calling fetch.
+//
+// If no worker matches, the task will wait for a worker whose platform isn't known yet. In that
+// case, if the image supports none of p.Platforms, Fetch tries again with the Linux platforms that
+// the image does support.
 func (p Platforms) Fetch(fetch func(platforms []string) (*tasks.Image, error)) (*tasks.Image, error) {
 	image, err := fetch(p.Platforms)
 
@@ -153,7 +160,7 @@ func (p Platforms) Fetch(fetch func(platforms []string) (*tasks.Image, error)) (
 	return fetch(usable)
 }
 
-// PlatformError says that an image has none of the wanted platforms.
+// PlatformError reports that an image supports none of the wanted platforms.
 type PlatformError struct{ Offered, Wanted []string }
 
 // Error returns both lists and the remedy.
@@ -164,19 +171,22 @@ func (e *PlatformError) Error() string {
 
 // LayerStore stores the layers of images. Its methods are safe for concurrent use.
 type LayerStore interface {
-	// HasLayer reports whether the store has the layer with a SHA-256, and keeps it for the next minutes.
+	// HasLayer reports whether the layer with this SHA-256 hash is stored. If it is, the store
+	// keeps it for the next few minutes.
 	HasLayer(ctx context.Context, hash string) (bool, error)
 	// PutLayer stores a layer of the given size. If r fails, it stores nothing.
 	PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error)
 }
 
-// PackStore is a LayerStore that keeps the packs of a snapshot without reading them.
+// PackStore is a LayerStore that can also take the packs of a snapshot (-image mine) without
+// reading them.
 type PackStore interface {
-	// KeepPack is HasLayer for a pack. If the store lacks it, it shares the file at path if it can. That may be empty, and the
-	// file must never change.
+	// KeepPack reports whether the store has the pack with this hash, and keeps it as HasLayer
+	// does. If the pack is missing, the store tries to share the file at path, which must never
+	// change. path may be empty.
 	KeepPack(ctx context.Context, hash, path string) (bool, error)
 }
 
-// ImageResolver fetches the image that a reference in a registry names, for those of the platforms that it has.
-// If it has none, the error wraps a *PlatformError.
+// ImageResolver fetches an image from a registry, for each of the given platforms that the image
+// supports. If it supports none of them, the error wraps a *PlatformError.
 type ImageResolver func(ctx context.Context, reference string, platforms []string, to LayerStore) (*tasks.Image, error)

@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// CodeUnknownInvitation is the code of UnknownInvitation.
+// CodeUnknownInvitation is the code of the error that UnknownInvitation returns.
 const CodeUnknownInvitation = "unknown_invitation"
 
-// OpenInvitation is a line of GET /v1/invitations. It has no code, because the agent does not store codes.
+// OpenInvitation is an element of GET /v1/invitations. It omits the invitation code, because the
+// agent doesn't store codes.
 type OpenInvitation struct {
 	ID     string    `json:"id"`
-	Until  time.Time `json:"until"`  // when it expires, or the secret under which it was made
-	Worker bool      `json:"worker"` // its hosts may not submit tasks
-	Uses   int       `json:"uses"`   // for how many hosts it is
+	Until  time.Time `json:"until"`  // when it, or the secret it was created with, expires
+	Worker bool      `json:"worker"` // the invited hosts may not submit tasks
+	Uses   int       `json:"uses"`   // how many hosts may use it
 	Used   int       `json:"used"`   // how many have used it
-	Hosts  []string  `json:"hosts"`  // of these, each as "name (address)"
+	Hosts  []string  `json:"hosts"`  // the hosts that have used it, each as "name (address)"
 }
 
-// UnknownInvitation returns the error for an id that no open invitation of the agent has.
+// UnknownInvitation returns the error for an ID that matches none of the agent's open invitations.
 func UnknownInvitation(id string) error {
 	return &Error{
 		Code:    CodeUnknownInvitation,

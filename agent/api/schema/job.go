@@ -7,22 +7,27 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// A job consists of its first run and its retries. The routes about runs and tasks describe one run, unless the query has
-// job=1. With it, the ids of the first run stand for the whole job, and each task has its newest result.
+// A job consists of its first run (the original submission) and its retries. By default, the routes
+// for runs and tasks describe a single run. With job=1 in the query, the IDs of the first run stand
+// for the whole job, and each task is shown with its newest result.
 
-// JobParameter is the switch in the query that asks for jobs in place of runs.
+// JobParameter is the query parameter that asks about whole jobs, including their retries, instead
+// of single runs.
 const JobParameter = "job"
 
-// RejectsJobParameter reports whether an error is that of an older agent, which does not know JobParameter.
+// RejectsJobParameter reports whether err comes from an older agent that doesn't support
+// JobParameter.
 func RejectsJobParameter(err error) bool { return UnknownParameter(err) == JobParameter }
 
-// OwnerParameter restricts a list of runs or tasks to those of an owner.
+// OwnerParameter is the query parameter that restricts a list of runs or tasks to one owner.
 const OwnerParameter = "owner"
 
-// RejectsOwnerParameter reports whether an error is that of an older agent, which does not know OwnerParameter.
+// RejectsOwnerParameter reports whether err comes from an older agent that doesn't support
+// OwnerParameter.
 func RejectsOwnerParameter(err error) bool { return UnknownParameter(err) == OwnerParameter }
 
-// UnknownParameter returns the parameter of a query that an agent has rejected because it does not know it, or "".
+// UnknownParameter returns the name of the query parameter that err rejects as unknown, or "" for
+// any other error.
 func UnknownParameter(err error) string {
 	if err == nil {
 		return ""
@@ -31,7 +36,8 @@ func UnknownParameter(err error) string {
 	return cmp.Or(ErrorOf(err).UnknownParameter, oldtext.UnknownParameter(err.Error()))
 }
 
-// Schedule is the part of a RunOverview that only schedules have, also cancelled ones.
+// Schedule contains the fields of a RunOverview that apply only to schedules, including cancelled
+// ones.
 type Schedule struct {
 	Every   string   `json:"every"`             // as in OptionsSpec
 	LastRun tasks.ID `json:"last_run,omitzero"` // zero: it has not run yet

@@ -5,23 +5,24 @@ import "time"
 // JoinRequest is the body of POST /v1/join.
 type JoinRequest struct {
 	Addrs []string `json:"addrs,omitempty"`
-	// Code is that of an Invitation, in place of Addrs. Now interrupts running tasks, for which the agent
-	// otherwise waits.
+	// Code is an invitation code, which is used instead of Addrs. The agent waits for its running
+	// tasks before it joins, unless Now is set, which interrupts them.
 	Code string `json:"code,omitempty"`
 	Now  bool   `json:"now,omitempty"`
 }
 
-// Joined answers a join with the number of addresses that answered.
+// Joined is the response to POST /v1/join. Its field Joined is the number of addresses that
+// answered.
 type Joined struct {
 	Joined int    `json:"joined"`
-	Pool   string `json:"pool,omitempty"` // with a code: the name of the inviting node
+	Pool   string `json:"pool,omitempty"` // the name of the inviting node, if a code was used
 }
 
 // InviteRequest is the body of POST /v1/invitations.
 type InviteRequest struct {
 	Seconds int  `json:"seconds"` // how long the invitation is valid
-	Uses    int  `json:"uses"`    // for how many hosts
-	Worker  bool `json:"worker"`  // they may not submit tasks
+	Uses    int  `json:"uses"`    // how many hosts may use it
+	Worker  bool `json:"worker"`  // the invited hosts may not submit tasks
 }
 
 // Invitation answers an InviteRequest.

@@ -7,30 +7,33 @@ import (
 	"strings"
 )
 
-// Keepers answers GET and PUT /v1/keepers: the hosts that keep the detached jobs of the pool.
+// Keepers is the response to GET and PUT /v1/keepers. It describes the keepers, which are the hosts
+// that manage the pool's detached jobs. Their leader runs those jobs through an extra member named
+// "pool".
 type Keepers struct {
 	Keepers  []Keeper `json:"keepers"`           // empty: each job stays on the host where it was submitted
 	Majority bool     `json:"majority"`          // the keepers have a leader
-	Running  bool     `json:"running"`           // the leader runs the member pool
+	Running  bool     `json:"running"`           // the leader is running the member "pool"
 	Problem  string   `json:"problem,omitempty"` // one line: what is wrong, and the remedy
 
-	StartFailed bool `json:"start_failed,omitempty"` // the member pool does not start on the leader; Problem says why
+	StartFailed bool `json:"start_failed,omitempty"` // the leader can't start the member "pool"; Problem says why
 
-	SetAside []CopyAside `json:"set_aside,omitempty"` // of this host, of the keepers, and of former keepers that the leader knows
+	SetAside []CopyAside `json:"set_aside,omitempty"` // copies on this host, the keepers, and former keepers that the leader knows
 
-	Retention KeeperRetention `json:"retention,omitzero"` // zero without keepers, and before release 7
+	Retention KeeperRetention `json:"retention,omitzero"` // zero if there are no keepers, or before release 7
 }
 
-// KeeperRetention has the limits of the keepers for ended jobs.
+// KeeperRetention contains the limits up to which the keepers retain ended jobs.
 type KeeperRetention struct {
 	Seconds float64 `json:"seconds"`
 	Tasks   int     `json:"tasks"`
 	Bytes   int64   `json:"bytes"`
 }
 
-// CopyAside is a copy of the jobs that a keeper no longer uses, and that may be the only one of some job.
+// CopyAside describes a copy of the pool's jobs that a keeper has set aside and no longer uses. It
+// may be the only remaining copy of some jobs.
 type CopyAside struct {
-	Host   string `json:"host"` // its name
+	Host   string `json:"host"` // the host's name
 	Dir    string `json:"dir"`  // a state directory on that host
 	Reason string `json:"reason"`
 }
@@ -40,13 +43,13 @@ func (c CopyAside) String() string {
 	return fmt.Sprintf("%s set its copy of the jobs aside in %s, because %s (to read the jobs before you delete it, see: scagent help keep)", c.Host, c.Dir, c.Reason)
 }
 
-// Keeper is a host of Keepers.
+// Keeper describes one of the hosts that manage the pool's detached jobs.
 type Keeper struct {
 	ID           string `json:"id"`
 	Name         string `json:"name"`
 	State        string `json:"state"`
-	Lacks        string `json:"lacks"`           // what it lacks to be a full copy, such as "3 files"; empty: nothing
-	Since        *Time  `json:"since,omitempty"` // since when it lacks something, as far as the leader knows
+	Lacks        string `json:"lacks"`           // what its copy is missing, such as "3 files"; empty if it is up to date
+	Since        *Time  `json:"since,omitempty"` // since when it has been behind, as far as the leader knows
 	LastEntry    uint64 `json:"last_entry"`      // the index of the last entry of its log
 	MissingFiles int    `json:"missing_files"`
 	FreeBytes    int64  `json:"free_bytes"`
@@ -56,7 +59,7 @@ type Keeper struct {
 const (
 	KeeperLeader   = "leader"
 	KeeperFollower = "follower"
-	KeeperJoining  = "joining" // it gets a copy, and has no vote yet
+	KeeperJoining  = "joining" // it is receiving its copy, and can't vote yet
 	KeeperLeaving  = "leaving" // it stays until the others have everything
 	KeeperAway     = "away"
 )
@@ -64,8 +67,8 @@ const (
 // KeepRequest is the body of PUT /v1/keepers. Exactly one field is set.
 type KeepRequest struct {
 	Hosts   []string `json:"hosts,omitempty"`   // names or ids of one or three members
-	None    bool     `json:"none,omitempty"`    // the pool shall have no keepers
-	Recover bool     `json:"recover,omitempty"` // this host goes on alone, after the majority was lost for good
+	None    bool     `json:"none,omitempty"`    // stop using keepers
+	Recover bool     `json:"recover,omitempty"` // continue with this host alone, after the majority was lost for good
 }
 
 // Codes of errors about keepers.
@@ -74,10 +77,11 @@ const (
 	CodeNoMajority = "no_majority"
 )
 
-// KeepHere is the value of OptionsSpec.Keep for a job that stays on this host although the pool has keepers.
+// KeepHere is the value of OptionsSpec.Keep that keeps a job on this host, even if the pool has
+// keepers.
 const KeepHere = "here"
 
-// Summary returns one line: the keepers, what each lacks, and the problem.
+// Summary returns one line with the problem, if any, and the state of each keeper.
 func (k *Keepers) Summary() string {
 	var hosts []string
 	for _, h := range k.Keepers {
@@ -93,11 +97,11 @@ func (k *Keepers) Summary() string {
 	return strings.TrimPrefix(k.Problem+"; note: keepers: ", "; note: ") + strings.Join(hosts, ", ")
 }
 
-// OfKeepers reports whether the member is a keeper, or may be the member pool that they run.
+// OfKeepers reports whether m is a keeper, or may be the member "pool" that the keepers run.
 func (m Member) OfKeepers() bool { return m.Keeper || m.Name == "pool" }
 
-// WhyNoJobs returns one line on why the member pool has not answered, with the remedy. Problem alone may be empty
-// then, or may be about a keeper that the others do not need.
+// WhyNoJobs explains in one line why the keepers' member "pool" didn't answer, and what to do.
+// Problem isn't enough for this: it may be empty, or concern a keeper that the others don't need.
 func (k *Keepers) WhyNoJobs() string {
 	leader := slices.IndexFunc(k.Keepers, func(h Keeper) bool { return h.State == KeeperLeader })
 	switch {
@@ -112,7 +116,8 @@ func (k *Keepers) WhyNoJobs() string {
 	return "the keepers aren't responding; hint: if this continues, run: scagent doctor"
 }
 
-// IsAboutKeepers reports whether an agent has answered that a job is with the keepers, which do not answer.
+// IsAboutKeepers reports whether err says that a job is managed by the keepers, and that they
+// aren't answering.
 func IsAboutKeepers(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && e.WithKeepers

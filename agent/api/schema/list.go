@@ -8,24 +8,27 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ListRequest is the body of POST /v1/runs/{id}/list. It has all tasks that the client of a batch is going to add, so that a
-// retry can run those that never came.
+// ListRequest is the body of POST /v1/runs/{id}/list. It lists all the tasks that the client
+// intends to add to a batch. If the client is interrupted, a retry can then run the tasks that it
+// never sent.
 type ListRequest struct {
 	Count int `json:"count"`
-	// Blob has a line for each task as in a batch, with its index, compressed by gzip. See WithoutCommon.
+	// Blob is the hash of the gzip-compressed list. Each line is a task with its index, in the same
+	// format as in a batch, after WithoutCommon has removed the shared parts.
 	Blob string `json:"blob"`
-	// Common is the JSON of a task. It has the parts that the lines omit.
+	// Common is a task in JSON that contains the shared parts, which the lines omit.
 	Common json.RawMessage `json:"common"`
 }
 
-// WithoutCommon returns t without its large and secret parts, which all tasks of a list share.
+// WithoutCommon returns a copy of t without the large and secret parts that it shares with common,
+// and with all other tasks of its list.
 func WithoutCommon(t, common *tasks.Task) tasks.Task {
 	own := WithCommon(t, &tasks.Task{})
 	own.Inputs = own.Inputs[len(common.Inputs):]
 	return own
 }
 
-// WithCommon is the reverse of WithoutCommon.
+// WithCommon restores the shared parts that WithoutCommon removed from own.
 func WithCommon(own, common *tasks.Task) tasks.Task {
 	t := *own
 	t.Inputs = slices.Concat(common.Inputs, own.Inputs)
@@ -39,10 +42,11 @@ func WithCommon(own, common *tasks.Task) tasks.Task {
 	return t
 }
 
-// DraftFiles has what a tasks.Draft lacks, or the reason why the client cannot send it.
+// DraftFiles supplies the files that a tasks.Draft is missing, or gives the reason why the client
+// can't send them.
 type DraftFiles struct {
 	Files     *RetryFiles `json:"files,omitempty"`
 	StdinBlob string      `json:"stdin_blob,omitempty"` // absent for an empty file
-	OwnInputs []string    `json:"own_inputs,omitempty"` // see tasks.Callee
+	OwnInputs []string    `json:"own_inputs,omitempty"` // as in tasks.Callee
 	Reason    string      `json:"reason,omitempty"`
 }

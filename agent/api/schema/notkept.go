@@ -13,5 +13,6 @@ var whyNotKept = map[tasks.NotKept]string{
 	tasks.NotKeptTooMany:   "it already keeps too many directories for this job (retry this task alone)",
 }
 
-// WhyNotKept says why a worker has not kept a directory, and what to do. It returns an unknown code unchanged.
+// WhyNotKept explains why a worker didn't keep a task's work directory, and what to do. It returns
+// an unknown code unchanged.
 func WhyNotKept(code tasks.NotKept) string { return cmp.Or(whyNotKept[code], string(code)) }

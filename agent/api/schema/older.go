@@ -8,12 +8,15 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// Agents up to release 4 give some facts only in sentences. This file fills the fields for them, so that callers read
-// the same fields from all agents.
+// Agents up to release 4 report some facts only inside their messages. This file parses those
+// messages and fills in the corresponding fields, so that callers can read the same fields from any
+// agent.
 
-// FillOlder completes a decoded answer of an older agent. It changes no field that is set, and ignores other types.
+// FillOlder fills in the fields that an older agent omitted from a decoded response. It never
+// changes a field that is already set, and ignores types that need no filling.
 //
-// The types have no method UnmarshalJSON for this, because it would hide the fields of structs that embed them.
+// This isn't done in UnmarshalJSON methods, because those would hide the fields of any struct that
+// embeds the types.
 func FillOlder(answer any) {
 	switch a := answer.(type) {
 	case interface{ fillOlder() }:
@@ -95,7 +98,8 @@ func (e *Error) fillOlder() {
 	}
 }
 
-// UnmarshalJSON reads an error, and completes that of an older agent. Many kinds of answers contain an error.
+// UnmarshalJSON decodes an error, and fills in the fields that an older agent omits. It does so
+// here, rather than in FillOlder, because many kinds of responses contain an Error.
 func (e *Error) UnmarshalJSON(b []byte) error {
 	type fields Error // without this method
 	err := json.Unmarshal(b, (*fields)(e))

@@ -10,17 +10,17 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// maxSeconds limits the durations of options, to some 30 years.
+// maxSeconds limits the durations in options to about 30 years.
 const maxSeconds = 1e9
 
-// OptionsSpec has the options in JSON. Absent fields have their defaults.
+// OptionsSpec is the JSON form of tasks.Options. Absent fields take their defaults.
 type OptionsSpec struct {
 	TimeoutSeconds     float64          `json:"timeout_seconds,omitempty"`
 	Attempts           *int             `json:"attempts,omitempty"`
 	Retry              int              `json:"retry,omitempty"`
 	RetryWaitSeconds   *float64         `json:"retry_wait_seconds,omitempty"`
 	Priority           int              `json:"priority,omitempty"`
-	Slots              *int             `json:"slots,omitempty"`     // 0: tasks.NoSlot
+	Slots              *int             `json:"slots,omitempty"`     // 0 means tasks.NoSlot
 	AllSlots           bool             `json:"all_slots,omitempty"` // in place of Slots
 	Need               *tasks.Resources `json:"need,omitempty"`      // memory in bytes
 	WaitWorkersSeconds *float64         `json:"wait_workers_seconds,omitempty"`
@@ -30,7 +30,7 @@ type OptionsSpec struct {
 	Ephemeral          bool             `json:"ephemeral,omitempty"`
 	Name               string           `json:"name,omitempty"` // name of the run in lists
 
-	After    *[]tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start; pointers keep the spec comparable
+	After    *[]tasks.ID `json:"after,omitempty"` // After to Program are as in tasks.Start; pointers keep the struct comparable
 	AfterAny *[]tasks.ID `json:"after_any,omitempty"`
 	FilesOf  *[]tasks.ID `json:"files_of,omitempty"`
 	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
@@ -38,27 +38,29 @@ type OptionsSpec struct {
 	Zone     string      `json:"zone,omitempty"`
 	Program  string      `json:"program,omitempty"`
 
-	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
+	AtOnce        int     `json:"at_once,omitempty"` // AtOnce to Halt are as in tasks.Pace
 	AtOncePercent int     `json:"at_once_percent,omitempty"`
 	PauseSeconds  float64 `json:"pause_seconds,omitempty"`
-	Halt          string  `json:"halt,omitempty"` // see tasks.ParseHalt
+	Halt          string  `json:"halt,omitempty"` // in the syntax of tasks.ParseHalt
 
 	Limits *[]tasks.Limit `json:"limits,omitempty"` // each as NAME=N or NAME=N/DURATION
 
 	Key          string   `json:"key,omitempty"`
 	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
-	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
+	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty to hand a detached job to the keepers, if any
 
 	KeepFailedSeconds *float64 `json:"keep_failed_seconds,omitempty"`
 
-	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
+	Hedge bool `json:"hedge,omitempty"` // only for batches; as in tasks.Options
 	Reuse bool `json:"reuse,omitempty"`
-	// Renew is tasks.Options.Renew. It implies Reuse.
+	// Renew discards the earlier result that Reuse would return, so that the task runs again. It
+	// implies Reuse.
 	Renew bool `json:"renew,omitempty"`
 }
 
-// OptionsSpecOf returns valid options as clients send them. It reverses OptionsSpec.Options, and leaves out the fields that
-// agents set or that travel elsewhere in a request.
+// OptionsSpecOf converts valid options to the form that clients send. It is the reverse of
+// OptionsSpec.Options, and leaves out the fields that agents set themselves or that are sent
+// elsewhere in a request.
 func OptionsSpecOf(o tasks.Options) OptionsSpec {
 	need, _ := tasks.ParseResources(o.Need) // Validate reports the error
 	slots := max(0, o.Slots)
@@ -98,7 +100,8 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 		s.Zone = start.Zone
 		s.Program = start.Program
 
-		// An agent would reject a date that has passed when the request arrives.
+		// Send a delay rather than a date, which the agent would reject if it had passed by the
+		// time the request arrives.
 		if delay := time.Until(start.At); delay > 0 {
 			s.At = "+" + delay.String()
 		}
@@ -113,9 +116,11 @@ func OptionsSpecOf(o tasks.Options) OptionsSpec {
 	return s
 }
 
-// Options returns the options of a new job, with defaults for absent fields. tasks.Options.Validate checks the ranges.
+// Options returns the options for a new job, with defaults for absent fields. Use
+// tasks.Options.Validate to check their ranges.
 //
-// If the job starts later and s has no Zone, Options sets it to that of this host: the request may go on to the keepers.
+// If the job starts later and s.Zone is empty, Options sets s.Zone to this host's time zone,
+// because the request may be forwarded to the keepers.
 func (s *OptionsSpec) Options() (o tasks.Options, err error) {
 	o = tasks.DefaultOptions()
 	if s.Keep != "" && s.Keep != KeepHere {
@@ -143,10 +148,12 @@ func (s *OptionsSpec) Options() (o tasks.Options, err error) {
 // HasLimits reports whether the job shares a limit with other jobs.
 func (s *OptionsSpec) HasLimits() bool { return s.Limits != nil && len(*s.Limits) > 0 }
 
-// AppliesToPool reports whether the job has a key, a limit or a schedule. Only keepers can make those hold for a whole pool.
+// AppliesToPool reports whether the job has a key, a shared limit or a schedule. Only keepers can
+// enforce these across the whole pool.
 func (s *OptionsSpec) AppliesToPool() bool { return s.Key != "" || s.HasLimits() || s.Every != "" }
 
-// Apply returns o with the options that are set in s, as for a retry. The start, the pace, the limits and the key of o stay.
+// Apply returns o with the options that are set in s overriding it, as a retry needs. It leaves o's
+// Start, Pace, Limits and Key unchanged.
 func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	o.Name = cmp.Or(s.Name, o.Name)
 	o.Retry = cmp.Or(s.Retry, o.Retry)
@@ -177,7 +184,7 @@ func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
 	return o, err
 }
 
-// applyDurations is the part of Apply for fields in seconds.
+// applyDurations copies the durations that are set in s, which are given in seconds, into o.
 func (s *OptionsSpec) applyDurations(o *tasks.Options) error {
 	var timeout *float64
 	if s.TimeoutSeconds != 0 {
@@ -188,7 +195,7 @@ func (s *OptionsSpec) applyDurations(o *tasks.Options) error {
 		field   string
 		seconds *float64 // nil: absent
 		to      *time.Duration
-		least   time.Duration // above 0 where 0 would mean the default
+		least   time.Duration // positive where a zero would select the default
 	}{
 		{"timeout_seconds", timeout, &o.Timeout, 0},
 		{"retry_wait_seconds", s.RetryWaitSeconds, &o.RetryWait, 0},

@@ -6,11 +6,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// freeFields are the objects of a submission in which the user chooses the names.
+// freeFields lists the fields of a submission whose keys the user chooses, so that they need not be
+// lower case.
 var freeFields = []string{"args", "env", "env_base64", "secret_env", "secret_env_base64", "places", "need", "metadata"}
 
-// ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are
-// errors. Task.Task has the task with all contents of the body. Only its form is checked.
+// ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are errors.
+// It returns the task, with all contents from the body, in r.Task.Task. It checks only the form of
+// the request, and doesn't validate the task.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
 	if err := Unmarshal(body, &b, freeFields...); err != nil {
@@ -23,8 +25,8 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	return r, err
 }
 
-// ParseBatchTask is ParseRequest for a line of POST /v1/batches. If the line is well-formed, the result has its
-// index even if the task is invalid.
+// ParseBatchTask parses one line of POST /v1/batches, as strictly as ParseRequest. If the line is
+// well-formed, the result includes its index even if the task is invalid.
 func ParseBatchTask(line []byte) (t BatchTask, err error) {
 	var b batchBody
 	if err := Unmarshal(line, &b, freeFields...); err != nil {
@@ -37,7 +39,7 @@ func ParseBatchTask(line []byte) (t BatchTask, err error) {
 	return t, err
 }
 
-// ParseRetryFiles returns a task that has only the inputs and the tree of files.
+// ParseRetryFiles converts files to a task in which only Inputs and Tree are set.
 func ParseRetryFiles(files RetryFiles) (tasks.Task, error) {
 	body := taskBody{Inputs: files.Inputs, TreeBase64: files.TreeBase64, TreeBlob: files.TreeBlob}
 	return body.task()

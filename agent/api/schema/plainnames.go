@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
-// maxPlainNames bounds the names that hasPlainNames compares with each other.
+// maxPlainNames limits how many field names hasPlainNames compares with each other.
 const maxPlainNames = 64
 
-// openObject is an object whose end hasPlainNames has not reached.
+// openObject is a JSON object whose closing brace hasPlainNames hasn't reached yet.
 type openObject struct {
-	firstName int  // the position among the names of all open objects
-	isFree    bool // see Unmarshal
+	firstName int  // where its names start in the list of all open objects' names
+	isFree    bool // its names need not be lower case
 }
 
-// hasPlainNames reports whether all fields in valid JSON are unique in their objects, and in lower case unless they are
-// free. If it returns false, the walker decides, which takes longer than the decoding itself.
+// hasPlainNames is a fast check of the field names in body, which must be valid JSON. It returns
+// true if every name is unique in its object, and is lower case unless it is below one of the free
+// fields. False isn't final: the caller then runs the walker, which takes longer than the decoding
+// itself.
 func hasPlainNames(body []byte, free []string) bool {
-	names := make([][]byte, 0, maxPlainNames) // of the open objects
+	names := make([][]byte, 0, maxPlainNames) // the names in all open objects
 	open := make([]openObject, 0, 8)
 	var last []byte // the latest string
 
@@ -42,7 +44,8 @@ func hasPlainNames(body []byte, free []string) bool {
 	return true
 }
 
-// admits reports whether a further name is certainly valid. One with an escape may equal another.
+// admits reports whether name is certainly valid as the next field of o. It returns false for a
+// name with an escape sequence, which could be a duplicate spelled differently.
 func (o openObject) admits(name []byte, names [][]byte) bool {
 	isRepeated := slices.ContainsFunc(names[o.firstName:], func(other []byte) bool { return bytes.Equal(other, name) })
 	if isRepeated || len(names) == maxPlainNames {

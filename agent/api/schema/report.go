@@ -4,31 +4,33 @@ import "github.com/scagent/scagent/tasks"
 
 // Report is the answer to GET /v1/runs/{id}/report. It describes the last attempts of the ended tasks of a job.
 type Report struct {
-	// Measured is the number of tasks behind the median, the means and the hosts. With Sampled, the job has more.
+	// Measured is the number of tasks on which MedianSeconds, Mean and Hosts are based. If Sampled
+	// is set, they are only a sample of the job's tasks.
 	Measured int  `json:"measured"`
 	Sampled  bool `json:"sampled,omitempty"`
-	Reused   int  `json:"reused,omitempty"` // likewise of the sample; these are not measured
+	Reused   int  `json:"reused,omitempty"` // sampled tasks that reused a result, and so weren't measured
 
-	// OnlyLast: the job is not stored, and all figures are those of its last tasks.
+	// OnlyLast is set if the job isn't stored, so that the report covers only its most recent
+	// tasks.
 	OnlyLast bool `json:"only_last,omitempty"`
 
 	MedianSeconds float64      `json:"median_seconds"`
 	Mean          TimeSpent    `json:"mean"`
 	Hosts         []HostReport `json:"hosts,omitempty"` // the slowest first
 
-	// These are chosen among all tasks.
+	// Slowest and Largest (by memory) are chosen from all tasks, not only from the sample.
 	Slowest []TaskReport `json:"slowest,omitempty"`
 	Largest *TaskReport  `json:"largest,omitempty"`
 
-	NeedMemoryBytes int64 `json:"need_memory_bytes,omitempty"` // of Largest
+	NeedMemoryBytes int64 `json:"need_memory_bytes,omitempty"` // the memory that the Largest task reserved
 
-	// Failures has the last failed runs of a schedule, the newest first.
+	// Failures lists the most recent failed runs of a schedule, newest first.
 	Failures []tasks.FailedRun `json:"failures,omitempty"`
 }
 
-// TimeSpent divides the time from the submission of a task to its end.
+// TimeSpent breaks down the time from a task's submission to its end.
 type TimeSpent struct {
-	WaitingSeconds  float64 `json:"waiting_seconds"` // all that is not below
+	WaitingSeconds  float64 `json:"waiting_seconds"` // all time that the other fields don't cover
 	FetchingSeconds float64 `json:"fetching_seconds"`
 	SetupSeconds    float64 `json:"setup_seconds"`
 	RunningSeconds  float64 `json:"running_seconds"`
@@ -41,12 +43,12 @@ type HostReport struct {
 	MedianSeconds float64 `json:"median_seconds"`
 }
 
-// TaskReport is a task that stands out.
+// TaskReport describes one of a job's slowest or largest tasks.
 type TaskReport struct {
 	ID              tasks.ID `json:"id"`
 	Input           string   `json:"input,omitempty"`
 	Worker          string   `json:"worker"`
 	Seconds         float64  `json:"seconds"`
 	PeakMemoryBytes int64    `json:"peak_memory_bytes"`
-	PeakIsSum       bool     `json:"peak_is_sum,omitempty"` // otherwise it is that of the largest process
+	PeakIsSum       bool     `json:"peak_is_sum,omitempty"` // the peak covers all its processes, not only the largest
 }

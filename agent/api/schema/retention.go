@@ -6,10 +6,12 @@ import (
 
 // ForgetRequest is the body of POST /v1/tasks/{id}/forget.
 type ForgetRequest struct {
-	// Force also removes the job of another owner, and unread results.
+	// Force removes the job even if it belongs to someone else, or has results that weren't
+	// downloaded.
 	Force bool `json:"force,omitempty"`
 
-	// These describe the caller's host, as the parameters of a list do.
+	// OwnerHosts and OwnerNode identify the caller's host, like OwnerHostsParameter and
+	// OwnerNodeParameter.
 	OwnerHosts []string `json:"owner_hosts,omitempty"`
 	OwnerNode  string   `json:"owner_node,omitempty"`
 }
@@ -21,24 +23,27 @@ type Forgotten struct {
 
 // NamedJob is an element of GET /v1/names.
 type NamedJob struct {
-	ID        tasks.ID       `json:"id"` // of its only task, or else of its first run
+	ID        tasks.ID       `json:"id"` // the ID of its only task, or else of its first run
 	Open      bool           `json:"open,omitempty"`
 	Directory string         `json:"directory,omitempty"` // where it was submitted
 	Removed   *tasks.Removal `json:"removed,omitempty"`   // nil: the job still exists
 }
 
-// Storage is an element of GET /v1/storage: the room that an agent, or the keepers, have for jobs.
+// Storage is an element of GET /v1/storage. It describes the disk space that an agent, or the
+// keepers, have for jobs.
 type Storage struct {
 	Host           string `json:"host"`
 	Full           bool   `json:"full,omitempty"`
 	LimitBytes     int64  `json:"limit_bytes"`
 	UnfetchedBytes int64  `json:"unfetched_bytes"`
 
-	// Largest is empty unless the unfetched bytes exceed the limit.
+	// Largest lists the jobs with the most data waiting to be downloaded. It is empty unless
+	// UnfetchedBytes exceeds LimitBytes.
 	Largest []UnfetchedJob `json:"largest,omitempty"`
 }
 
-// UnfetchedJob is a job whose files wait for their reader, or a schedule with all such runs.
+// UnfetchedJob is a job whose files haven't been downloaded yet. For a schedule, it covers all such
+// runs.
 type UnfetchedJob struct {
 	ID    tasks.ID `json:"id"`
 	Name  string   `json:"name,omitempty"`

@@ -2,44 +2,48 @@ package schema
 
 import "github.com/scagent/scagent/tasks"
 
-// RetryRequest is the optional body of POST /v1/tasks/{id}/retry. What is set replaces that of the job.
+// RetryRequest is the optional body of POST /v1/tasks/{id}/retry. Each field that is set overrides
+// the job's original setting.
 type RetryRequest struct {
 	Options OptionsSpec `json:"options"`
-	Argv    []string    `json:"argv,omitempty"` // a new command; for a run of map, with replacement strings
+	Argv    []string    `json:"argv,omitempty"` // a new command; for a map job, with replacement strings
 	Image   *ImageSpec  `json:"image,omitempty"`
 
-	// Env and SecretEnv replace the variables with the same names, or are added. A secret variable stays secret.
+	// Env and SecretEnv add variables, replacing any with the same names. A secret variable stays
+	// secret.
 	Env       map[string]string `json:"env,omitempty"`
 	SecretEnv map[string]string `json:"secret_env,omitempty"`
 
-	On     []string `json:"on,omitempty"` // this and the next fields are those of tasks.Target
+	On     []string `json:"on,omitempty"` // On, Where and Except are as in tasks.Target
 	Where  string   `json:"where,omitempty"`
 	Except []string `json:"except,omitempty"`
 
-	// Files are for all tasks, and TaskFiles for those of a batch by their index.
+	// Files applies to all tasks. TaskFiles applies to individual tasks of a batch, by index.
 	Files     *RetryFiles            `json:"files,omitempty"`
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
 	// Project replaces the project of the tasks.
 	Project *RetryProject `json:"project,omitempty"`
-	// Always sets tasks.Task.Always.
+	// Always applies a task's changes to the project whatever its exit status, as in tasks.Task.
 	Always bool `json:"always,omitempty"`
 
-	// Drafts completes the tasks of RetryPreview.Drafts.
+	// Drafts supplies the missing files for the tasks in RetryPreview.Drafts, by index.
 	Drafts map[uint32]DraftFiles `json:"drafts,omitempty"`
 
-	// Setup is a new line for the setup. SetupFiles replace files of the setup, or are added to them. A setup that
-	// has seen the inputs of its task then sees only these, and no setup sees the commit of a repository any more.
+	// Setup is a new setup command. SetupFiles adds files to the setup, replacing any with the same
+	// names. If the setup could see the task's inputs before, it then sees only SetupFiles. It also
+	// stops seeing the commit of a git task.
 	Setup      string      `json:"setup,omitempty"`
 	SetupFiles *RetryFiles `json:"setup_files,omitempty"`
 
 	// SetupTimeoutSeconds is a new time limit for the setup.
 	SetupTimeoutSeconds float64 `json:"setup_timeout_seconds,omitempty"`
 
-	// Clear names the values that become 0, such as ClearTimeout. A zero in their own fields keeps the value of the job.
+	// Clear lists the settings to reset to 0, such as ClearTimeout. It is needed because a zero in
+	// a setting's own field keeps the job's value.
 	Clear []string `json:"clear,omitempty"`
 
-	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
-	// travels as JobParameter.
+	// RoundOnly makes the request fail with CodeNothingToRepeat if no task needs a retry, instead
+	// of running all tasks again as a new job. It is sent as JobParameter.
 	RoundOnly bool `json:"-"`
 }
 
@@ -51,7 +55,8 @@ const (
 	ClearPriority     = "priority"
 )
 
-// RetryFiles are inputs that replace those of a task with the same names. The task keeps its other inputs.
+// RetryFiles contains input files for a retry. They replace the task's inputs with the same names,
+// and the task keeps its other inputs.
 type RetryFiles struct {
 	Inputs     []InputSpec `json:"inputs,omitempty"`
 	TreeBase64 *[]byte     `json:"tree_base64,omitempty"`
@@ -65,13 +70,14 @@ func RetryFilesOf(t *tasks.Task) *RetryFiles {
 	return &RetryFiles{Inputs: b.Inputs, TreeBase64: b.TreeBase64, TreeBlob: b.TreeBlob}
 }
 
-// RetryProject is a newer state of a project.
+// RetryProject is a newer version of a job's project directory, for a retry.
 type RetryProject struct {
 	Project *tasks.Project `json:"project"`
-	Parts   []InputSpec    `json:"parts"` // see package tasks/project
+	Parts   []InputSpec    `json:"parts"` // the contents, as packed by package tasks/project
 }
 
-// RetryProjectOf returns the project of a task that has no other inputs than its parts.
+// RetryProjectOf returns t's project as a RetryProject. The project's parts must be t's only
+// inputs.
 func RetryProjectOf(t *tasks.Task) *RetryProject {
 	return &RetryProject{Project: t.Project, Parts: bodyOf(t).Inputs}
 }
@@ -80,28 +86,33 @@ func RetryProjectOf(t *tasks.Task) *RetryProject {
 type RetryPreview struct {
 	// Files has the first 10,000 files that were sent with these tasks, and whose paths on the submitter's host are known.
 	Files []SentFile `json:"files"`
-	// Inputs has the inputs of the tasks of a batch, if the query has inputs=1.
+	// Inputs lists the input of each task of a batch. It is set only if the query includes
+	// inputs=1.
 	Inputs []RetryInput `json:"inputs,omitempty"`
-	// Drafts has the first 100,000 tasks that lack files of the caller, by their index.
+	// Drafts contains the first 100,000 tasks that still need files from the caller, by index.
 	Drafts map[uint32]tasks.Draft `json:"drafts,omitempty"`
-	// Project is that of the tasks, or nil.
+	// Project is the tasks' project, or nil if they have none.
 	Project *tasks.Project `json:"project,omitempty"`
 
-	// Packing is the newest text of PackingHeader that the job has.
+	// Packing is the most recent value of PackingHeader that was sent for the job.
 	Packing string `json:"packing,omitempty"`
-	// Syntax is the newest text of SyntaxHeader that a batch has.
+	// Syntax is the most recent value of SyntaxHeader that was sent for the batch.
 	Syntax string `json:"syntax,omitempty"`
-	// Checkpoint has the paths of the checkpoints of these tasks, up to about 10,000.
+	// Checkpoint lists the tasks' checkpoint paths, up to about 10,000.
 	Checkpoint []string `json:"checkpoint,omitempty"`
-	// UsesImageConfig says that a new image needs its configuration, because a task may have entrypoint or own_home.
+	// UsesImageConfig is set if a task may use entrypoint or own_home, so that a new image must
+	// include its configuration.
 	UsesImageConfig bool `json:"uses_image_config,omitempty"`
-	// PickledCode says that the tasks are calls of the package for Python, whose function and modules no file replaces.
+	// PickledCode is set if the tasks are calls made through the Python package. Sending files
+	// can't replace their function or modules.
 	PickledCode bool `json:"pickled_code,omitempty"`
-	// Script is the name of the file that tasks of the kind file run. Only a separate input with this name replaces it.
+	// Script is the name of the script that the tasks run, if they are of the kind file. To replace
+	// it, send a separate input with this name.
 	Script string `json:"script,omitempty"`
 }
 
-// Fit returns a new image, which may be nil, without the parts that the tasks do not use and older agents reject.
+// Fit prepares a new image for the retry. It removes the image's configuration unless the tasks use
+// it, because older agents reject those fields. image may be nil.
 func (p *RetryPreview) Fit(image *ImageSpec) *ImageSpec {
 	if p.UsesImageConfig {
 		return image
@@ -111,14 +122,14 @@ func (p *RetryPreview) Fit(image *ImageSpec) *ImageSpec {
 
 // SentFile is a file that was sent with a task.
 type SentFile struct {
-	Name   string `json:"name"`              // in the work directory
+	Name   string `json:"name"`              // its name in the work directory
 	InTree bool   `json:"in_tree,omitempty"` // it was sent as a part of a directory
-	Path   string `json:"path"`              // on the host of the submitter
+	Path   string `json:"path"`              // its path on the submitting host
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
 }
 
-// RetryInput is the input of a task of a batch, see tasks.Origin.
+// RetryInput describes the input of one task in a batch, as recorded in its tasks.Origin.
 type RetryInput struct {
 	Index  uint32   `json:"index"`
 	Seq    int      `json:"seq"`
@@ -126,19 +137,21 @@ type RetryInput struct {
 	Names  []string `json:"names,omitempty"`
 }
 
-// SourcesHeader says where the files of a submission or a retry are on the submitter's host. It has
-// tasks.Options.Sources. Older agents ignore it.
+// SourcesHeader says where the files of a submission or a retry are on the submitting host. Its
+// value becomes tasks.Options.Sources. Older agents ignore it.
 const SourcesHeader = "Scagent-Sources"
 
-// PackingHeader says how the directories of a submission or a retry were packed. It has tasks.Options.Packing. Older agents
-// ignore it.
+// PackingHeader says how the directories of a submission or a retry were packed. Its value becomes
+// tasks.Options.Packing. Older agents ignore it.
 const PackingHeader = "Scagent-Packing"
 
-// SyntaxHeader says how the replacement strings of a batch are read. It has tasks.Options.Syntax. Older agents ignore it.
+// SyntaxHeader gives the syntax of a batch's replacement strings. Its value becomes
+// tasks.Options.Syntax. Older agents ignore it.
 const SyntaxHeader = "Scagent-Syntax"
 
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.
 const CodeNotRepeatable = "not_repeatable"
 
-// CodeNothingToRepeat is the error code of a retry with RetryRequest.RoundOnly for which no task is left.
+// CodeNothingToRepeat is the error code for a retry with RetryRequest.RoundOnly when no task needs
+// to run again.
 const CodeNothingToRepeat = "nothing_to_repeat"

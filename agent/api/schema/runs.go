@@ -13,43 +13,47 @@ type RunStatus struct {
 	Tasks   []TaskStatus `json:"tasks"`
 }
 
-// RunSummary is an element of GET /v1/runs: a whole run.
+// RunSummary summarizes a run, which is a single submission. It is an element of GET /v1/runs.
 type RunSummary struct {
 	Run     tasks.ID `json:"run"`
 	Name    string   `json:"name,omitempty"`
-	Command string   `json:"command"` // as in TaskStatus; for map as it was typed, with its replacement strings
+	Command string   `json:"command"` // as in TaskStatus; for a map job, as typed, with its replacement strings
 	Several bool     `json:"several"`
 	Owner   string   `json:"owner,omitempty"` // as in TaskStatus
 	Growing bool     `json:"growing"`         // more tasks may be added
 	From    string   `json:"from,omitempty"`  // as in Submitted, while the run has not ended
-	// Interrupted: the client of the run was gone before its end, or the run was stopped before its last input. So tasks are
-	// missing or were cancelled.
+	// Interrupted is set if the client went away before the run ended, or the run was stopped
+	// before its last input. Some tasks are then missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`
-	Stopping    bool `json:"stopping,omitempty"` // all tasks that have not ended were cancelled
-	Search      bool `json:"search,omitempty"`   // it halts after a number of successes
-	Found       bool `json:"found,omitempty"`    // it has had these successes, and so is a success whatever the counts are
+	Stopping    bool `json:"stopping,omitempty"` // all unfinished tasks have been cancelled
+	Search      bool `json:"search,omitempty"`   // the run stops after a given number of successes
+	Found       bool `json:"found,omitempty"`    // it reached that number, so it succeeded whatever the counts are
 
-	// The values in force of what a tasks.Change can replace. A run that has ended has none.
+	// The current values of the settings that a tasks.Change can modify. They are zero once the run
+	// has ended. Held means that the run is paused, and starts no more tasks.
 	Held     bool `json:"held,omitempty"`
 	Priority int  `json:"priority,omitempty"`
 	AtOnce   int  `json:"at_once,omitempty"` // 0: no limit
-	// Limits has the limits that the run shares with other jobs. The pointer keeps the summary comparable.
+	// Limits lists the limits that the run shares with other jobs. It is a pointer to keep the
+	// struct comparable.
 	Limits *[]tasks.Limit `json:"limits,omitempty"`
 
-	// HeldSeconds is the time since StartedAt that an open run has spent in holds that have ended; -1: a restart has lost it.
+	// HeldSeconds is how long an unfinished run has been paused since StartedAt, not counting a
+	// current pause. It is -1 if a restart lost that information.
 	HeldSeconds float64 `json:"held_seconds,omitempty"`
 
 	RetryOf tasks.ID `json:"retry_of,omitzero"` // the first run of the job, if this run is a retry
-	// Retries has the ids of the retries of a job, the oldest first. Only answers to job=1 have them. Pointers keep
-	// the summary comparable.
+	// Retries lists the IDs of the job's retries, oldest first. It is set only with job=1. This and
+	// the next fields are pointers to keep the struct comparable.
 	Retries *[]tasks.ID `json:"retries,omitempty"`
-	// Rounds names the same retries as "scagent retry" does: one for a single worker by the id of its task. Only lists
-	// with job=1 have them.
+	// Rounds lists the same retries by the IDs that "scagent retry" prints, so a retry for a single
+	// worker appears under its task's ID. It is set only in lists with job=1.
 	Rounds *[]tasks.ID `json:"rounds,omitempty"`
-	// BlockedBy has the jobs that this job waited for, if it was cancelled because one of them did not succeed. Only lists
-	// with job=1 have them.
+	// BlockedBy lists the jobs that this job was waiting for, if it was cancelled because one of
+	// them didn't succeed. It is set only in lists with job=1.
 	BlockedBy *[]tasks.ID `json:"blocked_by,omitempty"`
-	// ScheduledBy is the schedule that has started this run. Only lists with job=1 and an owner have it.
+	// ScheduledBy is the schedule that started this run. It is set only in lists with job=1 and an
+	// owner.
 	ScheduledBy tasks.ID `json:"scheduled_by,omitzero"`
 
 	// Count is the current number of tasks; the other fields count them by state.
@@ -60,21 +64,23 @@ type RunSummary struct {
 	Failed    int `json:"failed"`
 	Cancelled int `json:"cancelled"`
 	Lost      int `json:"lost"`
-	// Unsent counts the tasks of a stored list that the client has not sent. Count omits them, and a retry runs them.
+	// Unsent counts the tasks that the client listed in a ListRequest but never submitted. They
+	// aren't included in Count, and a retry runs them.
 	Unsent int `json:"unsent,omitempty"`
 
 	Waits      string      `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
-	Wait       *tasks.Wait `json:"wait,omitempty"`      // Waits as a code with fields
-	Preparing  int         `json:"preparing,omitempty"` // how many running tasks wait for their inputs, setup or image; Waits has the steps
+	Wait       *tasks.Wait `json:"wait,omitempty"`      // the structured form of Waits
+	Preparing  int         `json:"preparing,omitempty"` // running tasks that are waiting for inputs, a setup or an image; Waits gives details
 	QueuedAt   *Time       `json:"queued_at"`
 	StartedAt  *Time       `json:"started_at"`
 	FinishedAt *Time       `json:"finished_at"` // nil: the run has not ended
 
-	Task *TaskStatus `json:"task,omitempty"` // of a run with one task, as in lists
+	Task *TaskStatus `json:"task,omitempty"` // the run's task if it has only one, in the short form that lists use
 }
 
-// RateStart returns the time from which the rate of the run's tasks is measured: its start, postponed by its holds.
-// It reports false if the run has not started, is held, or has paused for an unknown time, as it does before a retry.
+// RateStart returns the time from which to measure the rate of the run's tasks: its start time,
+// moved forward by the time it has been paused. It returns false if the run hasn't started, is
+// paused now, or has paused for an unknown time, such as before a retry.
 func (r *RunSummary) RateStart() (time.Time, bool) {
 	hasUnknownPause := r.HeldSeconds < 0 || r.Retries != nil || r.waitsForRate()
 	if r.StartedAt == nil || r.Held || hasUnknownPause {
@@ -88,28 +94,31 @@ func (r *RunSummary) waitsForRate() bool {
 	return r.Wait.Is(tasks.WaitLimit) && r.Wait.Limit != nil && r.Wait.Limit.Limit.Per > 0
 }
 
-// RunOverview is the answer to GET /v1/runs/{id}. Tasks have the same fields as in lists. If the run
-// has more than 1000 tasks, Tasks has only the first ones that run, or that have ended and are not
-// done. For the id of a task, the overview has only that task.
+// RunOverview is the response to GET /v1/runs/{id}. Its tasks are in the short form that lists use.
+// If the run has more than 1000 tasks, Tasks contains only the first of those that are running or
+// have ended without success. If the ID is a task's, the overview contains only that task.
 type RunOverview struct {
 	RunSummary
 	Tasks []TaskStatus `json:"tasks"`
 
-	// Retried says, in an answer without job=1, that the job has retries which the answer leaves out.
+	// Retried is set if the job has retries that this response leaves out, because the request
+	// didn't include job=1.
 	Retried bool `json:"retried,omitempty"`
 
 	// NeedsRelease is the oldest release that can read the stored job. It is 0 for release 3 and earlier.
 	NeedsRelease uint8 `json:"needs_release,omitempty"`
 
-	// Removed says when the job has last lost files, values or output.
+	// Removed says when the agent last removed any of the job's files, values or output.
 	Removed *tasks.Removal `json:"removed,omitempty"`
 
-	Schedule *Schedule `json:"schedule,omitempty"` // nil: it is no schedule
-	// Missing lists the workers that were absent when a job that had waited started. A schedule has those of its last run.
+	Schedule *Schedule `json:"schedule,omitempty"` // nil unless the job is a schedule
+	// Missing lists the workers that were absent when the job started, if it had to wait before
+	// starting. For a schedule, it refers to the last run.
 	Missing []MissingWorker `json:"missing,omitempty"`
-	// LeftOut is as in Submitted, for the same time as Missing.
+	// LeftOut names the workers that got no task, and why, as in Submitted. It refers to the same
+	// moment as Missing.
 	LeftOut string `json:"left_out,omitempty"`
-	// LeftOutWorkers is LeftOut as fields. Older agents give only the text.
+	// LeftOutWorkers is the structured form of LeftOut. Older agents send only the text.
 	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
 }
 
@@ -131,18 +140,20 @@ type ChangedJobs struct {
 // CancelRequest is the optional body of POST /v1/tasks/{id}/cancel.
 type CancelRequest struct {
 	Reason string `json:"reason,omitempty"` // cancel (the default), interrupt or kill
-	// Queued stops only the tasks of a run that have not started. It excludes Reason.
+	// Queued cancels only the tasks that haven't started. It can't be combined with Reason.
 	Queued bool `json:"queued,omitempty"`
-	// UnlessDetached spares a job that a change has detached. The client that has submitted the job sets it.
+	// UnlessDetached leaves the job running if a tasks.Change has detached it since it was
+	// submitted. The client that submitted the job sets it.
 	UnlessDetached bool `json:"unless_detached,omitempty"`
 }
 
-// Stopped answers a cancel with the number of stopped tasks.
+// Stopped is the response to a cancel request. Its field Stopped is the number of tasks that were
+// stopped.
 type Stopped struct {
 	Stopped int `json:"stopped"`
-	// SilentWorkers names the workers that do not answer, and may run their tasks until they do. It is a pointer so that
-	// the type stays comparable.
+	// SilentWorkers lists the workers that aren't answering, and so may keep running their tasks
+	// until they are reached. It is a pointer to keep the struct comparable.
 	SilentWorkers *[]string `json:"silent_workers,omitempty"`
-	// Detached says that CancelRequest.UnlessDetached has spared the job.
+	// Detached is set if the job was left running because of CancelRequest.UnlessDetached.
 	Detached bool `json:"detached,omitempty"`
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// A session connects a client to the worker of a task, for a command inside the task or for one of its ports.
+// A session connects a client to a task's worker, either to run a command inside the task (exec) or
+// to reach one of its ports (forward).
 
-// The codes for a session that does not start.
+// The error codes for an exec or forward session that can't start.
 const (
 	CodeSeveralTasks = "several_tasks"
 	CodeNotRunning   = "not_running"
@@ -19,13 +20,14 @@ const (
 	CodeWorkerAway   = "worker_away"
 )
 
-// Headers of the answer that starts a session.
+// Headers of the response that starts an exec or forward session.
 const (
 	TaskHeader   = "Scagent-Task"
-	WorkerHeader = "Scagent-Worker" // the name, escaped as in a query
+	WorkerHeader = "Scagent-Worker" // the worker's name, query-escaped
 )
 
-// SessionRequest says what a session is for. One field is set.
+// SessionRequest asks either to run a command inside a task or to forward one of its ports. Exactly
+// one field must be set.
 type SessionRequest struct {
 	Exec    *ExecRequest    `json:"exec,omitempty"`
 	Forward *ForwardRequest `json:"forward,omitempty"`
@@ -51,12 +53,12 @@ type ForwardRequest struct {
 
 // ExecRequest is the body of POST /v1/tasks/{id}/exec.
 type ExecRequest struct {
-	Argv       []string        `json:"argv,omitempty"`        // empty: a shell
-	ArgvBase64 [][]byte        `json:"argv_base64,omitempty"` // replaces a list that is not UTF-8
+	Argv       []string        `json:"argv,omitempty"`        // if empty, a shell is started
+	ArgvBase64 [][]byte        `json:"argv_base64,omitempty"` // used instead of Argv if that isn't valid UTF-8
 	Terminal   *tasks.Terminal `json:"terminal,omitempty"`    // nil: the command has no terminal
 }
 
-// ExecRequestOf returns the request for a command line of any bytes.
+// ExecRequestOf returns the request to run argv, which need not be valid UTF-8.
 func ExecRequestOf(argv []string) (r ExecRequest) {
 	r.Argv, r.ArgvBase64 = splitList(argv)
 	return r
@@ -88,16 +90,18 @@ type TerminalSize struct {
 	Columns uint16 `json:"columns"`
 }
 
-// ExecControl is a message of the client on the control stream.
+// ExecControl is a message that the client sends on a session's control stream, to resize the
+// terminal or stop the command.
 type ExecControl struct {
 	Size *TerminalSize `json:"size,omitempty"`
 	Stop string        `json:"stop,omitempty"` // interrupt or cancel
 }
 
-// SessionEnd is the only message of the worker on the control stream. It is empty when the task of a forwarded port has ended.
+// SessionEnd is the only message that the worker sends on a session's control stream. For a
+// forwarded port, it is empty, and means that the task has ended.
 type SessionEnd struct {
 	Result ExecResult `json:"result,omitzero"`
-	Error  *Error     `json:"error,omitempty"` // the command has not started
+	Error  *Error     `json:"error,omitempty"` // set if the command didn't start
 }
 
 // ExecResult says how a command inside a task has ended. The fields are as in TaskStatus.

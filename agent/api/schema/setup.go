@@ -16,11 +16,12 @@ import (
 // maxSetupSeconds bounds the timeout of a setup, so that it fits into a time.Duration.
 const maxSetupSeconds = 1e9
 
-// setupBody is a tasks.Setup in JSON. A task without a setup has none of these fields, so older agents accept it.
+// setupBody is the JSON form of a tasks.Setup. A task without a setup omits all these fields, so
+// older agents still accept it.
 type setupBody struct {
 	SetupLine       *string      `json:"setup,omitempty"`
-	SetupBase64     []byte       `json:"setup_base64,omitempty"` // in place of setup, where that is not UTF-8
-	SetupInputs     []setupInput `json:"setup_inputs,omitzero"`  // present, even empty: tasks.Setup.Apart
+	SetupBase64     []byte       `json:"setup_base64,omitempty"` // used instead of setup if that isn't valid UTF-8
+	SetupInputs     []setupInput `json:"setup_inputs,omitzero"`  // if present, even when empty, it sets tasks.Setup.Apart
 	SetupTreeBase64 *[]byte      `json:"setup_tree_base64,omitempty"`
 	SetupTreeBlob   string       `json:"setup_tree_blob,omitempty"` // in place of setup_tree_base64
 	SetupTaskEnv    []string     `json:"setup_task_env,omitempty"`
@@ -36,7 +37,8 @@ type setupInput struct {
 	isName bool
 }
 
-// UnmarshalJSON accepts an object as in inputs, or a string.
+// UnmarshalJSON accepts either an InputSpec object or a string, which is the name of one of the
+// task's inputs.
 func (in *setupInput) UnmarshalJSON(b []byte) error {
 	in.isName = bytes.HasPrefix(b, []byte(`"`))
 	if in.isName {
@@ -48,7 +50,7 @@ func (in *setupInput) UnmarshalJSON(b []byte) error {
 	return d.Decode(&in.InputSpec)
 }
 
-// setupBodyOf returns the fields for a setup, which may be nil.
+// setupBodyOf converts s, which may be nil, to its JSON form.
 func setupBodyOf(s *tasks.Setup) (b setupBody) {
 	if s == nil {
 		return b
@@ -71,7 +73,8 @@ func setupBodyOf(s *tasks.Setup) (b setupBody) {
 	return b
 }
 
-// setup returns the setup of a task with some inputs, or nil if it has none.
+// setup converts b to a tasks.Setup, or returns nil if the task has no setup. inputs are the task's
+// inputs, to which setup_inputs can refer by name.
 func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 	tree, err := contentOf(b.SetupTreeBase64, b.SetupTreeBlob, "task.setup_tree_base64", "task.setup_tree_blob")
 	if err != nil {
@@ -125,7 +128,8 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 	return s, nil
 }
 
-// files returns the files for which an element stands. The name of a directory stands for the inputs below it too.
+// files returns the files that this element of setup_inputs refers to. The name of a directory
+// includes all inputs below it.
 func (in *setupInput) files(field string, inputs inputIndex) ([]tasks.Input, error) {
 	if !in.isName {
 		file, err := in.input(field + ".")
@@ -139,7 +143,7 @@ func (in *setupInput) files(field string, inputs inputIndex) ([]tasks.Input, err
 	return named, nil
 }
 
-// inputIndex finds inputs by their names and by those of their directories.
+// inputIndex looks up a task's inputs by name, or by the name of a directory that contains them.
 type inputIndex struct {
 	inputs []tasks.Input
 	keys   []string // for each input, its clean name and a slash
@@ -157,7 +161,7 @@ func indexOf(inputs []tasks.Input) inputIndex {
 	return x
 }
 
-// below returns the input with a name and those below it, in their own order.
+// below returns the input with this name and all inputs below it, in their original order.
 func (x inputIndex) below(name string) (found []tasks.Input) {
 	key := path.Clean(name) + "/"
 	first, _ := slices.BinarySearchFunc(x.sorted, key, func(i int, key string) int { return strings.Compare(x.keys[i], key) })
@@ -173,7 +177,7 @@ func (x inputIndex) below(name string) (found []tasks.Input) {
 	return found
 }
 
-// SetupTimeout returns the new time limit for the setup, or 0 if the limit stays.
+// SetupTimeout returns the new time limit for the setup, or 0 if it is unchanged.
 func (r *RetryRequest) SetupTimeout() (time.Duration, error) {
 	if r.SetupTimeoutSeconds < 0 || r.SetupTimeoutSeconds > maxSetupSeconds {
 		return 0, BadRequest("invalid setup_timeout_seconds %v: expected 0 to %.0f", r.SetupTimeoutSeconds, maxSetupSeconds)

@@ -35,7 +35,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	}
 
 	for i := range r.Outputs {
-		if r.Load != nil && i == len(r.Outputs)-1 { // this output is the large result of a function, see JSONValue
+		if r.Load != nil && i == len(r.Outputs)-1 { // the last output is a function's large return value, which JSONValue has read
 			break
 		}
 
@@ -87,7 +87,8 @@ func (o *OutputStatus) FullName() string {
 	return o.Name
 }
 
-// FileType returns the type of a file with this mode, or nothing for a regular file.
+// FileType returns TypeDir, TypeSymlink or TypeTree for a file with this mode, or "" for a regular
+// file.
 func FileType(mode fs.FileMode) string {
 	switch mode.Type() {
 	case fs.ModeDir:
@@ -100,14 +101,15 @@ func FileType(mode fs.FileMode) string {
 	return ""
 }
 
-// BriefOf is StatusOf without output, result and files, for lists and events.
+// BriefOf returns the short form of a task's status, which lists and events use. Unlike StatusOf,
+// it omits the output, the return value and the files.
 func BriefOf(r *tasks.Result) TaskStatus {
 	finished := r.FinishedAt
 	if !r.Finished.IsZero() {
 		finished = r.Finished // from the same clock as Started
 	}
 
-	// The text of a task without a failure is a notice.
+	// If the task hasn't failed, its text is a notice rather than an error.
 	var text, notice string
 	if r.Code == tasks.OK {
 		notice = r.Text
@@ -238,8 +240,8 @@ func splitOutput(b []byte) (*string, []byte) {
 	return &s, nil
 }
 
-// TimeOf returns nil for an unknown time, and for one that RFC 3339 cannot express, because
-// a worker's clock may have any value.
+// TimeOf converts t to a Time. It returns nil if t is zero, or outside the range of RFC 3339, which
+// can happen because a worker's clock may have any value.
 func TimeOf(t time.Time) *Time {
 	if y := t.UTC().Year(); t.IsZero() || y < 1 || y > 9999 {
 		return nil

@@ -2,11 +2,12 @@ package schema
 
 import "github.com/scagent/scagent/tasks"
 
-// NDJSON is the media type of JSON, a value a line.
+// NDJSON is the media type of newline-delimited JSON, which has one value per line.
 const NDJSON = "application/x-ndjson"
 
-// RawEvents is NDJSON in which output travels as bytes. A line with RawMark and a number, and that many bytes, precede an event in
-// place of its DataBase64. A client asks for it with the header Accept.
+// RawEvents is the media type of a variant of NDJSON that sends task output as raw bytes instead of
+// base64. An output event then has no DataBase64. It is preceded by a line with RawMark and a byte
+// count, and then that many bytes. A client requests this format with the Accept header.
 const (
 	RawEvents = "application/x-scagent-events"
 	RawMark   = '#'
@@ -17,35 +18,36 @@ const (
 	StreamSubmitted = "submitted" // the first event: describes the run
 	StreamStarted   = "started"
 	StreamOutput    = "output"
-	StreamAgain     = "again"  // the task starts again after it had written output
+	StreamAgain     = "again"  // the task is restarting after it had already written output
 	StreamResult    = "result" // the last event of a task
-	StreamNotice    = "notice" // a message for people, without a task, in text; see NoticesHeader
-	StreamError     = "error"  // the last event of a stream that ends early; for batches see doc.go
+	StreamNotice    = "notice" // a message for the user, in Text; sent only with NoticesHeader
+	StreamError     = "error"  // the last event of a stream that ends early; in a batch, it may end only the input
 )
 
 // NoticesHeader is a header, with any value, that requests notices in a stream. Agents
 // without this feature ignore it.
 const NoticesHeader = "Scagent-Notices"
 
-// ViewHeader selects a view of the events of a run. Agents without this feature ignore it.
+// ViewHeader selects a variant of a run's event stream: ViewAbridged or ViewInputs. Agents without
+// this feature ignore it.
 const ViewHeader = "Scagent-View"
 
 // Values of ViewHeader.
 const (
-	ViewAbridged = "abridged" // of the output so far, only the head and the tail of each stream
+	ViewAbridged = "abridged" // send only the head and tail of each stream's earlier output
 	ViewInputs   = "inputs"   // the results of a batch come with their StreamInput
 )
 
-// Rejoin names the batch that a client continues.
+// Rejoin identifies the batch that a client wants to continue after the agent has restarted.
 type Rejoin struct {
 	Run tasks.ID `json:"run"`
-	Had int      `json:"had,omitempty"` // the client has the results of this many of the first tasks
+	Had int      `json:"had,omitempty"` // the client already has the results of the first Had tasks
 }
 
 // Values of StreamEvent.Detach.
 const (
-	DetachBegun = "begun" // the client of a batch must add the rest of its tasks
-	DetachOff   = "off"   // no hand-over is under way
+	DetachBegun = "begun" // the client must now send the rest of the batch's tasks
+	DetachOff   = "off"   // the job isn't being detached, so it still needs its client
 	DetachDone  = "done"  // the job no longer ends with its client
 )
 
@@ -53,7 +55,7 @@ const (
 type StreamInput struct {
 	Position int    `json:"position"` // how many tasks of the job precede it
 	Seq      int    `json:"seq"`      // its number in the list, from 1
-	Command  string `json:"command"`  // whole, for a POSIX shell
+	Command  string `json:"command"`  // the complete command, for a POSIX shell
 }
 
 // StreamEvent is a line of the answers to POST /v1/tasks?follow=1 and POST /v1/batches, and
@@ -72,18 +74,19 @@ type StreamEvent struct {
 	CutBytes   int64       `json:"cut_bytes,omitempty"` // number of bytes that are missing in the middle of the data
 	Result     *TaskStatus `json:"result,omitempty"`
 	Error      *Error      `json:"error,omitempty"`
-	Text       string      `json:"text,omitempty"` // of a notice
+	Text       string      `json:"text,omitempty"` // the text of a notice
 
 	// Progress is set for a notice that replaces an earlier one.
 	Progress *tasks.Progress `json:"progress,omitempty"`
 
-	// Failed says, in an event of the type StreamAgain, that the attempt before has failed, and that the option retry runs
-	// the task again. Otherwise that attempt was lost, moved or replaced.
+	// Failed is set in a StreamAgain event if the previous attempt failed, and the retry option is
+	// running the task again. Otherwise the previous attempt was lost, moved or replaced.
 	Failed bool `json:"failed,omitempty"`
 
-	// Detach is set in a notice about a change that detaches the job.
+	// Detach is set in a notice about detaching the job. It is DetachBegun, DetachOff or
+	// DetachDone.
 	Detach string `json:"detach,omitempty"`
 
-	// Input comes with a result, see ViewInputs.
+	// Input is set in result events if the client requested ViewInputs.
 	Input *StreamInput `json:"input,omitempty"`
 }

@@ -12,19 +12,19 @@ type SubmitRequest struct {
 	Target  tasks.Target `json:"target"`
 	Options OptionsSpec  `json:"options"`
 
-	// Wait limits how long this request waits for workers; 0: no limit. It is for callers that
-	// repeat the request until Options.WaitWorkersSeconds have passed. It travels as
+	// Wait limits how long this request waits for workers, or is 0 for no limit. It is for callers
+	// that repeat the request until Options.WaitWorkersSeconds have passed. It is sent in
 	// WaitHeader, which older agents ignore.
 	Wait time.Duration `json:"-"`
-	// Unmatched has the agent queue a detached task while no worker matches. It travels in UnmatchedHeader, which older
-	// agents ignore.
+	// Unmatched tells the agent to queue a detached task even if no worker matches yet. It is sent
+	// in UnmatchedHeader, which older agents ignore.
 	Unmatched bool `json:"-"`
 }
 
-// WaitHeader has the Wait of a SubmitRequest, as a Go duration.
+// WaitHeader carries SubmitRequest.Wait, formatted as a Go duration.
 const WaitHeader = "Scagent-Wait"
 
-// UnmatchedHeader is set if a SubmitRequest is Unmatched.
+// UnmatchedHeader is present if SubmitRequest.Unmatched is set.
 const UnmatchedHeader = "Scagent-Unmatched"
 
 // BatchRequest is the first line of the body of POST /v1/batches. Each other line is a BatchTask.
@@ -34,43 +34,51 @@ type BatchRequest struct {
 	// Limit is the maximum number of unfinished tasks. The agent reads the rest of the body
 	// as tasks end. Absent: 10,000.
 	Limit int `json:"limit,omitempty"`
-	// Kept requests the kept part of the output in the result of each task, instead of
-	// events with all output.
+	// Kept puts the output that the agent retains for each task into the task's result, instead of
+	// streaming all output as events.
 	Kept bool `json:"kept,omitempty"`
 	// Starts requests an event when an attempt starts.
 	Starts bool `json:"starts,omitempty"`
-	// Detached hands the tasks over: the answer is a Submitted, which comes when all tasks were read and are on disk. The
-	// tasks start then. If anything fails before, none of them is left.
+	// Detached runs the batch in the background. The agent reads all the tasks and stores them on
+	// disk, and only then responds with a Submitted and starts them. If anything fails before that,
+	// no task is kept.
 	Detached bool `json:"detached,omitempty"`
-	// InMemory keeps the tasks out of the journal. The contents of a task are released at its end, so the batch cannot be
-	// retried, and it ends with the agent. Unlike ephemeral tasks, its tasks are listed.
+	// InMemory keeps the tasks out of the journal. Each task's contents are released when it ends,
+	// so the batch can't be retried, and it doesn't survive the agent. Unlike ephemeral tasks,
+	// these tasks appear in lists.
 	InMemory bool `json:"in_memory,omitempty"`
 	// Rejoinable lets the batch continue after a restart of the agent, if the client then sends a request with Rejoin.
 	Rejoinable bool `json:"rejoinable,omitempty"`
-	// Detachable says that the client of a rejoinable batch adds all its tasks after a notice with DetachBegun.
+	// Detachable promises that the client of a rejoinable batch will send all its remaining tasks
+	// when it receives a DetachBegun notice.
 	Detachable bool `json:"detachable,omitempty"`
-	// Rejoin continues a rejoinable batch. Of the other fields, only Target, Kept and Starts count then.
+	// Rejoin continues a rejoinable batch. The other fields are then ignored, except for Target,
+	// Kept and Starts.
 	Rejoin *Rejoin `json:"rejoin,omitempty"`
-	// Joblog and Resumes are those of tasks.Options.
+	// Joblog is a name shared by all batches that use the same job log. With Resumes, tasks
+	// continue from the checkpoints of equal tasks in those batches.
 	Joblog  string `json:"joblog,omitempty"`
 	Resumes bool   `json:"resumes,omitempty"`
-	// Ordered asks the clients that follow the batch to show its outputs in the order of its tasks.
+	// Ordered asks the clients that follow the batch to show its output in task order.
 	Ordered bool `json:"ordered,omitempty"`
 
-	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
+	// Command is the command as the user typed it. It is sent in CommandHeader, which older agents
+	// ignore.
 	Command string `json:"-"`
-	// ClientHalt is the condition on which the client halts the batch, as in OptionsSpec. It travels in ClientHaltHeader.
-	// With Options.Halt in its place, the agent halts the batch.
+	// ClientHalt tells the agent the condition on which the client will halt the batch, in the
+	// syntax of OptionsSpec.Halt. To have the agent halt the batch, use Options.Halt instead. It is
+	// sent in ClientHaltHeader.
 	ClientHalt string `json:"-"`
 }
 
-// ClientHaltHeader has the ClientHalt of a BatchRequest. Older agents ignore it.
+// ClientHaltHeader carries BatchRequest.ClientHalt. Older agents ignore it.
 const ClientHaltHeader = "Scagent-Client-Halt"
 
-// ProjectFileHeader has the name of an output of a project, in the request for that file. It is escaped like CommandHeader.
+// ProjectFileHeader is set when downloading one of a project's output files, and carries the
+// output's name. It is escaped like CommandHeader.
 const ProjectFileHeader = "Scagent-Project-File"
 
-// CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
+// CommandHeader carries BatchRequest.Command, escaped with url.PathEscape.
 const CommandHeader = "Scagent-Command"
 
 // Submitted answers POST /v1/tasks. Several reports whether the target allows several
@@ -81,13 +89,13 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
-	// LeftOut names the workers of the target that get no task because of their age, a setup, an image or the lack of an
-	// image, and why.
+	// LeftOut names the workers that match the target but get no task, and says why: they are too
+	// old, can't run the setup or the image, or require an image.
 	LeftOut string `json:"left_out,omitempty"`
-	// LeftOutWorkers is LeftOut as fields. Older agents give only the text.
+	// LeftOutWorkers is the structured form of LeftOut. Older agents send only the text.
 	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
-	// OlderWorkers names the workers that may get tasks of a detached job, and stop them 10 minutes after they have lost
-	// the agent that keeps it.
+	// OlderWorkers names the older workers that may get tasks of this detached job. They stop those
+	// tasks 10 minutes after losing contact with the agent that manages the job.
 	OlderWorkers string `json:"older_workers,omitempty"`
 	// BacklogLimit is set if the owner's other unfinished jobs have one of this job's limits with
 	// a different number. It is the limit as those jobs have it.
@@ -101,29 +109,36 @@ type Submitted struct {
 	Duplicate bool `json:"duplicate,omitempty"`
 	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
 	From string `json:"from,omitempty"`
-	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject.
+	// TakesInputText is set if the agent accepts input_text in the tasks of this batch. Older
+	// agents reject that field.
 	TakesInputText bool `json:"takes_input_text,omitempty"`
-	// InBatch says, in the events of one task, that its run is a batch.
+	// InBatch is set when following a single task that belongs to a batch.
 	InBatch bool `json:"in_batch,omitempty"`
-	// JobSeveral says that the run is a retry of a job for several workers. Its files belong in the directories of these.
+	// JobSeveral is set if the run is a retry of a job for several workers. Its files then belong
+	// in a separate directory for each worker.
 	JobSeveral bool `json:"job_several,omitempty"`
-	// Search says that the run halts after a number of successes, see RunSummary.Found.
+	// Search is set if the run stops after a given number of successes. RunSummary.Found reports
+	// whether it has reached that number.
 	Search bool `json:"search,omitempty"`
-	// Schedule says that the job is a schedule. Its runs have the results, see RunOverview.Schedule.
+	// Schedule is set if the job is a schedule. The results then belong to the runs that it starts,
+	// and RunOverview.Schedule identifies the last one.
 	Schedule bool `json:"schedule,omitempty"`
-	// Retries says that tasks run again after a failure, see OptionsSpec.
+	// Retries is set if failed tasks are run again, as requested by OptionsSpec.Retry.
 	Retries bool `json:"retries,omitempty"`
-	// Rejoinable says that the agent has accepted that field of a BatchRequest.
+	// Rejoinable confirms that the agent has accepted BatchRequest.Rejoinable.
 	Rejoinable bool `json:"rejoinable,omitempty"`
-	// Accepted answers a Rejoin: the batch has this many of the first tasks, and the client must send the others again.
+	// Accepted is set in response to a Rejoin. The agent already has the first Accepted tasks, and
+	// the client must send the rest again.
 	Accepted int `json:"accepted,omitempty"`
-	// Unsent answers a Rejoin with the number of lines with BatchTask.Unsent that the batch has stored.
+	// Unsent is set in response to a Rejoin. It is the number of lines marked BatchTask.Unsent that
+	// the agent has already stored.
 	Unsent int `json:"unsent,omitempty"`
-	// Ordered is that of the BatchRequest.
+	// Ordered repeats BatchRequest.Ordered.
 	Ordered bool `json:"ordered,omitempty"`
 }
 
-// MissingWorker is a worker of Submitted.Missing. Text describes it in a line.
+// MissingWorker is a worker that would match a job's target, but has recently failed or left. Text
+// is a one-line description.
 type MissingWorker struct {
 	ID     string `json:"id"`
 	Name   string `json:"name"`
@@ -150,13 +165,13 @@ type DryRunWorker struct {
 	Name  string `json:"name"`
 	Takes bool   `json:"takes"`
 	Why   string `json:"why"`
-	// TokenOnly says that the worker has proved only a worker token. It is set only for a task with secret variables
-	// whose target is not Trusted.
+	// TokenOnly is set if the worker has authenticated with only a worker token. It is reported
+	// only for a task with secret variables whose target isn't Trusted.
 	TokenOnly bool `json:"token_only,omitempty"`
 }
 
-// Blob answers PUT /v1/blobs with the hash of the content, by which tasks refer to it, and
-// its size.
+// Blob is the response to PUT /v1/blobs. It contains the size of the content and its hash, which
+// tasks use to refer to it.
 type Blob struct {
 	Blob string `json:"blob"`
 	Size int64  `json:"size"`

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// taskBody is a task in JSON: the fields of tasks.Task by their tags, and its contents and inputs.
+// taskBody is the JSON form of a task. It embeds tasks.Task, which is encoded by its own tags, and
+// adds fields for the contents and inputs.
 type taskBody struct {
 	tasks.Task
 	taskBytes
@@ -16,9 +17,9 @@ type taskBody struct {
 	checkpointBody
 	ContentBase64 *[]byte     `json:"content_base64,omitempty"`
 	Blob          string      `json:"blob,omitempty"`         // in place of content_base64
-	StdinBase64   *[]byte     `json:"stdin_base64,omitempty"` // absent: closed
+	StdinBase64   *[]byte     `json:"stdin_base64,omitempty"` // if absent, standard input is closed
 	StdinBlob     string      `json:"stdin_blob,omitempty"`   // in place of stdin_base64
-	TreeBase64    *[]byte     `json:"tree_base64,omitempty"`  // directories for the work directory, see package tree
+	TreeBase64    *[]byte     `json:"tree_base64,omitempty"`  // directories for the work directory, packed by package tree
 	TreeBlob      string      `json:"tree_blob,omitempty"`    // in place of tree_base64
 	Inputs        []InputSpec `json:"inputs,omitempty"`
 	ImageSpec     *ImageSpec  `json:"image,omitempty"`
@@ -27,11 +28,11 @@ type taskBody struct {
 // InputSpec is a file for the work directory.
 type InputSpec struct {
 	Name          string `json:"name"`
-	NameBase64    []byte `json:"name_base64,omitempty"` // in place of name, where that is not UTF-8
+	NameBase64    []byte `json:"name_base64,omitempty"` // used instead of name if that isn't valid UTF-8
 	ContentBase64 []byte `json:"content_base64,omitzero"`
 	Blob          string `json:"blob,omitempty"`
 	Mode          uint32 `json:"mode,omitempty"` // decimal permission bits; absent: 0644
-	Type          string `json:"type,omitempty"` // dir, or symlink, whose content is its target; absent: a file
+	Type          string `json:"type,omitempty"` // dir, symlink (the content is the target), or absent for a file
 	ModTime       *Time  `json:"mod_time,omitempty"`
 }
 
@@ -39,7 +40,7 @@ type InputSpec struct {
 const (
 	TypeDir     = "dir"
 	TypeSymlink = "symlink"
-	TypeTree    = "tree" // only for outputs, see tasks.Task.PackOutputs
+	TypeTree    = "tree" // packed directories; only for outputs, with tasks.Task.PackOutputs
 )
 
 // submitBody is a SubmitRequest as the agent parses it.
@@ -49,8 +50,8 @@ type submitBody struct {
 	Options OptionsSpec  `json:"options"`
 }
 
-// SubmitBody returns a value whose JSON is the body of POST /v1/tasks for the task and the target of s.
-// Unlike a SubmitRequest, it leaves the escaping of HTML to the caller's encoder.
+// SubmitBody returns a value that encodes to the body of POST /v1/tasks for the task and target of
+// s. Unlike with a SubmitRequest, the caller's encoder decides whether HTML characters are escaped.
 func SubmitBody(s *tasks.Submission, options OptionsSpec) any {
 	return submitBody{bodyOf(&s.Task), s.Target, options}
 }
@@ -98,7 +99,8 @@ func inputSpecOf(in *tasks.Input) InputSpec {
 	return spec
 }
 
-// fieldsOf returns the values of the two fields for a content, of which at most one is set.
+// fieldsOf splits c into its two JSON fields: the inline bytes and the blob hash. At most one of
+// them is set.
 func fieldsOf(c *tasks.Content) (inline *[]byte, hash string) {
 	switch {
 	case c == nil:
@@ -121,7 +123,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 	if t.Content, err = contentOf(b.ContentBase64, b.Blob, "task.content_base64", "task.blob"); err != nil {
 		return t, err
 	}
-	if t.Content != nil && t.Kind == tasks.Function && !t.ArgInBlob { // only Go programs set it to packed arguments
+	if t.Content != nil && t.Kind == tasks.Function && !t.ArgInBlob { // only Go programs use Content for packed arguments
 		return t, BadTask("task.content_base64 and task.blob can't be used with a function")
 	}
 	t.FileValue = t.Kind == tasks.Function || t.Kind.HasCallee()
@@ -149,7 +151,8 @@ func (b *taskBody) task() (tasks.Task, error) {
 	return t, err
 }
 
-// input returns the file. at is the path of its fields, for errors.
+// input converts in to a tasks.Input. at is the JSON path of in, which error messages put before a
+// field's name.
 func (in *InputSpec) input(at string) (tasks.Input, error) {
 	c, err := contentOf(&in.ContentBase64, in.Blob, at+"content_base64", at+"blob")
 	if err != nil {
@@ -177,8 +180,9 @@ func (in *InputSpec) input(at string) (tasks.Input, error) {
 	return to, nil
 }
 
-// contentOf returns the content in two fields, of which at most one may be set, or nil if
-// neither is.
+// contentOf builds a Content from its two JSON fields: the inline bytes and the blob hash. It
+// returns nil if neither is set, and an error if both are. field and blobField are their names, for
+// that error.
 func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, error) {
 	if inline == nil && hash == "" {
 		return nil, nil
@@ -194,11 +198,11 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 	return c, nil
 }
 
-// TaskSpec is the task of a request. It is either in Task, which has all features, or in the other
-// fields, which suffice for simple tasks. The other fields count only if Task has no kind.
+// TaskSpec is the task in a request. Set either Task, which supports all features, or the other
+// fields, which are enough for simple tasks. The other fields are ignored if Task.Kind is set.
 type TaskSpec struct {
-	// Task is sent unchanged. The agent must have all contents that it refers to by hash,
-	// see Client.PutBlob.
+	// Task is sent unchanged. Any contents that it refers to by hash must first be uploaded with
+	// Client.PutBlob.
 	Task tasks.Task `json:"-"`
 
 	Kind          tasks.Kind        `json:"kind"`
@@ -217,7 +221,7 @@ type TaskSpec struct {
 	Callee        *tasks.Callee     `json:"callee,omitempty"`
 	Env           map[string]string `json:"env,omitempty"`
 	Dir           string            `json:"dir,omitempty"`
-	StdinBase64   *[]byte           `json:"stdin_base64,omitempty"` // absent: closed
+	StdinBase64   *[]byte           `json:"stdin_base64,omitempty"` // if absent, standard input is closed
 	StdinBlob     string            `json:"stdin_blob,omitempty"`   // a blob in place of stdin_base64
 	Inputs        []InputSpec       `json:"inputs,omitempty"`
 	Outputs       []string          `json:"outputs,omitempty"`
@@ -233,22 +237,24 @@ type TaskSpec struct {
 	Discard       []string          `json:"discard,omitempty"`
 	SecretEnv     map[string]string `json:"secret_env,omitempty"`
 
-	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.
+	// Setup is the setup command. It sees the files in SetupInputs, or the task's Inputs if
+	// SetupInputs is nil.
 	Setup               string      `json:"setup,omitempty"`
 	SetupInputs         []InputSpec `json:"setup_inputs,omitzero"`
 	SetupWithoutCommit  bool        `json:"setup_without_commit,omitempty"` // as in tasks.Setup
 	SetupTimeoutSeconds float64     `json:"setup_timeout_seconds,omitempty"`
 	SetupCopy           bool        `json:"setup_copy,omitempty"`
 
-	// These are the Paths of a tasks.Checkpoint, and its Every.
+	// Checkpoint and CheckpointEverySeconds correspond to Paths and Every in tasks.Checkpoint.
 	Checkpoint             []string `json:"checkpoint,omitempty"`
 	CheckpointEverySeconds float64  `json:"checkpoint_every_seconds,omitempty"`
 }
 
-// simpleSpec is a TaskSpec without its Task.
+// simpleSpec is a TaskSpec without the MarshalJSON method, so it encodes only the fields other than
+// Task.
 type simpleSpec TaskSpec
 
-// MarshalJSON returns the task.
+// MarshalJSON encodes Task if its Kind is set, and otherwise the other fields.
 func (s TaskSpec) MarshalJSON() ([]byte, error) {
 	if s.Task.Kind != "" {
 		return json.Marshal(bodyOf(&s.Task))
@@ -256,7 +262,7 @@ func (s TaskSpec) MarshalJSON() ([]byte, error) {
 	return json.Marshal(simpleSpec(s))
 }
 
-// SpecOf returns the spec of a task.
+// SpecOf converts t to a TaskSpec, filling in both Task and the other fields.
 func SpecOf(t *tasks.Task) TaskSpec {
 	var s simpleSpec
 	if b, err := json.Marshal(bodyOf(t)); err == nil {
@@ -266,13 +272,14 @@ func SpecOf(t *tasks.Task) TaskSpec {
 	return TaskSpec(s)
 }
 
-// BatchTask is a task of a batch. The index appears in its events and in SCAGENT_INDEX.
-// Absent: the number of tasks before it.
+// BatchTask is one task of a batch. Its Index appears in its events and in SCAGENT_INDEX, and
+// defaults to the number of tasks before it.
 type BatchTask struct {
 	Index *uint32 `json:"index,omitempty"`
 	TaskSpec
 
-	// Unsent stands for a task that the client could not make. Nothing runs, and OptionsSpec.Halt counts a failure.
+	// Unsent marks a placeholder for a task that the client couldn't create. Nothing runs, but it
+	// counts as a failure for OptionsSpec.Halt.
 	Unsent bool `json:"unsent,omitempty"`
 }
 

@@ -11,8 +11,8 @@ import (
 // ErrNotLoopback is returned for addresses that other hosts can reach.
 var ErrNotLoopback = errors.New("not a loopback address")
 
-// ParseTCP parses an address for the API over TCP. localhost means 127.0.0.1 without a
-// lookup, because clients send the token there.
+// ParseTCP parses a loopback address for the API over TCP. It maps localhost to 127.0.0.1 rather
+// than trusting a DNS lookup, because clients send the token to this address.
 func ParseTCP(addr string) (netip.AddrPort, error) {
 	host, port, err := net.SplitHostPort(addr)
 	n, perr := strconv.ParseUint(port, 10, 16)

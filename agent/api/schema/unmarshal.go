@@ -16,8 +16,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Unmarshal parses a JSON body into v strictly. The body must be one value in UTF-8. Its fields must be
-// known, in lower case and unique, except in objects below the fields in free; "" is the body.
+// Unmarshal parses a JSON body into v strictly. The body must be a single value in UTF-8, and its
+// fields must be known, unique and lower case.
+//
+// free lists the fields whose keys the user chooses, such as "env". Keys below them need not be
+// lower case. The name "" stands for the whole body.
 func Unmarshal(body []byte, v any, free ...string) error {
 	if len(body) == 0 {
 		return BadRequest("the body is empty: expected JSON")
@@ -61,7 +64,8 @@ func explain(err error, body []byte) error {
 	return rejected
 }
 
-// unknownField returns the field that encoding/json has rejected, or "". That package has no type for this error.
+// unknownField returns the name of the field that encoding/json rejected as unknown, or "" for
+// other errors. It parses the message, because that package has no type for this error.
 func unknownField(err error) string {
 	_, quoted, _ := strings.Cut(err.Error(), "json: unknown field ")
 	field, _ := strconv.Unquote(quoted) // empty after an error
@@ -73,7 +77,7 @@ func unknownField(err error) string {
 type walker struct {
 	d      *json.Decoder
 	free   []string // fields below which objects may have any fields
-	base64 bool     // check for strings that are not base64, instead of the names
+	base64 bool     // look for invalid base64 strings instead of checking names
 }
 
 // place is the position of a value. Its path is built only when needed, because deeply
@@ -85,7 +89,7 @@ type place struct {
 	free  bool   // below one of walker.free
 }
 
-// String returns the path, as in task.inputs[1].name.
+// String returns the path, such as task.inputs[1].name.
 func (p *place) String() string {
 	switch {
 	case p.in == nil:

@@ -2,26 +2,29 @@ package schema
 
 import "github.com/scagent/scagent/tasks"
 
-// TaskUsage is a line of GET /v1/runs/{id}/usage: what the processes of a running task use.
+// TaskUsage is an element of GET /v1/runs/{id}/usage. It gives the CPU and memory usage of a
+// running task's processes.
 type TaskUsage struct {
 	ID tasks.ID `json:"id"`
-	// Unmeasured says why the figures are unknown. They are 0 then.
+	// Unmeasured says why the usage is unknown. The numbers are then 0.
 	Unmeasured Unmeasured `json:"unmeasured,omitempty"`
 
-	CPUPercent  float64 `json:"cpu_percent"`  // at the moment; 100 is one processor
+	CPUPercent  float64 `json:"cpu_percent"`  // current usage; 100 is one CPU
 	CPUSeconds  float64 `json:"cpu_seconds"`  // so far
-	MemoryBytes int64   `json:"memory_bytes"` // the sum of their resident memory
+	MemoryBytes int64   `json:"memory_bytes"` // total resident memory
 
-	// NoMemoryLimit says why the memory that the task needs is only reserved, and no limit.
+	// NoMemoryLimit says why the memory that the task requested is only reserved, and not enforced
+	// as a limit.
 	NoMemoryLimit string `json:"no_memory_limit,omitempty"`
 }
 
-// Unmeasured is a reason why a worker gives no figures. The words never change, and later versions may add others.
+// Unmeasured is the reason why a worker reports no usage for a task. The values never change, but
+// later versions may add more.
 type Unmeasured string
 
-// The reasons why a worker gives no figures.
+// The reasons why a worker may report no usage for a task.
 const (
 	UnmeasuredNoAnswer  Unmeasured = "no_answer"
 	UnmeasuredOldWorker Unmeasured = "old_worker"
-	UnmeasuredPlatform  Unmeasured = "platform" // it does not run Linux
+	UnmeasuredPlatform  Unmeasured = "platform" // the worker doesn't run Linux
 )

@@ -8,8 +8,9 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
-// Extensions has the methods that the API uses beyond Backend, which is released and cannot grow. The agent's own
-// backend has all of them. The backend of another program may lack any part.
+// Extensions lists the methods that the API uses in addition to Backend, which is released and so
+// can't gain methods. The agent's own backend implements all of them, but another program's backend
+// may omit any part.
 type Extensions interface {
 	jobs.Extensions
 	lender
@@ -28,11 +29,12 @@ type (
 	}
 )
 
-// fullBackend is the backend as the handlers see it: a Backend with a default or an error for each missing extension.
+// fullBackend wraps a Backend for the handlers. For each extension that the Backend doesn't
+// implement, it supplies a default or returns an error.
 type fullBackend struct {
 	Backend
 
-	// A missing part is nil.
+	// These are nil if the Backend doesn't implement them.
 	lender  lender
 	inviter invitationLister
 }

@@ -110,7 +110,8 @@ func receiveBlob(w http.ResponseWriter, r *http.Request, put func(context.Contex
 	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
 }
 
-// bodyReader records an error of the body, to distinguish it from errors of the store.
+// bodyReader records an error from reading the request body, so that it can be told apart from an
+// error of the store.
 type bodyReader struct {
 	r   io.Reader
 	err error
@@ -142,7 +143,7 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// serveBlob answers with a content, or with the range of it that the request asks for, and closes it.
+// serveBlob sends the blob in f, or the requested range of it, and closes f.
 func serveBlob(w http.ResponseWriter, r *http.Request, hash string, f io.ReadSeekCloser) {
 	defer f.Close()
 

@@ -21,13 +21,14 @@ func writeError(w http.ResponseWriter, err error) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
 
-	// With its length, the answer is complete for the client even if the handler lingers.
+	// Buffer the body to set Content-Length. The client then sees a complete response even if the
+	// handler goes on to linger.
 	var body bytes.Buffer
 	var ofKeepers *jobs.Rejection
 	if errors.As(err, &ofKeepers) {
 		body.Write(ofKeepers.JSON)
 	} else {
-		encoder(&body).Encode(schema.ErrorBody{Error: e}) // it has only strings
+		encoder(&body).Encode(schema.ErrorBody{Error: e}) // can't fail for these fields
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
 

@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// putTree stores a directory that arrives as a tar archive.
+// putTree stores a directory that the client uploads as a tar archive.
 func (h *handler) putTree(w http.ResponseWriter, r *http.Request) error {
 	hash, size, err := h.jobs.PutTree(r.Context(), r.Body)
 	return answer(w, schema.Blob{Blob: hash, Size: size}, err)

@@ -24,16 +24,16 @@ type Backend interface {
 	JoinInvited(code string, now bool) (pool string, err error)
 	Leave(ctx context.Context) error // the agent's process ends afterwards
 
-	Feed() *schema.Feed // of events
-	// SendEvent sends an event on the bus. After an error nothing was sent.
+	Feed() *schema.Feed // the events for GET /v1/events
+	// SendEvent sends an event on the bus. If it returns an error, nothing was sent.
 	SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error)
-	// RequestEvent sends an event that asks for replies. It calls reply for each node, one at
-	// a time, with the reply or the reason why there is none. It ends early with the cause of
-	// ctx, or the error of reply. After any other error nothing was sent.
+	// RequestEvent sends an event that asks for replies. It calls reply once for each node, never
+	// concurrently, with the node's reply or the reason why there is none. It stops early and
+	// returns the cause if ctx ends or reply fails. Any other error means that nothing was sent.
 	RequestEvent(ctx context.Context, r schema.SendRequest, reply func(schema.Reply) error) error
 
-	// Bench measures the pool and reports each figure as soon as it is measured. It ends
-	// early with the cause of ctx, or the error of report.
+	// Bench benchmarks the pool, and calls report with each measurement as soon as it is taken. It
+	// stops early and returns the cause if ctx ends or report fails.
 	Bench(ctx context.Context, r schema.BenchRequest, report func(schema.Figure) error) error
 }
 
@@ -47,7 +47,7 @@ type (
 	Lister = jobs.Lister
 	// Canceller stops tasks.
 	Canceller = jobs.Canceller
-	// Repeater keeps the submissions of its runs.
+	// Repeater keeps what was submitted for each run, so that it can be retried.
 	Repeater = jobs.Repeater
 	// Streamer accepts live standard input for tasks.
 	Streamer interface {
@@ -55,8 +55,8 @@ type (
 	}
 	// Remover removes a failed member from the lists of all nodes.
 	Remover interface {
-		// ForceLeave returns the removed member. node is its id or its name. Errors are
-		// membership.ErrPresent, ErrAmbiguous and ErrUnknownMember.
+		// ForceLeave removes the member whose ID or name is node, and returns it. It can fail with
+		// membership.ErrPresent, ErrAmbiguous or ErrUnknownMember.
 		ForceLeave(node string) (schema.Member, error)
 	}
 	// Doctor finds out why nodes do not see each other or get no work. An invalid address is an error.

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// backupPatience is how long a client may stop reading its backup. The backup keeps removed files on the agent's disk.
+// backupPatience is how long a client may stall while reading a backup. There is a limit because a
+// backup in progress keeps deleted files on the agent's disk.
 const backupPatience = 5 * time.Minute
 
 var errOwnerOnly = &schema.Error{

@@ -11,12 +11,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// batchBeat is the time without events after which an empty line is written. It detects
-// clients that are gone: while the batch is full nothing is read from them.
+// batchBeat is how long a batch's stream may be idle before an empty line is written. The write
+// detects a client that has gone away, which reading can't do, because nothing is read while the
+// batch is full.
 const batchBeat = 5 * time.Second
 
-// gatherTime is how long the events of a busy batch gather. Waking the client for each would take a tenth of the time of a
-// short program.
+// gatherTime is how long a busy batch collects events before sending them. Waking the client for
+// every event would cost a tenth of the running time of a short program.
 const gatherTime = 25 * time.Millisecond
 
 func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
@@ -25,8 +26,8 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	rc := http.NewResponseController(w)
-	// An error does no harm: either the connection is full duplex anyway, or the client gets
-	// its answer after it has sent everything.
+	// An error is harmless: either the connection is already full duplex, or the client gets its
+	// response after it has sent everything.
 	rc.EnableFullDuplex()
 
 	// If the body is not read completely, net/http may read the rest after this
@@ -43,7 +44,8 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// openBatch answers the request for a batch, unless it returns an error. followed reports that the answer was a stream.
+// openBatch reads a batch and writes the response, unless it returns an error. followed reports
+// whether the response was an event stream.
 func (h *handler) openBatch(w http.ResponseWriter, r *http.Request) (followed bool, err error) {
 	req, lines, err := h.readBatch(w, r)
 	if err != nil {
@@ -65,10 +67,10 @@ func (h *handler) openBatch(w http.ResponseWriter, r *http.Request) (followed bo
 	return true, nil
 }
 
-// followBatch adds the tasks of the body to a batch while it writes the events of the batch.
+// followBatch adds the tasks in lines to b, and meanwhile streams b's events to the client.
 func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io.Reader) {
 	ctx, cancel := context.WithCancel(r.Context())
-	failed, fail := context.WithCancelCause(ctx) // also ends with an error in the input
+	failed, fail := context.WithCancelCause(ctx) // also cancelled if the input is invalid
 	added := make(chan struct{})                 // closed when all tasks were added, or one was rejected
 	read := make(chan struct{})                  // closed when the body is no longer read
 	go func() {
@@ -78,7 +80,7 @@ func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io
 		}
 		close(added)
 		b.Seal()
-		// Closing a connection with unread data would lose the answer.
+		// Drain the body, because closing a connection with unread data would lose the response.
 		io.Copy(io.Discard, r.Body)
 	}()
 
@@ -93,7 +95,7 @@ func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io
 	select {
 	case <-added:
 	default:
-		if patience > 0 && !s.errorSent { // the run was sealed by another call, and the client still sends
+		if patience > 0 && !s.errorSent { // another request sealed the batch while this client was still sending
 			s.end(tasks.ErrSealed)
 		}
 	}
@@ -111,8 +113,8 @@ func followBatch(w http.ResponseWriter, r *http.Request, b *jobs.Batch, lines io
 type batchStream struct {
 	*eventStream
 	ctx       context.Context // ends when the client is gone
-	failed    context.Context // also ends with an error in the input
-	errorSent bool            // that error was sent to the client
+	failed    context.Context // also cancelled if the input is invalid
+	errorSent bool            // the input's error has been sent to the client
 }
 
 // run writes the events, and reports whether all of them were written.
@@ -136,7 +138,7 @@ func (s *batchStream) run(b *jobs.Batch) bool {
 		case nextErr == io.EOF:
 			return s.flush() == nil
 		default:
-			if s.ctx.Err() == nil { // the agent ends
+			if s.ctx.Err() == nil { // the agent is stopping
 				s.end(nextErr)
 			}
 			return false

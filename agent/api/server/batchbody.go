@@ -23,7 +23,8 @@ type batchHead struct {
 	Tasks []json.RawMessage `json:"tasks"`
 }
 
-// batchType returns the content type in which a batch is read.
+// batchType returns the format of a batch request: application/json if the request says so, and
+// otherwise NDJSON.
 func batchType(r *http.Request) string {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "application/json" {
 		return kind
@@ -31,7 +32,7 @@ func batchType(r *http.Request) string {
 	return schema.NDJSON
 }
 
-// readBatch reads the head of a batch, and returns its tasks as lines.
+// readBatch decodes the head of a batch, and returns a reader of its tasks, one per line.
 func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.BatchRequest, lines io.Reader, err error) {
 	var head batchHead
 	if batchType(r) == schema.NDJSON {
@@ -59,7 +60,8 @@ func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.Ba
 	return req, io.MultiReader(&listed, lines), nil
 }
 
-// decodeFirstLine decodes the first line of a batch, and returns the others.
+// decodeFirstLine decodes the first line of a batch into head, and returns a reader of the
+// remaining lines.
 func decodeFirstLine(body io.Reader, head *batchHead) (rest io.Reader, err error) {
 	limited := &io.LimitedReader{R: body, N: maxTaskBody}
 	buffered := bufio.NewReader(limited)
@@ -90,7 +92,8 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 		return err
 	}
 
-	// A first value without tasks is mostly the first line of a batch with the wrong type.
+	// If the first JSON value has no tasks, the client has probably sent NDJSON with the wrong
+	// content type.
 	var first struct{ Tasks json.RawMessage }
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&first); err == nil && first.Tasks == nil {
 		message := "an application/json batch needs the field tasks; hint: add it, or " + remedy

@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 )
 
-// bench writes figures as they are measured. It ends when the client is gone.
+// bench streams benchmark results as they are measured. It stops if the client goes away.
 func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
 	var req schema.BenchRequest
 	if err := h.decode(w, r, maxSmallBody, &req); err != nil {
@@ -15,7 +15,7 @@ func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	rc := http.NewResponseController(w)
-	rc.SetWriteDeadline(time.Time{}) // a figure can take long
+	rc.SetWriteDeadline(time.Time{}) // a measurement can take a long time
 	w.Header().Set("Content-Type", schema.NDJSON)
 
 	e := encoder(w)

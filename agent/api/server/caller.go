@@ -10,12 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// withCaller returns a request whose caller is the result of find.
+// withCaller returns a copy of r whose context uses find to identify the caller.
 func withCaller(r *http.Request, find func() jobs.Caller) *http.Request {
 	return r.WithContext(jobs.WithCaller(r.Context(), find))
 }
 
-// withLocalCaller adds the caller to the request of a client on this host.
+// withLocalCaller records in r's context which user of this host sent the request.
 func (h *handler) withLocalCaller(r *http.Request) *http.Request {
 	if h.o.OwnerName == nil {
 		return r
@@ -25,7 +25,8 @@ func (h *handler) withLocalCaller(r *http.Request) *http.Request {
 	})
 }
 
-// withForwardedCaller adds the caller to a request that the node with a name has forwarded.
+// withForwardedCaller records in r's context who sent a request that another node has forwarded.
+// node is that node's name.
 func withForwardedCaller(r *http.Request, node string) *http.Request {
 	return withCaller(r, func() jobs.Caller {
 		if owner := nameInHeader(r, jobs.CallerHeader); owner != "" {
@@ -38,7 +39,7 @@ func withForwardedCaller(r *http.Request, node string) *http.Request {
 	})
 }
 
-// nameInHeader returns "" for a missing or invalid header.
+// nameInHeader returns the unescaped value of a header, or "" if it is missing or invalid.
 func nameInHeader(r *http.Request, header string) string {
 	name, _ := url.QueryUnescape(r.Header.Get(header))
 	return tasks.Line(name)

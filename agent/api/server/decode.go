@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
-// Limits of the size of a body, by its kind.
+// Size limits for the different kinds of request bodies.
 const (
 	maxTaskBody  = jobs.MaxTaskBytes
 	maxEventBody = 2 << 20
@@ -28,7 +28,7 @@ func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v 
 	return schema.Unmarshal(body, v, free...)
 }
 
-// decodeOptional is decode for a small body that may be missing.
+// decodeOptional parses a small JSON body into v. An empty body is allowed, and leaves v unchanged.
 func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) error {
 	body, err := h.readJSON(w, r, maxSmallBody)
 	if err != nil || len(body) == 0 {
@@ -37,7 +37,7 @@ func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) 
 	return schema.Unmarshal(body, v)
 }
 
-// readJSON reads a body with the content type of JSON.
+// readJSON checks that the content type is JSON, and reads a body of at most limit bytes.
 func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	if err := h.checkType(r, "application/json"); err != nil {
 		return nil, err
@@ -51,9 +51,9 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	return b, err
 }
 
-// checkType rejects bodies with another content type than want, which is a form of JSON.
-// Over a unix socket it also accepts the default of curl, the type of forms. It does not do so
-// over TCP, because pages of other sites can make a browser send forms.
+// checkType returns an error unless the body's content type is want, which is JSON or NDJSON. Over
+// a unix socket, it also accepts the type for HTML forms, because that is curl's default. It
+// doesn't over TCP, because pages from other sites can make a browser submit forms.
 func (h *handler) checkType(r *http.Request, want string) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
 		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Encoding %q; hint: send the body unencoded", e), Status: http.StatusUnsupportedMediaType}

@@ -17,11 +17,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Directory shows the members of a pool to clients. Its fields are constant.
+// Directory describes the members of a pool in the forms that API clients and trackers need. Its
+// fields must not change once it is in use.
 type Directory struct {
 	Pool    *membership.Pool
-	Beacon  *beacon.Beacon   // nil without announcements
-	Tracker *tracker.Handler // nil if this node is no tracker
+	Beacon  *beacon.Beacon   // nil if this node doesn't announce itself on the LAN
+	Tracker *tracker.Handler // nil unless this node is a tracker
 }
 
 // Members returns the members of the pool.
@@ -72,8 +73,8 @@ func rolesOf(m *membership.Member) []string {
 	return each(m.Roles, func(r membership.Role) string { return string(r) })
 }
 
-// FactsOf returns the facts of a member with its load added. The load travels separately, because
-// it changes.
+// FactsOf returns a member's facts as JSON, with its current load added. The load is gossiped
+// separately from the facts, because it keeps changing.
 func FactsOf(m *membership.Member) json.RawMessage {
 	b := m.Document.Facts
 	if m.Load == (membership.Load{}) || len(b) < 3 || b[len(b)-1] != '}' {
@@ -82,9 +83,9 @@ func FactsOf(m *membership.Member) json.RawMessage {
 	return fmt.Appendf(b[:len(b)-1:len(b)-1], `,"load":%g,"free_memory":%d}`, m.Load.Average, m.Load.FreeMemory)
 }
 
-// object returns valid JSON in any case, so that the invalid data of one node does not hide
-// the others. Missing data becomes an empty object, because clients read keys of the data
-// and facts without a check.
+// object turns a node's data or facts into valid JSON, so that one node's invalid data can't break
+// the list of all members. Missing data becomes an empty object, because clients read its keys
+// without checking.
 func object(b json.RawMessage) json.RawMessage {
 	switch {
 	case len(b) == 0 || !json.Valid(b):
@@ -104,8 +105,8 @@ func HostOf(m *membership.Member) tracker.Host {
 	return h
 }
 
-// Hosts returns the members as this tracker lists them, without the role worker if they are
-// unavailable.
+// Hosts returns the members as this tracker lists them. Unavailable members are listed without the
+// worker role.
 func (d *Directory) Hosts() (hosts []tracker.Host) {
 	for m := range d.Pool.Present() {
 		h := HostOf(m)

@@ -1,47 +1,51 @@
-// Package server serves the agent's local HTTP API, which openapi.json describes. It is no part of the stable API.
+// Package server serves the agent's local HTTP API, which openapi.json describes. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 //
-// NewHandler returns an http.Handler for a Backend, which is the agent. handler.go has the table of routes.
-// The JSON types of a route are in package schema, and its handler is here. A handler of jobs decodes the request,
-// calls the service of package agent/internal/jobs, and encodes the result.
+// NewHandler returns an http.Handler for a Backend, which is the agent. The table of routes is in
+// handler.go, and their JSON types are in package schema. The handlers for jobs decode the request,
+// call the service in package agent/internal/jobs, and encode the result.
 //
 // # Tasks of other agents
 //
-// Owners relays a request about a task or run to the node that owns it, or to the keepers; see
-// Options.Elsewhere. NewTaskHandler serves such requests of other agents.
+// A client can ask about a task or run that was submitted elsewhere. Owners, installed as
+// Options.Elsewhere, relays such a request to the node that owns the task, or to the keepers. On
+// that node, NewTaskHandler serves it.
 //
 // # Trust
 //
-// Every client of the API can run anything on every worker. The API has two addresses: a unix socket
-// and, if configured, a TCP port.
+// Any client of the API can run anything on every worker. The API listens on a unix socket and, if
+// configured, on a TCP port.
 //
-// The file system protects the unix socket, and the agent checks the user that the kernel
-// reports for each connection: see package home. No browser uses a unix socket. The agent still
-// rejects requests that look like those of a page (Origin, Sec-Fetch-Site), in case a proxy makes
-// the socket reachable.
+// File permissions protect the unix socket, and the agent also checks the user that the kernel
+// reports for each connection (see package home). Browsers don't use unix sockets. The agent still
+// rejects requests that appear to come from a web page (Origin, Sec-Fetch-Site), in case a proxy
+// exposes the socket.
 //
-// Every user of the host can connect to the TCP port, and so can every page in a browser there. The
-// port is on loopback only (schema.ParseTCP), and Options.Token and Options.Hosts protect it:
+// The TCP port listens only on loopback (schema.ParseTCP), but every user of the host can connect
+// to it, and so can every page in a browser there. Options.Token and Options.Hosts protect it:
 //
-//   - Every request needs the token, as Authorization: Bearer, except /healthz, /readyz and the
-//     files of the page, which contain no secrets. The query and cookies are not read.
-//   - The page exchanges a code for the token. A client with the token requests the code, which is
-//     valid once and for a minute. The page finds it in the fragment of its URL, which browsers do
-//     not send. A code that other users can see, as in the arguments of a browser, names the only
-//     user who may exchange it. The kernel reports the user of a connection.
-//   - A code can also be for one download of an output file, which then needs no token. The file comes as
-//     an attachment. Such a code is not valid for the token.
-//   - The Host must be one of the agent's own (Hosts). Requests for other names get status 421, which
-//     stops DNS rebinding.
-//   - A request from a page (Origin, Sec-Fetch-Site) must come from a page of the agent itself. No
-//     answer allows other origins to read it, and preflights are rejected.
-//   - JSON must be sent as application/json, which forms cannot do.
+//   - Every request must send the token in an "Authorization: Bearer" header, never in the query or
+//     a cookie. The exceptions are /healthz, /readyz and the web page's files, which contain no
+//     secrets.
+//   - The web page gets the token in exchange for a code, which a client that has the token
+//     requests. A code is valid once, for one minute. The page reads it from the fragment of its
+//     URL, which browsers don't send. If other users could see the code, for example in a browser's
+//     arguments, it is restricted to one user, and the kernel reports which user is connecting.
+//   - A code can instead allow one download of an output file without the token. The file is sent
+//     as an attachment. Such a code can't be exchanged for the token.
+//   - The Host header must be one of the agent's own names (Hosts). Other names get status 421,
+//     which stops DNS rebinding.
+//   - A request from a web page (Origin, Sec-Fetch-Site) must come from the agent's own page. No
+//     response allows other origins to read it, and preflight requests are rejected.
+//   - JSON must be sent as application/json, which HTML forms can't do.
 //   - GET and HEAD change nothing.
 //
-// A client without the token can hold a connection for some seconds, and there are at most
-// 256 connections. Another user of the host can therefore keep the port busy, but not the socket.
+// A client without the token can hold a connection for a few seconds, and there are at most 256
+// connections. Another user of the host can therefore keep the port busy, but not the socket.
 //
 // Each agent has its own token of 256 random bits, in a file that only its user can read
-// (home.Home.Token). While the agent is down another program can listen at its port and
-// ask for the token. The client of this module sends the token only to a running agent, but
-// curl sends it to any program.
+// (home.Home.Token). While the agent is down, another program can listen on its port and capture
+// the token. This module's client sends the token only to a running agent, but curl sends it to
+// whatever is listening.
 package server

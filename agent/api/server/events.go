@@ -20,12 +20,13 @@ import (
 )
 
 const (
-	// watchWrite limits the time in which a client of /v1/events reads one write.
+	// watchWrite limits how long one write to a client of /v1/events may block.
 	watchWrite = 30 * time.Second
-	// maxPatterns limits the patterns of one client, with which each event is compared.
+	// maxPatterns limits the number of patterns for one client, because every event is compared
+	// with each of them.
 	maxPatterns = 64
-	// watchIdle is the time without events after which a comment is written, which detects
-	// clients that are gone.
+	// watchIdle is how long the stream may be idle before a comment is written, to detect a client
+	// that has gone away.
 	watchIdle = 15 * time.Second
 )
 
@@ -81,7 +82,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 		switch {
 		case err == nil:
 			data.Reset()
-			if err := encoder(&data).Encode(e); err != nil { // its data has no form in JSON, such as a NaN
+			if err := encoder(&data).Encode(e); err != nil { // its data can't be encoded as JSON, such as a NaN
 				e = schema.Event{Seq: e.Seq, Time: e.Time, Event: schema.EventMissed, Missed: 1}
 				encoder(&data).Encode(e) // cannot fail for this event
 			}
@@ -95,13 +96,14 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// wantsUpdates reports whether a reader with these patterns gets the changes of busy slots and load.
+// wantsUpdates reports whether these patterns match the events that report a member's busy slots
+// and load.
 func wantsUpdates(patterns []bus.Pattern) bool {
 	matches := func(p bus.Pattern) bool { return p.Match(string(membership.MemberUpdate)) }
 	return patterns == nil || slices.ContainsFunc(patterns, matches)
 }
 
-// parsePatterns returns the requested patterns; nil requests all events.
+// parsePatterns returns the event patterns in the query, or nil if the client wants all events.
 func parsePatterns(q url.Values) ([]bus.Pattern, error) {
 	if !q.Has("event") {
 		return nil, nil

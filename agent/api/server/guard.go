@@ -30,7 +30,8 @@ func (h *handler) guard(r *http.Request) (proven bool, err error) {
 
 // checkOrigin rejects requests for another server, or from pages of another site.
 func (h *handler) checkOrigin(r *http.Request) error {
-	// No browser sends the form for proxies or "*" here.
+	// Accept only a path. A browser never sends this server an absolute URL, as it would to a
+	// proxy, or "*".
 	if r.RequestURI != "" && r.RequestURI[0] != '/' {
 		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid request target %.80q: expected a path, because the agent is not a proxy", r.RequestURI), Status: http.StatusMisdirectedRequest}
 	}
@@ -38,8 +39,9 @@ func (h *handler) checkOrigin(r *http.Request) error {
 		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid Host %.80q: expected %s", r.Host, strings.Join(h.o.Hosts, " or ")), Status: http.StatusMisdirectedRequest}
 	}
 
-	// Without Hosts the request came over a unix socket, which no browser uses.
-	// Behind a login, a proxy may change the Host; http.CrossOriginProtection checks the Origin there, see newMux.
+	// If Hosts is empty, the request came over the unix socket, which no browser uses, so any
+	// Origin is rejected. With BehindLogin, a proxy may have changed the Host, so the check is left
+	// to http.CrossOriginProtection in newMux.
 	for _, o := range r.Header.Values("Origin") {
 		ownOrigin := len(h.o.Hosts) > 0 && o == "http://"+r.Host
 		if !h.o.BehindLogin && !ownOrigin {

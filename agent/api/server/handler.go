@@ -32,8 +32,8 @@ type Options struct {
 	// from these hosts may use the API. Default: any value is allowed, and no page may use
 	// the API.
 	Hosts []string
-	// BehindLogin allows pages from any host to use the API of that host, in place of Hosts. The server must check who
-	// the client is.
+	// BehindLogin replaces Hosts for a server that authenticates clients itself, which it must do.
+	// Any Host is then accepted, and pages from that same host may use the API.
 	BehindLogin bool
 	// Elsewhere answers requests about tasks and runs that were submitted to another
 	// agent, and reports whether it did. If it returns an error, it has written nothing.
@@ -49,20 +49,24 @@ type Options struct {
 	ChangeData func(schema.DataChange) error
 	// ChangeHosts serves /v1/hosts. Default: the route is not found.
 	ChangeHosts func(context.Context, schema.HostsRequest) ([]schema.HostOutcome, error)
-	// Session serves exec and forward until the session ends. If it returns an error, it has written nothing.
-	// Default: the routes are not found.
+	// Session serves an exec or forward request, and returns when the session ends. If it returns
+	// an error, it must not have written anything. Default: the routes are not found.
 	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error
-	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
+	// Owners returns the Owners that forwards detached jobs to the keepers, or nil. Default: all
+	// jobs stay with this agent.
 	Owners func() *Owners
-	// Layers returns the store in whose cache the layers of images and large inputs stay, or nil. Default: they are ordinary blobs.
+	// Layers returns the store that caches image layers and large inputs, or nil. Default: they are
+	// stored as ordinary blobs.
 	Layers func() *blob.Store
-	// Temporary says that no later agent opens that store.
+	// Temporary is set if the store from Layers won't be reopened after this agent stops.
 	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
 	ResolveImage schema.ImageResolver
-	// AwaitFigures updates the busy slots and the load of the members, for /v1/members. Default: no call.
+	// AwaitFigures is called before /v1/members responds, to refresh the members' busy slots and
+	// load. It is optional.
 	AwaitFigures func(context.Context)
-	// FollowFigures keeps them current for a reader of /v1/events, until stop is called. Default: no call.
+	// FollowFigures keeps the members' busy slots and load up to date for a client of /v1/events,
+	// until stop is called. It is optional.
 	FollowFigures func() (stop func())
 	// Usage serves /v1/runs/{id}/usage. Default: the route is not found.
 	Usage func(context.Context, tasks.ID) ([]schema.TaskUsage, error)
@@ -74,15 +78,18 @@ type Options struct {
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
 	Page http.Handler
-	// Codes has the codes that the page exchanges for the token. Default: new ones.
+	// Codes stores the single-use codes that the web page exchanges for the token. Default: a new,
+	// empty set.
 	Codes *Codes
-	// OwnerName returns USER@HOST for a user of this host, who is "" if unknown. Default: the backend names the owner of a job.
+	// OwnerName returns the USER@HOST that owns the jobs of a local user. user is "" if unknown.
+	// Default: the backend chooses the owner.
 	OwnerName func(user string) string
 
-	// FirstHost returns tasks.Options.FirstHost for the owners of OwnerName. Default: none.
+	// FirstHost returns the value of tasks.Options.FirstHost for local users: this host's original
+	// name, if it has been renamed. Default: none.
 	FirstHost func() string
-	// Refused is called for each request that the guard rejects, also concurrently.
-	// Default: no call.
+	// Refused is called, possibly concurrently, for each request that fails the token or origin
+	// checks. It is optional.
 	Refused func()
 }
 
@@ -91,24 +98,24 @@ type handler struct {
 	b        fullBackend
 	o        Options
 	jobs     *jobs.Service
-	served   func() http.Handler // the routes; they are made at the first request, which an idle agent may never get
-	watchers chan struct{}       // has a token for each client of /v1/events
+	served   func() http.Handler // the routes, built on first use because an idle agent may never need them
+	watchers chan struct{}       // a semaphore that limits the clients of /v1/events
 }
 
 // maxWatchers limits the clients of /v1/events. More are rejected.
 const maxWatchers = 64
 
-// Func answers a request. If it returns an error it has written nothing yet.
+// Func is an HTTP handler that can return an error. It must not have written anything if it does.
 type Func func(w http.ResponseWriter, r *http.Request) error
 
-// ServeHTTP calls f, and answers its error with an ErrorBody.
+// ServeHTTP calls f, and sends any error to the client as an ErrorBody.
 func (f Func) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := f(w, r); err != nil {
 		writeError(w, err)
 	}
 }
 
-// route is a method of a path.
+// route is the handler for one combination of HTTP method and path.
 type route struct {
 	method, pattern string
 	call            Func
@@ -167,7 +174,8 @@ func (h *handler) routes() []route {
 	})
 }
 
-// jobRoutes returns the routes that submit and list jobs. The member pool has them too.
+// jobRoutes returns the routes that submit and list jobs. The keepers' member "pool" serves them
+// too.
 func (h *handler) jobRoutes() []route {
 	return []route{
 		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
@@ -184,7 +192,8 @@ func (h *handler) jobRoutes() []route {
 	}
 }
 
-// owned returns the routes about one task or run. The agent to which it was submitted answers them.
+// owned returns the routes that concern a single task or run. They are answered by the agent to
+// which it was submitted, through Options.Elsewhere if necessary.
 func (h *handler) owned() []route {
 	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 		return h.withID(func(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
@@ -227,13 +236,12 @@ const (
 // NewHandler returns the handler of the local API.
 func NewHandler(b Backend, o Options) http.Handler { return newHandler(b, o, (*handler).routes, nil) }
 
-// NewTaskHandler returns the handler of the routes about single tasks and runs of this
-// agent, for requests from other agents.
+// NewTaskHandler returns a handler for other agents' requests about this agent's tasks and runs.
 func NewTaskHandler(b Backend) http.Handler {
 	return newHandler(b, Options{}, (*handler).owned, nil)
 }
 
-// newHandler returns a handler with some of the routes. For rest see newMux.
+// newHandler returns a handler for the given routes. rest serves all other paths, and may be nil.
 func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
 	h := &handler{b: adaptBackend(b), o: o, watchers: make(chan struct{}, maxWatchers)}
 	if h.o.Refused == nil {
@@ -261,13 +269,14 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	return h
 }
 
-// newMux returns the handler of some routes. rest serves all other paths; if it is nil, these are not found.
+// newMux returns a handler that dispatches to routes. rest serves all other paths. If it is nil,
+// they get a 404 error.
 func newMux(routes []route, rest http.Handler) http.Handler {
 	if rest == nil {
 		rest = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, notFound(r)) })
 	}
 
-	paths := map[string]map[string]route{} // pattern, method
+	paths := map[string]map[string]route{} // by pattern, then by method
 	for _, rt := range routes {
 		if paths[rt.pattern] == nil {
 			paths[rt.pattern] = map[string]route{}
@@ -290,7 +299,8 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 	}
 	mux.Handle("/", rest)
 
-	// A second check behind the guard, for browser requests that change something.
+	// As a second check after the guard, reject cross-origin browser requests that would change
+	// something.
 	p := http.NewCrossOriginProtection()
 	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("from another site")) }))
 	return p.Handler(mux)
@@ -343,8 +353,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.served().ServeHTTP(w, h.withLocalCaller(r))
 }
 
-// checkQuery rejects parameters that the route does not have. Routes read their parameters
-// with Request.URL.Query.
+// checkQuery rejects query parameters that aren't in names, are repeated, or are invalid booleans.
+// Handlers can then read them with Request.URL.Query.
 func checkQuery(r *http.Request, names []string) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -368,10 +378,11 @@ func checkQuery(r *http.Request, names []string) error {
 	return nil
 }
 
-// switches are the parameters that are 1 or 0. checkQuery rejects other values.
+// switches lists the boolean query parameters. checkQuery accepts only 1, 0, true, false or an
+// empty value for them.
 var switches = []string{"follow", "output", "dry_run", "newest", "inputs", "all", schema.JobParameter}
 
-// isOn returns the value of a switch, or def if it is missing.
+// isOn returns the value of a boolean query parameter, or def if it is missing.
 func isOn(q url.Values, name string, def bool) bool {
 	if v := q.Get(name); v != "" {
 		return v == "1" || v == "true"
@@ -403,7 +414,8 @@ func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
-// withBody returns the Func for a route with a small body. f returns the answer.
+// withBody returns a Func that decodes a small JSON body, passes it to f, and sends f's result as
+// the response.
 func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		var req T

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// withID returns the Func for a route with an id in its path.
+// withID returns a Func that resolves the ID in the request's path and passes it to f.
 func (h *handler) withID(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		s := r.PathValue("id")
@@ -24,10 +24,11 @@ func (h *handler) findID(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	return answer(w, schema.FoundID{ID: id}, nil)
 }
 
-// wantsJob reports whether a request asks for jobs.
+// wantsJob reports whether the request has job=1, which asks about whole jobs rather than single
+// runs.
 func wantsJob(r *http.Request) bool { return isOn(r.URL.Query(), schema.JobParameter, false) }
 
-// refOf returns the subject of a request about an id.
+// refOf returns a reference to id, which includes the job's retries if the request has job=1.
 func refOf(r *http.Request, id tasks.ID) jobs.Ref { return jobs.Ref{ID: id, Rounds: wantsJob(r)} }
 
 func (h *handler) named(w http.ResponseWriter, r *http.Request) error {

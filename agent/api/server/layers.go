@@ -27,7 +27,8 @@ func (h *handler) keepPack(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// renewBlob answers a request that keeps a stored content with renew.
+// renewBlob handles a request to keep a blob that is already stored. It calls renew with the hash
+// from the path, and responds with the hash and size.
 func renewBlob(w http.ResponseWriter, r *http.Request, renew func(context.Context, string) (int64, error)) error {
 	hash := r.PathValue("hash")
 	if !tasks.IsHash(hash) {

@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// lingerTime is how long a client has to notice an answer that came before the end of its request.
+// lingerTime is how long a client has to notice a response that was sent before it had finished its
+// request.
 const lingerTime = 5 * time.Second
 
-// linger sends the answer that was written to w, and then discards the rest of the request until the client hangs up. If
-// the connection closed at once, a client that still writes would get a broken pipe in place of the answer.
+// linger flushes the response, and then discards the rest of the request until the client hangs up.
+// If the connection were closed at once, a client that is still writing would get a broken pipe
+// instead of the response.
 func linger(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
 	if err := rc.SetReadDeadline(time.Now().Add(lingerTime)); err != nil {

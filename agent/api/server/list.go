@@ -32,7 +32,8 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	return answerList(w, list, err)
 }
 
-// answerList is answer for a list.
+// answerList sends a list if err is nil, and returns err. It sets IncompleteHeader if the keepers'
+// jobs are missing.
 func answerList[T any](w http.ResponseWriter, list jobs.List[T], err error) error {
 	if err == nil && list.Incomplete {
 		w.Header().Set(schema.IncompleteHeader, "keepers")

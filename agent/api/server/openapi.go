@@ -6,8 +6,9 @@ import (
 	"net/http"
 )
 
-// openAPIDocument describes the API. It is edited by hand. A test here compares it with the routes, and the tests of
-// test/openapi with the types, the error codes and the answers of agents.
+// openAPIDocument describes the API. It is edited by hand. A test in this package checks it against
+// the routes, and the tests in test/openapi check it against the types, the error codes and real
+// responses.
 //
 //go:embed openapi.json
 var openAPIDocument string

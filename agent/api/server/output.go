@@ -40,7 +40,9 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	return nil
 }
 
-// copyOutput breaks the connection if output is missing. Other errors mean that the client or the agent is gone.
+// copyOutput copies a task's output to the client. If some output was lost, it aborts the
+// connection so that the client notices. It ignores other errors, which mean that the client or the
+// agent is gone.
 func copyOutput(w io.Writer, out io.Reader) {
 	if _, err := io.Copy(w, out); errors.Is(err, jobs.ErrLagged) {
 		panic(http.ErrAbortHandler)

@@ -20,20 +20,22 @@ const (
 	// PoolPrefix is the prefix of the routes of Owners.PoolHandler.
 	PoolPrefix = jobs.OwnedPrefix + "/v1/"
 
-	// AskerHeader has the id of the node that forwards a request.
+	// AskerHeader carries the ID of the node that forwarded a request.
 	AskerHeader = jobs.AskerHeader
 )
 
-// forwardedHeaders are the headers of the owner's answer that the client gets.
+// forwardedHeaders lists the response headers that relay passes on to the client.
 var forwardedHeaders = []string{"Content-Type", "Content-Range", jobs.CutHeader, "Retry-After"}
 
-// Owners relays requests about tasks of other nodes to these, and answers such requests of others.
+// Owners relays requests about other nodes' tasks to the nodes that own them, and answers the
+// requests that other nodes relay here.
 type Owners jobs.Owners
 
-// locator returns o as the job service uses it. o may be nil.
+// locator converts o, which may be nil, to the type that the job service uses.
 func (o *Owners) locator() *jobs.Owners { return (*jobs.Owners)(o) }
 
-// Elsewhere is the value for Options.Elsewhere.
+// Elsewhere relays a request to the node that owns id, and reports whether it handled the request.
+// Use it as Options.Elsewhere.
 func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error) {
 	owner, err := o.locator().Locate(r.Context(), id)
 	if owner == nil {
@@ -49,8 +51,8 @@ func (o *Owners) Ask(w http.ResponseWriter, r *http.Request, owners []string, id
 	})
 }
 
-// relay sends a request on, and copies the answer as it arrives. It decodes neither, so that no field of a newer client or
-// owner is lost.
+// relay forwards a request with send, and streams the response back to the client. It decodes
+// neither of them, so that fields from a newer client or owner aren't lost.
 func relay(w http.ResponseWriter, r *http.Request, send func(context.Context, jobs.Request) (*http.Response, error)) (err error) {
 	req := jobs.Request{Method: r.Method, Path: r.URL.EscapedPath(), Query: r.URL.RawQuery, Header: r.Header}
 	if r.Method == http.MethodPost {
@@ -78,7 +80,8 @@ func relay(w http.ResponseWriter, r *http.Request, send func(context.Context, jo
 // Handler serves requests of other nodes about tasks that were submitted here.
 func (o *Owners) Handler(b Backend) http.Handler { return o.serve(NewTaskHandler(b)) }
 
-// serve returns a handler of the API for requests of other nodes.
+// serve adapts routes to requests that other nodes forward. It strips the path prefix and
+// identifies the caller.
 func (o *Owners) serve(routes http.Handler) http.Handler {
 	h := http.StripPrefix(jobs.OwnedPrefix, routes)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -89,7 +92,8 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 
 		m, known := o.Sender(r)
 		if known {
-			// A task waits for its followers, but must not wait for a node that is gone.
+			// A task waits for slow readers of its output, so end the request if the reading node
+			// leaves the pool.
 			rc := http.NewResponseController(w)
 			ctx, cancel := o.WhilePresent(r.Context(), m.ID)
 			defer cancel()
@@ -101,12 +105,13 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 	})
 }
 
-// PoolHandler serves the submissions and lists of other nodes at the member pool. blobs is the store of b.
+// PoolHandler serves other nodes' requests to submit and list jobs. It runs in the member "pool",
+// through which the keepers manage their jobs. blobs must be b's blob store.
 func (o *Owners) PoolHandler(b Backend, blobs *blob.Store, ready func() bool) http.Handler {
 	served := o.serve(newHandler(b, Options{Ready: ready, ResolveImage: o.ResolveImage}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
-		senderIsNew := !known && r.URL.Path == PoolPrefix+"ready" // a node that has just joined waits
+		senderIsNew := !known && r.URL.Path == PoolPrefix+"ready" // make a node that has just joined wait
 		if !ready() || senderIsNew {
 			writeError(w, errNotUp)
 			return
@@ -117,12 +122,12 @@ func (o *Owners) PoolHandler(b Backend, blobs *blob.Store, ready func() bool) ht
 		defer done()
 		jobs.SetTicket(ctx, r.Header.Get(jobs.TicketHeader))
 
-		http.NewResponseController(w).SetReadDeadline(time.Time{}) // the inputs of a run come as they are read
+		http.NewResponseController(w).SetReadDeadline(time.Time{}) // a run's inputs arrive only as fast as they are read
 		served.ServeHTTP(w, r.WithContext(ctx))
 	})
 }
 
-// pooled returns the routes of the member pool.
+// pooled returns the routes that the keepers' member "pool" serves.
 func (h *handler) pooled() []route {
 	return append(append(h.owned(), h.jobRoutes()...), route{"GET", "/v1/ready", h.readyz, nil})
 }

@@ -17,7 +17,8 @@ import (
 const (
 	// codeTime is how long a code is valid.
 	codeTime = time.Minute
-	// maxCodes limits the valid codes. One more code invalidates all others.
+	// maxCodes limits how many codes are valid at once. Creating one more invalidates all the
+	// others.
 	maxCodes = 100
 	// pagePath is the prefix of the page's files; the page itself is at /.
 	pagePath  = "/page/"
@@ -26,7 +27,8 @@ const (
 	downloadPath = "/v1/downloads/"
 )
 
-// Codes has the codes that are still valid. It is safe for concurrent use.
+// Codes stores the single-use codes that the web page exchanges for the token or a download. It is
+// safe for concurrent use.
 type Codes struct {
 	mu    sync.Mutex
 	codes map[string]offer // by code
@@ -38,7 +40,8 @@ type offer struct {
 	until time.Time
 }
 
-// New returns a code for the user with the number; nil: any user.
+// New returns a code that only the user with this numeric ID may exchange for the token. If user is
+// nil, anyone may.
 func (c *Codes) New(user *int) string { return c.add(schema.CodeRequest{User: user}) }
 
 func (c *Codes) add(req schema.CodeRequest) string {
@@ -56,8 +59,9 @@ func (c *Codes) add(req schema.CodeRequest) string {
 	return code
 }
 
-// take invalidates the code that r has sent, and returns an error if it was not valid for its purpose: a
-// download, or else the token.
+// take uses up a code that r has sent. It returns an error if the code is unknown, has expired,
+// belongs to another user, or was issued for a different purpose. download says whether r wants a
+// download or the token.
 func (c *Codes) take(r *http.Request, code string, download bool) (offer, error) {
 	c.mu.Lock()
 	o, ok := c.codes[code]
@@ -83,7 +87,7 @@ func (c *Codes) take(r *http.Request, code string, download bool) (offer, error)
 	return o, nil
 }
 
-// pageRoutes returns the routes of the web page, or nil without one.
+// pageRoutes returns the routes of the web page, or nil if Options.Page isn't set.
 func (h *handler) pageRoutes() []route {
 	if h.o.Page == nil {
 		return nil
@@ -118,8 +122,9 @@ func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, schema.Code{Code: h.o.Codes.add(req)}, nil)
 }
 
-// download answers a valid code with its file. The file is an attachment, so that a browser never
-// runs it in the origin of the page. The browser names it by the last part of the path.
+// download sends the file that a valid code refers to. The file is sent as an attachment, so that a
+// browser never runs it in the page's origin. The browser takes the file's name from the last part
+// of the path.
 func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 	o, err := h.o.Codes.take(r, r.PathValue("code"), true)
 	if err != nil {

@@ -45,10 +45,10 @@ func peerUser(r *http.Request) (int, error) {
 	return 0, fmt.Errorf("the kernel lists no connection from %s", client)
 }
 
-// kernelAddr returns an address in the form of the kernel, with an IP of 4 or 16 bytes: words of four
-// bytes in hexadecimal, in the byte order of the host.
+// kernelAddr formats an address as /proc/net/tcp does: the IP as 32-bit hexadecimal words in host
+// byte order, followed by the port. bytes is the length of the IP, 4 or 16.
 func kernelAddr(a netip.AddrPort, bytes int) string {
-	ip := a.Addr().As16() // has an IPv4 address at its end
+	ip := a.Addr().As16() // an IPv4 address is in the last four bytes
 	text := ""
 	for i := 16 - bytes; i < 16; i += 4 {
 		text += fmt.Sprintf("%08X", binary.NativeEndian.Uint32(ip[i:]))

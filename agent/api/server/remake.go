@@ -34,7 +34,7 @@ func (h *handler) tempTree(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 	return serveTree(w, packed)
 }
 
-// selection serves a tree without the files that a fetch does not want.
+// selection sends a packed output with the contents of only the files that the client asked for.
 func (h *handler) selection(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	var req schema.SelectionRequest
 	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
@@ -53,6 +53,6 @@ func serveTree(w http.ResponseWriter, packed io.ReadCloser) error {
 
 	w.Header().Set("Content-Type", "application/octet-stream")
 	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // its source may be slow
-	io.Copy(w, packed)                                          // after an error, the tree lacks its end
+	io.Copy(w, packed)                                          // after an error, the client sees a truncated tree
 	return nil
 }

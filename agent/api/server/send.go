@@ -12,7 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// sendEvent sends an event on the bus. If the event asks for replies, they are the answer.
+// sendEvent sends an event on the bus. If the event asks for replies, it streams them as the
+// response.
 func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	var req schema.SendRequest
 	err := h.decode(w, r, maxEventBody, &req, "data")

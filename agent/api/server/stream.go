@@ -16,19 +16,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// noBeat is the beat of a stream without empty lines.
+// noBeat is a value for eventStream.beat that is so long that no empty lines are ever written.
 const noBeat = 100 * 365 * 24 * time.Hour
 
-// eventStream writes events, a StreamEvent a line. It writes all available events together, and
-// flushes before it waits for more.
+// eventStream writes StreamEvents to a client, one per line. It buffers all the events that are
+// available, and flushes before it waits for more.
 type eventStream struct {
 	events        *jobs.Events
-	isRaw         bool          // see schema.RawEvents
+	isRaw         bool          // send output in the format of schema.RawEvents
 	beat          time.Duration // the time without events after which an empty line is written
-	pause         time.Duration // how long next lets events gather, once, if it finds none
+	pause         time.Duration // a one-time delay in next, to let events accumulate
 	rc            *http.ResponseController
 	out           *bufio.Writer
-	*json.Encoder // to out
+	*json.Encoder // writes to out
 }
 
 func newEventStream(w http.ResponseWriter, r *http.Request, events *jobs.Events, beat time.Duration) *eventStream {
@@ -121,7 +121,8 @@ func (s *eventStream) run(ctx context.Context) {
 	}
 }
 
-// answerEvents writes and closes events if err is nil, and returns err.
+// answerEvents streams events to the client and then closes them. If err isn't nil, it only returns
+// err.
 func answerEvents(w http.ResponseWriter, r *http.Request, events *jobs.Events, err error) error {
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// putStream answers when the stream has ended.
+// putStream receives live standard input for tasks, and responds when the stream has ended.
 func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	if !tasks.IsHash(name) {
@@ -15,7 +15,7 @@ func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	rc := http.NewResponseController(w)
-	rc.EnableFullDuplex() // see batch
+	rc.EnableFullDuplex() // an error is harmless, as in batch
 	w.Header().Set("Connection", "close")
 
 	body := &bodyReader{r: r.Body}

@@ -126,7 +126,9 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	return nil
 }
 
-// keptResultOr answers a request with schema.ProjectFileHeader here, if that saves most of the transfer. Otherwise it calls next.
+// keptResultOr returns a Func that speeds up the download of a project's results from the keepers.
+// If the request has schema.ProjectFileHeader, this agent serves the result itself, and fetches
+// only the files that it doesn't already have. If it can't, the Func calls next.
 func (h *handler) keptResultOr(next Func) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		name, nameErr := url.PathUnescape(r.Header.Get(schema.ProjectFileHeader))

@@ -15,16 +15,17 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 )
 
-// maxConns limits the connections over TCP, which every user of the host can open. Further
-// connections wait until others end. Those without the token end soon.
+// maxConns limits the number of TCP connections, which any user of the host can open. Further
+// connections wait for a free place. Connections without the token are closed quickly.
 const maxConns = 256
 
-// ListenTCP listens on the port of the API over TCP. Port 0 is any free one.
+// ListenTCP opens the listener for the API over TCP. Port 0 selects any free port.
 func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
 	return Listen(ctx, "tcp", addr.String(), maxConns)
 }
 
-// Listen listens at an address for a number of connections. Further ones wait.
+// Listen returns a listener on addr that accepts at most conns connections at a time. Further
+// connections wait.
 func Listen(ctx context.Context, network, addr string, conns int) (net.Listener, error) {
 	l, err := (&net.ListenConfig{}).Listen(ctx, network, addr)
 	if errno.Is(err, syscall.EADDRINUSE) {
@@ -36,7 +37,8 @@ func Listen(ctx context.Context, network, addr string, conns int) (net.Listener,
 	return netutil.LimitListener(l, conns), nil
 }
 
-// Hosts returns the values of the Host header for the API at a bound address, see Options.Hosts.
+// Hosts returns the Host header values that an API bound to this address should accept, for use as
+// Options.Hosts.
 func Hosts(bound netip.AddrPort) []string {
 	port := strconv.Itoa(int(bound.Port()))
 	hosts := []string{"127.0.0.1:" + port, "localhost:" + port, "[::1]:" + port}

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// usage measures the running tasks of a job. This agent asks the workers, wherever the job is kept.
+// usage reports the CPU and memory usage of a job's running tasks. This agent asks the workers
+// directly, even if another agent manages the job.
 func (h *handler) usage(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	if h.o.Usage == nil {
 		return notFound(r)
@@ -17,13 +18,13 @@ func (h *handler) usage(w http.ResponseWriter, r *http.Request, id tasks.ID) err
 	return answer(w, append([]schema.TaskUsage{}, list...), err) // never null
 }
 
-// report tells what the ended tasks of a job have used.
+// report serves the time and memory statistics of a job's ended tasks.
 func (h *handler) report(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	report, err := h.jobs.Report(r.Context(), id)
 	return answer(w, report, err)
 }
 
-// poolJobs tells who uses the slots of the pool.
+// poolJobs lists the unfinished jobs of all agents, to show who is using the pool's slots.
 func (h *handler) poolJobs(w http.ResponseWriter, r *http.Request) error {
 	if h.o.PoolJobs == nil {
 		return notFound(r)

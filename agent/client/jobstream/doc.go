@@ -1,5 +1,6 @@
-// Package jobstream reads the events of a job across restarts of its agent. It is not part of the stable API.
+// Package jobstream reads a job's events across restarts of its agent. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
-// Events opens the stream again after a break, and Repeats drops the events that then come twice. A Resumer decides how
-// long to wait, also for the downloads of files.
+// Events reopens the stream when it breaks, and Repeats drops the events that are then received
+// twice. A Resumer decides how long to keep trying, both for events and for file downloads.
 package jobstream

@@ -11,26 +11,26 @@ import (
 	api "github.com/scagent/scagent/agent/api/schema"
 )
 
-// Stream has the events of a job, as a client.Stream does.
+// Stream is a source of a job's events, such as a client.Stream.
 type Stream interface {
 	Submitted() api.Submitted
 	Next() (api.StreamEvent, error)
 	Close() error
 }
 
-// Events has the events of a job. It opens the stream again after a break, because jobs outlast a restart of their agent.
-// It returns each event once.
+// Events reads a job's events, and returns each of them once. If the stream breaks, it reopens it,
+// because jobs survive a restart of their agent.
 type Events struct {
-	*Resumer   // nil: a break is an error
+	*Resumer   // if nil, a broken stream is an error
 	Open       func(context.Context) (Stream, error)
 	Stream     Stream // nil until it is opened, and after a break
-	Past       bool   // the streams end with the events so far
-	Interrupts bool   // the end of the context of Next closes the stream, from another goroutine
+	Past       bool   // the stream ends after the events so far, and doesn't follow the job
+	Interrupts bool   // close the stream, from another goroutine, when Next's context ends
 	Repeats
 
-	broken  error       // of the last stream
-	results int         // on the present stream
-	unwatch func() bool // keeps the end of the context from closing that stream
+	broken  error       // the error that broke the last stream
+	results int         // results read from the current stream
+	unwatch func() bool // stops the context from closing the current stream
 }
 
 // errHungUp is the error of a stream that ends before its last result.
@@ -49,7 +49,7 @@ func (l *Events) Next(ctx context.Context) (api.StreamEvent, error) {
 			l.noteProgress()
 			continue
 		}
-		if err == io.EOF { // a wrapped one is that of a broken connection
+		if err == io.EOF { // only a bare io.EOF: a wrapped one means a broken connection
 			return e, io.EOF
 		}
 
@@ -60,7 +60,7 @@ func (l *Events) Next(ctx context.Context) (api.StreamEvent, error) {
 		if l.Resumer != nil {
 			err = l.BackOff(ctx, err)
 		}
-		if err != nil && Restarting(err) && !isOwnerAway(err) { // the break says more than the requests after it
+		if err != nil && Restarting(err) && !isOwnerAway(err) { // the original error says more than the failed attempts to reconnect
 			err = cmp.Or(l.broken, err)
 		}
 		if errors.Is(err, io.EOF) { // callers must not mistake it for the end
@@ -78,7 +78,7 @@ func isOwnerAway(err error) bool {
 	return errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway
 }
 
-// NextResult is Next for the results.
+// NextResult returns the next new event that contains a task's result, and skips all others.
 func (l *Events) NextResult(ctx context.Context) (api.StreamEvent, error) {
 	for {
 		if e, err := l.Next(ctx); err != nil || e.Result != nil {
@@ -87,14 +87,15 @@ func (l *Events) NextResult(ctx context.Context) (api.StreamEvent, error) {
 	}
 }
 
-// noteProgress renews the patience after a new event.
+// noteProgress resets the Resumer's timeout if a new event has arrived.
 func (l *Events) noteProgress() {
 	if l.Resumer != nil && len(l.fresh) > 0 {
 		l.Progress()
 	}
 }
 
-// read returns the next event of the stream. After a break it starts again with the first.
+// read returns the next event, and opens the stream if necessary. A reopened stream starts again
+// from the first event.
 func (l *Events) read(ctx context.Context) (api.StreamEvent, error) {
 	if l.Stream == nil {
 		stream, err := l.Open(ctx)
@@ -139,10 +140,11 @@ func (l *Events) Close() {
 	}
 }
 
-// Forget lets the result of a task come once more.
+// Forget forgets that t's result was returned, so that Next can return it again.
 func (l *Events) Forget(t *api.TaskStatus) { delete(l.ended, seenKey{t.ID, t.Index}) }
 
-// Rest returns another stream with the events so far, except for the tasks whose results l has returned.
+// Rest returns a new Events that reads the job's events up to now, and skips the tasks whose
+// results l has already returned.
 func (l *Events) Rest() *Events {
 	rest := &Events{Resumer: l.Resumer, Open: l.Open, Past: true}
 	rest.ended = maps.Clone(l.ended)

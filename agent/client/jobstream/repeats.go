@@ -7,30 +7,33 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Repeats drops the events that a stream has again after it was opened anew. The zero value has seen none.
+// Repeats filters out the events that a reopened stream sends again. Pass each event to Push, and
+// take the new ones from Pop. The zero value is ready to use.
 type Repeats struct {
-	// Output says that the streams have output. Live says that the present one has had it from the submission on.
+	// Output is set if the streams include task output. Live is set if the current stream has
+	// delivered the output ever since the job was submitted.
 	Output, Live bool
 
-	// Forgets says that the caller drops the events of ended tasks itself, so that a list may be endless.
+	// Forgets is set if the caller drops the events of ended tasks itself. Repeats then doesn't
+	// remember those tasks, so a batch can be endless.
 	Forgets bool
 
 	open  map[seenKey]*seenTask
-	ended map[seenKey]tasks.ID // the Retry of the result
+	ended map[seenKey]tasks.ID // for each ended task, the Retry field of its result
 	fresh []api.StreamEvent
 }
 
-// seenTask is what the caller has had of an open task.
+// seenTask records what the caller has already received for an unfinished task.
 type seenTask struct {
 	id      tasks.ID
 	retry   tasks.ID
 	attempt uint32
 	started bool
-	had     [2]int64 // bytes of the attempt's standard output and standard error, with the missing ones
-	arrived [2]int64 // those that came since the last Rewind
+	had     [2]int64 // bytes of stdout and stderr passed on for this attempt, including cut bytes
+	arrived [2]int64 // the same counts for what has been received since the last Rewind
 }
 
-// Rewind is called when the events begin again.
+// Rewind must be called when the stream starts again from its first event.
 func (r *Repeats) Rewind() {
 	r.Live = false
 	for _, t := range r.open {
@@ -49,7 +52,7 @@ func (r *Repeats) Pop() (e api.StreamEvent, ok bool) {
 	return e, true
 }
 
-// Push keeps the part of an event that is new.
+// Push queues the part of e that hasn't been seen before, if any, for Pop.
 func (r *Repeats) Push(e *api.StreamEvent) {
 	if e.Type == api.StreamNotice || e.Type == api.StreamError {
 		r.fresh = append(r.fresh, *e)
@@ -72,7 +75,8 @@ func (r *Repeats) Push(e *api.StreamEvent) {
 	}
 }
 
-// taskOf returns the state of the attempt of an event.
+// taskOf returns the record for the attempt that e belongs to, and starts a new record for a new
+// attempt.
 func (r *Repeats) taskOf(e *api.StreamEvent) *seenTask {
 	if r.open == nil {
 		r.open = map[seenKey]*seenTask{}
@@ -85,7 +89,7 @@ func (r *Repeats) taskOf(e *api.StreamEvent) *seenTask {
 		return t
 	}
 
-	if isSameTask && t.had != [2]int64{} && e.Type != api.StreamAgain { // the stream was broken when that event came
+	if isSameTask && t.had != [2]int64{} && e.Type != api.StreamAgain { // the StreamAgain event was missed while the stream was broken
 		r.fresh = append(r.fresh, api.StreamEvent{
 			Type:     api.StreamAgain,
 			Task:     e.Task,
@@ -125,7 +129,7 @@ func (r *Repeats) pushResult(t *seenTask, e *api.StreamEvent) {
 		return
 	}
 
-	if r.Output && !r.Live && t.arrived == [2]int64{} { // only the result has the output, or says that it is missing
+	if r.Output && !r.Live && t.arrived == [2]int64{} { // the stream had no output, so take it, or the count of cut bytes, from the result
 		for _, o := range KeptOutput(e) {
 			r.pushOutput(t, o)
 		}
@@ -142,8 +146,9 @@ func (r *Repeats) pushResult(t *seenTask, e *api.StreamEvent) {
 	r.ended[r.keyOf(e)] = e.Retry
 }
 
-// seenKey identifies a task. Indexes may repeat in a batch, unless its client forgets tasks by them. Such a client may
-// send a task again, which then gets another id.
+// seenKey identifies a task by its ID and index, because indexes may repeat in a batch. With
+// Repeats.Forgets, only the index is used: such a client tracks tasks by index, and may resend a
+// task, which then gets a new ID.
 type seenKey struct {
 	task  tasks.ID
 	index int
@@ -156,7 +161,8 @@ func (r *Repeats) keyOf(e *api.StreamEvent) seenKey {
 	return seenKey{e.Task, e.Index}
 }
 
-// KeptOutput returns the output that the result of a task has, as an event for each stream.
+// KeptOutput converts the output stored in a result event into two output events, for stdout and
+// stderr.
 func KeptOutput(e *api.StreamEvent) []api.StreamEvent {
 	t, out := e.Result, *e
 	out.Type = api.StreamOutput

@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// RestartPatience is how long the agent of this host, or the agent that keeps a job, may take to restart.
+	// RestartPatience is how long a client waits for an agent to restart. It applies both to the
+	// local agent and to the agent that manages the job.
 	RestartPatience = 2 * time.Minute
-	// SayAfter is when the user learns of such a wait.
+	// SayAfter is how long a client waits for an agent before it tells the user.
 	SayAfter = 3 * time.Second
 )
 
-// RestartPauses separate the requests to an agent that is restarting.
+// RestartPauses are the delays between requests to an agent that is restarting.
 var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Second}
 
-// Restarting reports whether the restart of an agent explains the error.
+// Restarting reports whether err could be caused by an agent restarting.
 func Restarting(err error) bool {
 	var rejected *schema.Error
 	if errors.As(err, &rejected) {
@@ -35,7 +36,8 @@ func Restarting(err error) bool {
 	return !errors.As(err, new(*home.NoAccessError))
 }
 
-// IsAgentAway is Restarting for an operation that can also fail for a local reason, such as an upload.
+// IsAgentAway reports whether err means that the agent is restarting or unreachable. Use it instead
+// of Restarting for an operation that can also fail for a local reason, such as an upload.
 func IsAgentAway(err error) bool {
 	isOfConnection := errors.As(err, new(*client.NoAnswerError)) || errors.Is(err, client.ErrHungUp)
 	if errors.As(err, new(*fs.PathError)) && !errors.As(err, new(*client.NoAnswerError)) { // a file of the request cannot be read
@@ -44,27 +46,30 @@ func IsAgentAway(err error) bool {
 	return (isOfConnection || errors.As(err, new(*schema.Error))) && Restarting(err)
 }
 
-// Resumer repeats the requests of a client while the owner of the job is away, as during a change of the leader of the
-// keepers. One goroutine may use it for the events and all files.
+// Resumer retries a client's requests while the agent that manages the job is unavailable, for
+// example while the keepers change their leader. A single goroutine may use one Resumer for the
+// events and all files.
 type Resumer struct {
-	Patience time.Duration       // 0: RestartPatience
-	Waiting  func(failure error) // is called once in each wait that lasts for SayAfter
-	GivesUp  func() bool         // ends a wait early; may be nil
+	Patience time.Duration       // how long to keep trying; default: RestartPatience
+	Waiting  func(failure error) // called once in each wait, when it has lasted for SayAfter
+	GivesUp  func() bool         // if set, returning true ends a wait early
 
-	since  time.Time // of the first failure after the last progress
+	since  time.Time // time of the first failure since the last progress
 	pause  time.Duration
-	noted  bool  // a message says that the command waits
-	gaveUp error // the failure with which the patience ended
+	noted  bool  // Waiting has been called for this wait
+	gaveUp error // the last failure, once the Resumer has given up
 }
 
-// Progress notes that new data has arrived.
+// Progress records that new data has arrived, which resets the timeout and the delay between
+// retries.
 func (r *Resumer) Progress() {
 	r.since = time.Time{}
 	r.pause = 0
 	r.noted = false
 }
 
-// BackOff returns nil when it is time to repeat a request that has failed, and otherwise the error to report.
+// BackOff pauses after a failed request, and returns nil when it is time to try again. If the
+// request shouldn't be repeated, it returns the error to report.
 func (r *Resumer) BackOff(ctx context.Context, failure error) error {
 	if ctx.Err() != nil || !Restarting(failure) {
 		return failure
@@ -90,10 +95,10 @@ func (r *Resumer) BackOff(ctx context.Context, failure error) error {
 	return nil
 }
 
-// Opener requests a content from an offset on.
+// Opener starts a download at the given offset.
 type Opener func(offset int64) (io.ReadCloser, error)
 
-// Download returns a content, and continues it after a break.
+// Download starts a download, and returns a reader that resumes it if the connection breaks.
 func (r *Resumer) Download(ctx context.Context, open Opener) (io.ReadCloser, error) {
 	body, err := r.request(ctx, open, 0)
 	if err != nil {
@@ -102,7 +107,7 @@ func (r *Resumer) Download(ctx context.Context, open Opener) (io.ReadCloser, err
 	return r.Resumed(ctx, body, open), nil
 }
 
-// Resumed returns a reader of body that continues with open after a break.
+// Resumed returns a reader of body that calls open to resume if the connection breaks.
 func (r *Resumer) Resumed(ctx context.Context, body io.ReadCloser, open Opener) io.ReadCloser {
 	return &resume.Reader{
 		Body:     body,
@@ -112,7 +117,7 @@ func (r *Resumer) Resumed(ctx context.Context, body io.ReadCloser, open Opener) 
 	}
 }
 
-// request calls open until it succeeds or the patience ends.
+// request calls open until it succeeds or r gives up.
 func (r *Resumer) request(ctx context.Context, open Opener, offset int64) (io.ReadCloser, error) {
 	for {
 		body, err := open(offset)

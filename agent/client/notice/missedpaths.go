@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	maxMissedPaths   = 12  // of each kind in a notice
-	maxGatheredPaths = 200 // of a job
+	maxMissedPaths   = 12  // paths of each kind that one notice lists
+	maxGatheredPaths = 200 // paths collected for one job
 )
 
-// readMissedPaths names what tasks have looked for in vain in -image mine, and exists here.
+// readMissedPaths adds a notice about files that a task looked for but didn't find in -image mine,
+// although they exist on this host.
 func (r *reading) readMissedPaths() {
 	if r.cause.MissedPaths == "" || !canSendPrograms {
 		return
@@ -26,7 +27,9 @@ func (r *reading) readMissedPaths() {
 	}
 }
 
-// gatherMissed returns the notice for all tasks so far. Only the first is due at once, unless the job may never end.
+// gatherMissed adds the paths in n to the job's collection, and returns a notice that covers all
+// tasks so far. isDue says whether to show it now. That is true only for the first one, except in
+// Python or Node.js calls, whose job may never end.
 func (p *Printer) gatherMissed(n Notice, c Context) (_ Notice, isDue bool) {
 	isFirst := p.missed.Len() == 0
 	if p.missed.Len() < maxGatheredPaths {
@@ -35,7 +38,8 @@ func (p *Printer) gatherMissed(n Notice, c Context) (_ Notice, isDue bool) {
 	return missedNotice(p.missed, c.IsCall), isFirst || c.IsCall
 }
 
-// Finish follows the last task. It repeats the notice of missed paths if later tasks have added some. p may be nil.
+// Finish must be called after the last task. It shows the notice about missed paths again if later
+// tasks have added paths. p may be nil.
 func (p *Printer) Finish() {
 	if p != nil && p.missed.Len() > 0 {
 		p.show(missedNotice(p.missed, false))

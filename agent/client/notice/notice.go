@@ -1,7 +1,11 @@
-// Package notice says what a user should know about a result beyond its status. It is not part of the stable API.
+// Package notice produces the warnings and advice that a user should see along with a task's
+// status. It is one of scagent's building blocks, and isn't meant for direct use, though its
+// exported names stay compatible.
 //
-// [Of] is the only reader of the advisory fields of tasks.Cause. The commands, the packages and the Go API all show its notices through a
-// [Printer], so none chooses its own subset. A new field needs a rule here, and a row in command/internal/scenarios/message_notices_linux_test.go.
+// [Of] is the only code that reads the advisory fields of tasks.Cause. The commands, the Python and
+// Node.js packages and the Go API all show its notices through a [Printer], so they all report the
+// same things. A new field needs a rule here, and a row in
+// command/internal/scenarios/message_notices_linux_test.go.
 package notice
 
 import (
@@ -44,7 +48,7 @@ const (
 	NotReusable      Code = "not_reusable"
 )
 
-// WarnsOfData reports whether a notice appears even with -q.
+// WarnsOfData reports whether c warns that data may be wrong. Such notices are shown even with -q.
 func (c Code) WarnsOfData() bool {
 	return c.explainsDoubt() || slices.Contains([]Code{SetupWarning, Omission, ResultsLost, LeftOut, MissedPaths, StoredPath}, c)
 }
@@ -58,30 +62,32 @@ type Notice struct {
 	Code Code
 	Text string // safe to print
 
-	topic      string // a job gets one notice for each code and topic
-	isOfItself bool   // each task gets its own
+	topic      string // a job shows only one notice for each code and topic
+	isOfItself bool   // shown for every task, rather than once for the job
 
 	condition string // identifies a condition that outlasts the job; empty for other notices
 
 	found *missed.Findings // for MissedPaths
 }
 
-// Context is what the reader of a result knows beyond it. The zero value is valid.
+// Context is what the caller knows about a job in addition to the task's result. The zero value is
+// valid.
 type Context struct {
-	Name string // of the task, such as its worker or its input; default: its id
+	Name string // what to call the task, such as its worker or input; default: its ID
 
-	// HasImage says that the job has an image, which the results of a batch may not name.
+	// HasImage is set if the job uses an image. The results of a batch don't always say so.
 	HasImage bool
 	// HasPath says that the job sets PATH, as with -env PATH.
 	HasPath bool
 	// NeedsGPU says that the job has -need gpu, which rules out images.
 	NeedsGPU bool
-	// IsCall says that a package for Python or Node.js shows the notice.
+	// IsCall is set if the task is a function call from the Python or Node.js package.
 	IsCall bool
 	// OmitsFailures says that the errors of tasks are not printed.
 	OmitsFailures bool
 
-	// HowToKeep returns the advice for a discarded file. It is nil for a reader that does not know the line of the job.
+	// HowToKeep returns advice on how to keep a file that was discarded. It is nil if the caller
+	// doesn't know the job's command line.
 	HowToKeep func(name string) string
 }
 
@@ -115,7 +121,8 @@ func IsDoubtful(t *schema.TaskStatus) bool {
 	return t.State == tasks.StateDone && cmp.Or(c.MissingProgram, c.NotFound, c.BashSyntax, c.UnfinishedFile, c.SetupWarning, c.DoubtfulInput) != ""
 }
 
-// SourceOfDoubt returns the id of the task whose warning applies to the files of t, or "".
+// SourceOfDoubt returns the ID of the task whose warning casts doubt on t's output files. That is
+// either t itself or a task whose file t used. It returns "" if there is none.
 func SourceOfDoubt(t *schema.TaskStatus) string {
 	switch source := t.Cause.OrZero().DoubtfulInput; {
 	case source != "":
@@ -126,7 +133,8 @@ func SourceOfDoubt(t *schema.TaskStatus) string {
 	return ""
 }
 
-// ExplainsDoubt reports whether a doubtful task has a notice for that. A program that this host lacks too gets none.
+// ExplainsDoubt reports whether Of returns a notice that explains why t is doubtful. It may not:
+// there is no notice for a missing program that this host lacks too.
 func ExplainsDoubt(t *schema.TaskStatus) bool {
 	return slices.ContainsFunc(Of(t, Context{}), func(n Notice) bool { return n.Code.explainsDoubt() })
 }

@@ -5,21 +5,21 @@ import (
 	"github.com/scagent/scagent/agent/files/mine/missed"
 )
 
-// maxTopics bounds the notices of one code in a job.
+// maxTopics limits how many notices with the same code are shown for one job.
 const maxTopics = 10
 
-// Printer shows the notices of the tasks of a job. It shows each at once, so the user can stop a long job, and repeats none.
-// Only one goroutine may use it at a time.
+// Printer shows the notices for a job's tasks, without repeating any. It shows each one
+// immediately, so that the user can stop a long job. It is not safe for concurrent use.
 type Printer struct {
 	Write func(Notice)
 	Quiet bool // omit the notices that only give advice
 
-	// IsNew, if set, reports whether the user has not yet been told of a condition that outlasts the job, and records it.
-	// Without it, each job reports such conditions again.
+	// IsNew reports whether the user has yet to be told about a condition that outlasts the job,
+	// and records that they now have been. If it is nil, every job reports such conditions again.
 	IsNew func(condition string) bool
 
 	known  map[string]bool          // conditions that IsNew was asked about
-	said   map[Code]map[string]bool // topics
+	said   map[Code]map[string]bool // the topics already shown for each code
 	missed missed.Findings
 }
 
@@ -41,7 +41,8 @@ func (p *Printer) show(n Notice) {
 		return
 	}
 
-	// Ask first, so that one notice covers all the workers of the job that have the same reason.
+	// Call isKnown first, because it records the condition. One notice then covers all the job's
+	// workers that have the same reason.
 	isKnown := p.isKnown(n)
 	if isKnown || p.hasSaid(n) {
 		return

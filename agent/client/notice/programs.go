@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// canSendPrograms says whether this host has -image mine.
+// canSendPrograms is true on systems that support -image mine.
 const canSendPrograms = runtime.GOOS == "linux"
 
 // AdviceOnPath is the hint for a program that workers may have outside their PATH. It goes before
@@ -35,7 +35,8 @@ func AdviceFor(needsGPU bool) string {
 	return AdviceOnPrograms()
 }
 
-// AdviceOnPrograms returns the end of a message about the programs of workers.
+// AdviceOnPrograms returns the hint to append to a message about a program that workers lack. It is
+// empty if this host doesn't support -image mine.
 func AdviceOnPrograms() string {
 	if !canSendPrograms {
 		return ""
@@ -44,14 +45,17 @@ func AdviceOnPrograms() string {
 }
 
 var (
-	// missingLibrary matches the message of the loader of glibc, and captures the name of the library.
+	// missingLibrary matches the glibc loader's message about a missing library, and captures the
+	// library's name.
 	missingLibrary = text.MustCompile(`error while loading shared libraries: ([^\s:]+): cannot open`)
 
-	// shellComplaint matches the messages of shells and env about a program, and captures its name.
+	// shellComplaint matches the messages that shells and env print when they can't run a program,
+	// and captures the program's name.
 	shellComplaint = text.MustCompile(`(?:^|: |execute |run command )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
 )
 
-// readPrograms says that a worker lacks a library, or a program which this host has.
+// readPrograms adds notices about the worker's software: a missing library, a missing program that
+// this host has, an unsuitable shell, or a program in a home directory.
 func (r *reading) readPrograms() {
 	place := "on " + r.task.Worker
 	if r.hasImage() {
@@ -102,7 +106,8 @@ func (r *reading) hasImage() bool {
 	return r.HasImage || r.task.Image != "" || causeShowsImage
 }
 
-// skippedProgram returns a program of this host without which the task has gone on, or "".
+// skippedProgram returns a program that was missing on the worker but exists on this host, if the
+// task continued without it. Otherwise it returns "".
 func (r *reading) skippedProgram() string {
 	if r.cause.MissingProgram != "" {
 		return r.cause.MissingProgram
@@ -115,7 +120,8 @@ func (r *reading) skippedProgram() string {
 	return ""
 }
 
-// causeOfFailure returns the program or library for which the task has failed, if -image mine would bring it.
+// causeOfFailure returns the missing program or library that made the task fail, if -image mine
+// would supply it. Otherwise it returns "".
 func (r *reading) causeOfFailure() string {
 	t := r.task
 
@@ -139,7 +145,8 @@ func (r *reading) causeOfFailure() string {
 	return name
 }
 
-// hasFailedAsNotFound reports whether the end of a task says that a program, its interpreter or a library is missing.
+// hasFailedAsNotFound reports whether a task failed because a program, its interpreter or a library
+// is missing.
 func hasFailedAsNotFound(t *schema.TaskStatus) bool {
 	const statusNotFound = 127
 
@@ -149,7 +156,8 @@ func hasFailedAsNotFound(t *schema.TaskStatus) bool {
 	return t.Reason == tasks.Exit && t.ExitCode == statusNotFound
 }
 
-// isProgramHere does not look at a network path of Windows, because a worker has chosen the name.
+// isProgramHere reports whether this host has the program. It never looks up a Windows network
+// path, because the name comes from a worker.
 func isProgramHere(name string) bool {
 	if strings.HasPrefix(strings.ReplaceAll(name, `\`, "/"), "//") {
 		return false

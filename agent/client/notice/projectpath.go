@@ -15,7 +15,7 @@ func (r *reading) readProjectPath() {
 	t := r.task
 	facts := oldtext.OtherProjectPath(r.cause.NoProjectPath)
 
-	if !r.IsCall { // the Python package has asked the workers before its first call
+	if !r.IsCall { // the Python package checks this with the workers before its first call
 		text := fmt.Sprintf("%s runs the project at a different path; note: your path can't be used there, because %s; "+
 			"hint: use relative paths in your commands", t.Worker, facts.Reason)
 		condition := fmt.Sprintf("%s %q %q", OtherPath, r.projectPath(), t.Worker)

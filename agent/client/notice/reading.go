@@ -18,15 +18,15 @@ type reading struct {
 	notices []Notice
 }
 
-// add adds a notice that a job gets once.
+// add adds a notice that is shown only once for the whole job.
 func (r *reading) add(code Code, format string, a ...any) { r.addAbout("", code, format, a...) }
 
-// addAbout adds a notice that a job gets once for each topic.
+// addAbout adds a notice that is shown once for each topic in the job.
 func (r *reading) addAbout(topic string, code Code, format string, a ...any) {
 	r.notices = append(r.notices, Notice{Code: code, Text: fmt.Sprintf(format, a...), topic: topic})
 }
 
-// addOwn adds a notice that each task gets.
+// addOwn adds a notice that is shown for every task that has it.
 func (r *reading) addOwn(code Code, name, text string) {
 	r.notices = append(r.notices, Notice{Code: code, Text: name + ": " + text, isOfItself: true})
 }
@@ -35,7 +35,7 @@ func (r *reading) addOwn(code Code, name, text string) {
 const joinedOutputText = "it resumed from a checkpoint, so lines that it printed again appear twice; " +
 	"note: any output that it hadn't flushed at the checkpoint is missing"
 
-// readRemarks passes on the sentences of agents.
+// readRemarks adds notices for the remarks that agents have already put into words.
 func (r *reading) readRemarks() {
 	t, cause := r.task, &r.cause
 
@@ -65,7 +65,7 @@ func (r *reading) readRemarks() {
 	}
 }
 
-// readFiles says why files have not arrived, or are incomplete.
+// readFiles adds notices that explain why output files weren't downloaded, or are incomplete.
 func (r *reading) readFiles() {
 	t, cause := r.task, &r.cause
 

@@ -55,7 +55,7 @@ func (r *Runners) openCaches(cfg *Config) {
 	r.Work.Environments = r.Environments
 }
 
-// hasOverlays mounts an overlay as a test.
+// hasOverlays reports whether this host can mount overlay file systems, by trying it.
 func (r *Runners) hasOverlays(cfg *Config) bool {
 	why := sandbox.ProbeOverlay(r.Work.Root, r.Work.User.InBox())
 	if why != nil {
@@ -70,7 +70,7 @@ func systemName() string {
 	return f.Distribution + " " + f.Release
 }
 
-// ClearCaches removes the entries of caches that are half made or exceed the budget.
+// ClearCaches removes the cache entries that are incomplete or exceed the budget.
 func (r *Runners) ClearCaches() {
 	r.Environments.Clear()
 	r.Images.Trim()

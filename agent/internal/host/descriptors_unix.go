@@ -37,11 +37,11 @@ func (d Descriptors) Open() int {
 	if os.IsNotExist(err) || os.IsPermission(err) {
 		return 0
 	}
-	if err != nil { // not even one is left
+	if err != nil { // not even one descriptor is left
 		return d.Limit()
 	}
 	defer f.Close()
 
-	names, _ := f.Readdirnames(-1) // after an error, the count is too low, and the task tries
+	names, _ := f.Readdirnames(-1) // after an error the count is too low, so the task is still attempted
 	return len(names)
 }

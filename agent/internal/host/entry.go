@@ -16,24 +16,26 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// dialTimeout bounds a connection to the loopback, which waits if the server's backlog is full.
+// dialTimeout limits the time to connect to a loopback port, which can block if the server's
+// backlog is full.
 const dialTimeout = 30 * time.Second
 
-// Entrance applies a worker's policy to exec and forward, and logs each use.
+// Entrance checks exec and forward requests against the worker's policy, and logs each one.
 type Entrance struct {
 	Policy  *policy.Policy
 	Network port.Network
 	Logger  *slog.Logger
 }
 
-// Visitor says who wants to enter which task.
+// Visitor identifies who sent an exec or forward request, and for which task.
 type Visitor struct {
 	Task  tasks.ID
 	Owner string // USER@HOST, as the calling node claims
 	Node  string // the calling node
 }
 
-// AdmitExec returns a *policy.Refusal unless a command may run inside a task. No args stand for a shell.
+// AdmitExec checks whether a command may run inside a task, and returns a *policy.Refusal if not.
+// Empty args mean a shell.
 func (e *Entrance) AdmitExec(v Visitor, args []string) error {
 	line := "(shell)"
 	if len(args) > 0 {
@@ -46,7 +48,8 @@ func (e *Entrance) AdmitExec(v Visitor, args []string) error {
 	return refusal
 }
 
-// AdmitForward returns a *policy.Refusal unless connections may go to a port of the loopback.
+// AdmitForward checks whether connections may be forwarded to a loopback port, and returns a
+// *policy.Refusal if not.
 func (e *Entrance) AdmitForward(v Visitor, port int) error {
 	refusal := e.Policy.CheckForward()
 	e.log("forward", v, slog.Int("port", port), refusal)
@@ -62,7 +65,8 @@ func (e *Entrance) log(use string, v Visitor, target slog.Attr, refusal error) {
 	e.Logger.Info(event, "task", v.Task, logs.Quoted("node", v.Node), logs.Quoted("owner", tasks.Line(v.Owner)), target)
 }
 
-// Dial connects to a port of this host's loopback. A server that listens on "localhost" may have either address.
+// Dial connects to a loopback port on this host. It tries both 127.0.0.1 and ::1, because a server
+// that listens on "localhost" may use either.
 func (e *Entrance) Dial(ctx context.Context, port int) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

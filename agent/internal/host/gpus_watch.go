@@ -52,7 +52,8 @@ func (r *Resources) WatchGPUs(ctx context.Context, tick func() <-chan time.Time,
 			continue
 		}
 
-		// The facts outlast a card's sleep and a failed reading, because the hardware stays the same.
+		// Keep the old facts if a card is asleep or couldn't be read, because the hardware stays
+		// the same.
 		if was := r.smallestGPU.Load(); reading.MemoryBytes > 0 && (was == nil || was.MemoryBytes != reading.MemoryBytes) {
 			r.smallestGPU.Store(&reading)
 			announce()

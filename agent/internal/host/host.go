@@ -15,24 +15,25 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// Config has the part of an agent's configuration that concerns its machine.
+// Config is the part of an agent's configuration that concerns its machine.
 type Config struct {
 	Home      *home.Home
 	Temporary bool     // the state directory is removed when the agent ends
-	Private   []string // the files and directories that no mount in an image may show
+	Private   []string // files and directories that must never be mounted into an image
 
-	// Network is port.Machine, or the network of a test. The latter has no machine to measure.
+	// Network is port.Machine, or a test network. With a test network, the real machine isn't
+	// measured.
 	Network port.Network
 
 	Policy    *policy.Policy
 	Guest     bool            // tasks get the lowest priority
 	Grace     time.Duration   // the default time for a stopped task to end
-	Resources tasks.Resources // set by the user; they replace the amounts that are found
+	Resources tasks.Resources // set by the user; they override the detected amounts
 	TaskEnv   []string        // NAME=VALUE or NAME, for all tasks
 
-	Budget *budget.Budget // of all caches
+	Budget *budget.Budget // the disk budget that all caches share
 
-	// OpenSnapshot is rootfs.Config.OpenSnapshot.
+	// OpenSnapshot is passed on as rootfs.Config.OpenSnapshot.
 	OpenSnapshot func(master, listing string) lazyfs.Source
 
 	Logger    *slog.Logger

@@ -16,17 +16,18 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// Mounts knows whether this host can run images, from the policy and from a probe. Before the first probe it
-// assumes that a host with Linux can. So the start of an agent need not wait, and its document usually stays the same.
+// Mounts tracks whether this host can run images, based on the policy and a probe. Until the first
+// probe, it assumes that a Linux host can. The agent can then start without waiting, and usually
+// doesn't have to change what it has announced to the pool.
 type Mounts struct {
 	policy  *policy.Policy
 	dir     string        // where the probes mount
-	user    *process.User // of the tasks; nil: the agent's own
-	machine bool          // false: a test network, where waiting for a process would stop the clock
+	user    *process.User // the user that tasks run as; nil for the agent's own
+	machine bool          // false on a test network, where waiting for a process would stop the clock
 
 	simulated bool // the test network runs snapshots
 
-	noImages atomic.Pointer[sandbox.Unavailable] // nil: the host can run images
+	noImages atomic.Pointer[sandbox.Unavailable] // why the host can't run images; nil if it can
 }
 
 // NewMounts returns the Mounts of a host whose tasks run as user. dir is a directory in the state directory.
@@ -37,7 +38,8 @@ func NewMounts(cfg *Config, dir string, user *process.User) *Mounts {
 	return m
 }
 
-// evidentLack returns a reason against images that needs no probe, or nil.
+// evidentLack returns the reason why this host can't run images, if one is known without probing.
+// Otherwise it returns nil.
 func (m *Mounts) evidentLack() *sandbox.Unavailable {
 	_, err := helper.Command(rootfs.Name)
 	runsPrograms := m.policy.Allows(tasks.Command) || m.policy.Allows(tasks.File) || m.policy.Allows(tasks.Git)
@@ -48,7 +50,7 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 	case !runsPrograms:
 		return &sandbox.Unavailable{Reason: "its policy allows no programs", Remedy: "to allow them, add \"command\" to -allow"}
 	case runtime.GOOS != "linux":
-		return sandbox.ProbeImage(m.dir, nil) // it only names the reason there
+		return sandbox.ProbeImage(m.dir, nil) // outside Linux, this only returns the reason
 	case m.simulated:
 		return nil
 	case err != nil:
@@ -59,8 +61,8 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 	return nil
 }
 
-// ProbeImages tries to start a process in an image, and stores the result. It reports whether the result is
-// final. It is not while the host lacks disk space, memory or processes.
+// ProbeImages tries to start a process in an image, and stores the result. It returns false if the
+// probe should be repeated later, because the host was short of disk space, memory or processes.
 func (m *Mounts) ProbeImages() (final bool) {
 	if m.evidentLack() != nil || m.simulated {
 		return true
@@ -76,7 +78,7 @@ func (m *Mounts) ProbeImages() (final bool) {
 	return !isFull && !process.Exhausted(lack)
 }
 
-// NoImages returns why this host runs no images, or nil.
+// NoImages returns why this host can't run images, or nil if it can.
 func (m *Mounts) NoImages() *sandbox.Unavailable { return m.noImages.Load() }
 
 // ProbeOverlays tries to mount an overlay, and returns why that fails, or nil.
@@ -89,7 +91,7 @@ func (m *Mounts) ProbeProjects() *sandbox.Unavailable {
 	return sandbox.ProbeProject(m.dir, m.user.InBox(), sandbox.Project{})
 }
 
-// Describe sets the fields of a document that concern images.
+// Describe sets the fields about images in d, the document that the node publishes to the pool.
 func (m *Mounts) Describe(d *membership.Document) {
 	d.OnlyImages = m.policy.Images == policy.RequireImages
 	d.Images = tasks.Platform
@@ -101,7 +103,8 @@ func (m *Mounts) Describe(d *membership.Document) {
 	}
 }
 
-// Check is Policy.Check, and also refuses a task with an image that this host cannot run. It does not block.
+// Check returns an error if the policy refuses t, or if t has an image and this host can't run
+// images. It doesn't block.
 func (m *Mounts) Check(t *tasks.Task) error {
 	if err := m.policy.Check(t); err != nil {
 		return err

@@ -2,7 +2,8 @@ package host
 
 import "github.com/scagent/scagent/tasks"
 
-// NoMemoryLimit returns why the memory that a task of a kind needs is no limit here. It is empty if that is a limit.
+// NoMemoryLimit returns why this host can't enforce the memory that a task of this kind requests as
+// a limit, or "" if it can.
 func (r *Runners) NoMemoryLimit(kind tasks.Kind) string {
 	if kind == tasks.Function || kind == tasks.JS {
 		return string(kind) + " tasks share a process"

@@ -13,22 +13,24 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Resources finds what a worker has beside its slots. Describe must not be called concurrently with itself.
+// Resources measures what a worker offers in addition to its slots, such as memory and GPUs. Calls
+// to Describe must not overlap.
 type Resources struct {
 	cfg    *Config
 	facts  facts.Facts
-	worker *worker.Worker // nil without the role
-	gpus   *facts.GPUs    // nil without the role
+	worker *worker.Worker // nil if the agent isn't a worker
+	gpus   *facts.GPUs    // nil if the agent isn't a worker
 
 	smallestGPU atomic.Pointer[facts.GPUReading] // set by WatchGPUs; nil while unknown
 }
 
-// NewResources returns the resources of a host. w and gpus are nil in an agent without the role worker.
+// NewResources returns the resources of a host. w and gpus are nil if the agent isn't a worker.
 func NewResources(cfg *Config, host facts.Facts, w *worker.Worker, gpus *facts.GPUs) *Resources {
 	return &Resources{cfg: cfg, facts: host, worker: w, gpus: gpus}
 }
 
-// Describe sets the facts and resources in a document, and gives the resources to the worker.
+// Describe sets the facts and resources in d, the document that the node publishes to the pool. It
+// also passes the resources to the worker.
 func (r *Resources) Describe(d *membership.Document) {
 	r.updateFreeDisk()
 	if gpu := r.smallestGPU.Load(); gpu != nil {
@@ -50,7 +52,8 @@ func (r *Resources) Describe(d *membership.Document) {
 	r.worker.SetResources(have, gpus)
 }
 
-// updateFreeDisk measures the free space. It ignores changes of up to a tenth, because each change goes to all members.
+// updateFreeDisk measures the free disk space. It ignores changes of up to 10%, because every
+// change is sent to all members.
 func (r *Resources) updateFreeDisk() {
 	if r.cfg.Network != port.Machine {
 		return
@@ -64,7 +67,8 @@ func (r *Resources) updateFreeDisk() {
 	}
 }
 
-// current returns the resources without the GPUs that have failed, and the numbers of the others.
+// current returns the worker's resources, not counting failed GPUs, and the indexes of the working
+// GPUs.
 func (r *Resources) current() (have tasks.Resources, gpus []int) {
 	have = tasks.Resources{tasks.Memory: int64(r.facts.Memory)}
 	maps.Copy(have, r.cfg.Resources)

@@ -26,14 +26,14 @@ import (
 // Runners run the tasks of a worker.
 type Runners struct {
 	ByKind map[tasks.Kind]worker.Runner // the runners that the policy allows
-	Work   workdir.Config               // of the work directories
+	Work   workdir.Config               // settings for work directories
 
 	Interpreters *interpreter.Runner
 	Environments *environment.Cache
 	Images       *rootfs.Cache
 
 	supervisor *supervisor.Supervisor
-	processes  *children.Pool // of scripts, interpreters and shipped programs
+	processes  *children.Pool // the processes for scripts, interpreters and shipped programs
 	functions  *shipped.Runner
 	git        *git.Runner
 }
@@ -134,7 +134,7 @@ func gitConfig(cfg *Config, work workdir.Config, cache *environment.Cache, secur
 		Overlays:     cache.HasOverlays,
 	}
 
-	// Without a secret every host on the LAN could use the credentials.
+	// Use the credentials only in a secured pool. Otherwise any host on the LAN could use them.
 	if secured {
 		gc.Credentials = cfg.Policy.Git.Credentials
 	}

@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// libraryPath is not inherited by tasks, but the programs in the inherited PATH may need it.
+// libraryPath is a variable that tasks don't inherit, although the programs in the inherited PATH
+// may need it.
 const libraryPath = "LD_LIBRARY_PATH"
 
 var variableName = text.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

@@ -10,14 +10,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
-// programHost is a Config.Network for tests that also runs the programs of commands. A real process would stop the
-// clock of a synctest bubble.
+// programHost is a test network (Config.Network) that also simulates the programs that tasks run. A
+// real process would stop the clock of a synctest bubble.
 type programHost interface {
 	RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome
 }
 
-// readsSnapshots reports whether the programs of a test network can run in a snapshot. They read its files through
-// environment.ViewOf.
+// readsSnapshots reports whether n is a test network whose simulated programs can run in a snapshot
+// (-image mine). They read its files through environment.ViewOf.
 func readsSnapshots(n port.Network) bool {
 	host, ok := n.(interface{ ReadsSnapshots() bool })
 	return ok && host.ReadsSnapshots()
@@ -38,7 +38,8 @@ func (r *hostRunner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	})
 }
 
-// hostOfVisits runs the visits of an attempt as further programs on the programHost.
+// hostOfVisits returns a process.Host that simulates the commands that exec runs inside an attempt,
+// as further programs on the programHost.
 func (r *hostRunner) hostOfVisits(a *tasks.Attempt, spec *process.Spec) process.Host {
 	return func(ctx context.Context, v *process.Visit) (process.Exit, error) {
 		if in, ok := v.Stdin.(io.Closer); ok {
