@@ -21,16 +21,16 @@ type subcommand struct {
 	name     string
 	synopsis string
 	action   cmdutil.Action
-	env      *cmdutil.Env // set by function Run
+	env      *cmdutil.Env // set by the package-level Run
 }
 
-// commandGroup is a section of the overview.
+// commandGroup is a titled section in the list of commands that "scagent help" prints.
 type commandGroup struct {
 	title    string
 	commands []subcommand
 }
 
-// commandGroups returns the commands by purpose, the most used ones first.
+// commandGroups returns the commands grouped by purpose, with the most used ones first.
 func commandGroups() []commandGroup {
 	return []commandGroup{
 		{title: "Daily work", commands: []subcommand{
@@ -99,7 +99,8 @@ func commands() []subcommand {
 	return all
 }
 
-// unlistedCommands returns the commands that only programs start. The overview, the manual and the completion omit them.
+// unlistedCommands returns the commands that are meant for programs rather than people. They don't
+// appear in the help, the man page or shell completion.
 func unlistedCommands() []subcommand {
 	return []subcommand{
 		{name: "calls", synopsis: "call a function for each line of JSON, for the Python and Node.js packages", action: calls.Command},
@@ -110,7 +111,7 @@ func commandNames() []string {
 	return lists.Map(commands(), func(c subcommand) string { return c.name })
 }
 
-// findCommand returns the command with the name or alias.
+// findCommand looks up a command by its name or one of its aliases.
 func findCommand(name string) (subcommand, bool) {
 	name = cmp.Or(aliases[name], name)
 	for _, c := range append(commands(), unlistedCommands()...) {
@@ -121,7 +122,7 @@ func findCommand(name string) (subcommand, bool) {
 	return subcommand{}, false
 }
 
-// aliases are other names of commands.
+// aliases maps each alternative name of a command to its real name.
 var aliases = map[string]string{
 	"ps":        "tasks",
 	"-h":        "help",

@@ -23,13 +23,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// The scripts get the candidates from "scagent completion words", so that they always match the
-// program.
+// completionFiles contains the completion script for each shell. The scripts get their candidates
+// by running "scagent completion words", so they always match the binary.
 //
 //go:embed completion/scagent.*
 var completionFiles embed.FS
 
-// runCompletion prints the script of a shell, or the candidates for it.
+// runCompletion prints the completion script for a shell. As "completion words SHELL WORD…", which
+// the scripts call, it prints the candidates for the last word instead.
 func runCompletion(e *cmdutil.Env, args []string) (int, error) {
 	if len(args) > 1 && args[0] == "words" {
 		return cmdutil.ExitOK, e.Write(completeFor(e, args[1], args[2:]))
@@ -47,11 +48,11 @@ func runCompletion(e *cmdutil.Env, args []string) (int, error) {
 	return cmdutil.ExitOK, e.Write(string(script))
 }
 
-// candidate is a possible word at the cursor.
+// candidate is one possible completion of the word at the cursor.
 type candidate struct {
 	word, about string
 	open        bool // the word is incomplete, so no space follows it
-	byShell     bool // the word names what the shell itself completes
+	byShell     bool // word tells the shell to complete files or commands itself
 }
 
 var (
@@ -64,8 +65,9 @@ func candidatesOf(words ...string) []candidate {
 	return lists.Map(words, func(w string) candidate { return candidate{word: w} })
 }
 
-// completeFor returns the answer for a shell. Each candidate is a line: the word, a tab and its
-// description. The line of an open candidate ends with a tab and "+".
+// completeFor returns the completions of the last word, in the format that the shell scripts read.
+// Each candidate is one line: the word, a tab and its description. If no space should follow the
+// word, the line ends with a tab and "+" (except for fish).
 func completeFor(e *cmdutil.Env, shell string, words []string) string {
 	if shell == "bash" {
 		words = rejoinWords(words)
@@ -114,7 +116,7 @@ func rejoinWords(words []string) []string {
 	return out
 }
 
-// completeWords returns the possible words in place of the last one.
+// completeWords returns the candidates for the last of words, which is the word being typed.
 func completeWords(e *cmdutil.Env, words []string) []candidate {
 	last := words[len(words)-1]
 	if len(words) == 1 {
@@ -126,7 +128,7 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 		return nil
 	}
 	if c.name == "config" && len(words) > 2 && words[1] == "show" {
-		return completeWords(e, append([]string{"agent"}, words[2:]...)) // with the same options
+		return completeWords(e, append([]string{"agent"}, words[2:]...)) // config show takes the agent's options
 	}
 
 	name := c.name
@@ -147,7 +149,7 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 
 	var open cmdflag.NoValueError
 	switch {
-	case errors.As(err, &open): // the last word is its value
+	case errors.As(err, &open): // the last word is the value of a flag
 		return ask.completeValue(name, optionOf(open.Flag), "", last)
 	case takesCommand && len(operands) == 0 && isOperand:
 		return shellCommands
@@ -171,7 +173,7 @@ func commandCandidates() []candidate {
 	return lists.Map(commands(), func(c subcommand) candidate { return candidate{word: c.name, about: c.synopsis} })
 }
 
-// options returns the flags of a command, with as many dashes as were typed.
+// options returns the command's flags as candidates, with two dashes if last starts with two.
 func options(m *manual, last string) []candidate {
 	dash := "-" + render.If(strings.HasPrefix(last, "--"), "-")
 	list := []candidate{{word: dash + "help", about: "print the help of the command"}}
@@ -183,10 +185,11 @@ func options(m *manual, last string) []candidate {
 	return list
 }
 
-// completionTimeout bounds the answer of the agent, for which the user waits.
+// completionTimeout is how long completion waits for the agent. It is short because the user is
+// waiting.
 const completionTimeout = 700 * time.Millisecond
 
-// listedIDs is how many runs are offered. They are the newest ones.
+// listedIDs is how many of the newest jobs are offered when completing an ID.
 const listedIDs = 50
 
 // agentValues completes values that only the agent knows. Without an agent it offers none.
@@ -207,7 +210,8 @@ func (a *agentValues) withClient(f func(ctx context.Context, c *client.Client)) 
 	f(ctx, c)
 }
 
-// completeValue completes the value of a flag of a command. head is the text before it in the same word.
+// completeValue returns the candidates for the value of flag o of the command name. value is what
+// has been typed so far, and head is the text before it in the same word, such as "-on=".
 func (a *agentValues) completeValue(name string, o option, head, value string) []candidate {
 	lastStart := strings.LastIndex(value, ",") + 1
 	given, last := value[:lastStart], value[lastStart:]
@@ -242,7 +246,8 @@ func (a *agentValues) completeValue(name string, o option, head, value string) [
 	return list
 }
 
-// filesFor returns shellFiles if a value or an operand with this description is a file.
+// filesFor asks the shell to complete file names if the description of a value or operand mentions
+// FILE, DIR or PATH. Otherwise it returns nil.
 func filesFor(description string) []candidate {
 	for _, w := range []string{"FILE", "DIR", "PATH"} {
 		if strings.Contains(description, w) {
@@ -252,7 +257,8 @@ func filesFor(description string) []candidate {
 	return nil
 }
 
-// completeOperand completes the operand after n others. last is its typed part.
+// completeOperand returns the candidates for an operand of the command name. n is the number of
+// operands before it, and last is what has been typed of it so far.
 func (a *agentValues) completeOperand(name string, m *manual, n int, last string) (list []candidate) {
 	switch {
 	case name == "help":
@@ -287,8 +293,8 @@ func (a *agentValues) members() (list []api.Member) {
 	return list
 }
 
-// runIDs returns the ids of the newest runs. An id is shortened if its short form begins with typed. With
-// open, it returns only runs that have not ended.
+// runIDs returns the IDs of the newest jobs as candidates. It uses the short form of an ID if that
+// starts with typed, and the full form otherwise. If open is set, it skips jobs that have ended.
 func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 	a.withClient(func(ctx context.Context, c *client.Client) {
 		runs, _ := c.Runs(ctx, listedIDs)
@@ -312,12 +318,13 @@ func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 	return list
 }
 
-// dataKeys returns the keys of the data of all members, or only of this node, between two texts.
+// dataKeys returns the keys in the members' data as candidates, each with the prefix before and the
+// suffix after. If own is set, it uses only this node's data.
 func (a *agentValues) dataKeys(own bool, before, after string) (list []candidate) {
 	keys := map[string]json.RawMessage{}
 	for _, m := range a.members() {
 		var data map[string]json.RawMessage
-		if (!own || m.Self) && json.Unmarshal(m.Data, &data) == nil { // data can be another value than an object
+		if (!own || m.Self) && json.Unmarshal(m.Data, &data) == nil { // data isn't always a JSON object
 			maps.Copy(keys, data)
 		}
 	}

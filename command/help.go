@@ -20,9 +20,9 @@ import (
 // read it too, so that all of them agree with -h.
 type manual struct {
 	Name, Synopsis string
-	Usage          string // the forms of the command line, one a line
+	Usage          string // the forms of the command line, one per line
 	MostUsed       string // a table of the options that most users need; may be empty
-	About          string // its purpose and behaviour
+	About          string // the command's purpose and behaviour
 	Flags          *cmdflag.Set
 	Exits          string // exit statuses
 	Example        string // one or more command lines
@@ -31,10 +31,10 @@ type manual struct {
 //go:embed help/*.txt
 var helpFiles embed.FS
 
-// manual returns the help of the command. Its file has the text of -h without the list of all options,
-// and with the examples at the end.
+// manual parses the command's help file, help/NAME.txt. The file contains the text of -h, except
+// that the full list of options is missing and the examples come last.
 func (c *subcommand) manual() manual {
-	text, _ := helpFiles.ReadFile("help/" + c.name + ".txt") // a test reads all
+	text, _ := helpFiles.ReadFile("help/" + c.name + ".txt") // a test checks that every file exists
 	usage, rest, _ := strings.Cut(strings.TrimPrefix(string(text), "Usage: "), "\n\n")
 	mostUsed, rest := cutMostUsed(rest)
 	about, rest, _ := strings.Cut(rest, "\n\nExit status: ")
@@ -52,8 +52,8 @@ func (c *subcommand) manual() manual {
 	}
 }
 
-// mostUsedHeading precedes manual.MostUsed. Its lines are indented by four spaces, because scripts read
-// those with two as the list of all options.
+// mostUsedHeading is the heading above manual.MostUsed. The rows of that table are indented by four
+// spaces, because scripts take lines indented by two to be the full list of options.
 const mostUsedHeading = "Most used options:\n"
 
 // cutMostUsed splits off the table of the most used options, if text begins with it.
@@ -67,7 +67,8 @@ func cutMostUsed(text string) (table, rest string) {
 	return table, rest
 }
 
-// fewOptions is how many options a reader can scan without a summary.
+// fewOptions is the number of options up to which the full help omits the table of most used
+// options.
 const fewOptions = 10
 
 // String returns the complete help.
@@ -95,12 +96,12 @@ func (m manual) String() string {
 // option is a flag as help shows it.
 type option struct {
 	Name, Value, Text string   // value is empty for a switch
-	allowed           []string // nil: every value
+	allowed           []string // the permitted values, or nil if any is allowed
 }
 
 func optionOf(fl *flag.Flag) option {
 	value, usage := flag.UnquoteUsage(fl)
-	o := option{Name: fl.Name, Value: value, Text: strings.TrimPrefix(usage, value+": ")} // see cmdflag.Set.Add
+	o := option{Name: fl.Name, Value: value, Text: strings.TrimPrefix(usage, value+": ")} // drop the value's name if the usage starts with it
 
 	defaultIsZero := slices.Contains([]string{"", "false", "0", "0s"}, fl.DefValue)
 	if !defaultIsZero && !strings.Contains(o.Text, "(default") {
@@ -116,11 +117,11 @@ func optionOf(fl *flag.Flag) option {
 	return o
 }
 
-// firstWords matches a form of a command line whose first operand is one of several words.
+// firstWords matches a usage line whose first operand is a fixed word or a choice of words, as in
+// "scagent available on|off".
 var firstWords = text.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
 
-// words returns the words with which the operands of the command can begin, such as on
-// and off.
+// words returns the fixed words that the command accepts as its first operand, such as on and off.
 func (m *manual) words() []string {
 	var words []string
 	for _, call := range firstWords.FindAllStringSubmatch(m.Usage, -1) {
@@ -129,13 +130,14 @@ func (m *manual) words() []string {
 	return words
 }
 
-// helpWidth is the width of help in columns, and helpIndent that of the names of options.
+// helpWidth is the width of help text in columns. helpIndent is the column at which the description
+// of an option starts.
 const (
 	helpWidth  = 96
 	helpIndent = 24
 )
 
-// help returns the lines about the option.
+// help formats the option's entry in the help: its name, then its wrapped description.
 func (o option) help() string {
 	head := strings.TrimRight("  -"+o.Name+" "+o.Value, " ")
 	lines := wrap(o.Text, helpWidth-helpIndent)
@@ -165,7 +167,8 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// parseHelp runs help. It takes a single word with a dash, other than -h, as the name of an option to explain.
+// parseHelp parses the arguments of "scagent help" and runs it. A single argument that starts with
+// a dash, other than -h, is taken as the name of an option to explain.
 func parseHelp(e *cmdutil.Env, args []string) (int, error) {
 	words, err := cmdflag.New(cmdutil.NoFlags, &cmdutil.NoOptions{}).Parse(args)
 	switch {

@@ -55,7 +55,8 @@ func firstLines(text string, n int) []string {
 	return lines[:min(n, len(lines))]
 }
 
-// overviewFor returns the text of "scagent -h" for a stream that is a terminal, or is not.
+// overviewFor returns the text of "scagent -h": a short version for a terminal, and the full
+// overview otherwise.
 func overviewFor(isTerminal bool) string {
 	if !isTerminal {
 		return overview()

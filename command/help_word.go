@@ -23,14 +23,14 @@ var pagesOfWords = []struct{ words, pages string }{
 	{"tracker trackers multicast network firewall", "agent doctor"},
 }
 
-// optionsOfWords has the option that a word most likely refers to.
+// optionsOfWords maps a word that a user may ask help for to the option that they most likely mean.
 var optionsOfWords = map[string]string{
 	"schedules": "every", "schedule": "every", "cron": "every", "background": "detach",
 	"gpu": "need", "gpus": "need", "queries": "where", "expression": "where", "expressions": "where",
 }
 
-// helpOnWord returns the options that have a word as their name, and the pages that say more about it.
-// It returns "" if there are neither.
+// helpOnWord returns help for a word that is neither a command nor a topic. It describes the
+// options of that name, and lists related help pages. It returns "" if it finds neither.
 func helpOnWord(word string) string {
 	name := strings.ToLower(strings.TrimLeft(word, "-"))
 	text, pages := optionsNamed(name)
@@ -58,8 +58,10 @@ func helpOnWord(word string) string {
 	return text
 }
 
-// optionsNamed describes the option with a name, and those that extend the name, as -project-max does.
-// It also returns the first command that has the option. If none has, both results are empty.
+// optionsNamed returns the help for the option name, and for related options that start with it
+// (-project-max for "project"). pages contains the command that the help was taken from: submit if
+// it has the option, or else the first command that does. Both results are empty if no command has
+// it.
 func optionsNamed(name string) (text string, pages []string) {
 	var users []string
 	for _, command := range commandNames() {

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 )
 
-// The templates of the manual, for the macros of man(7) and for Markdown.
+// manFiles contains the templates of the manual, one for man(7) macros and one for Markdown.
 //
 //go:embed man/*.tmpl
 var manFiles embed.FS
@@ -42,7 +42,8 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 	return cmdutil.ExitOK, e.Write(b.String())
 }
 
-// manFuncs returns the functions of the templates. escape makes plain text safe for their format.
+// manFuncs returns the functions that the templates can call. escape makes plain text safe for the
+// output format.
 func manFuncs(escape func(string) string) template.FuncMap {
 	return template.FuncMap{
 		"text":    escape,
@@ -61,11 +62,11 @@ var markdownText = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "`", "\\
 // roffMarks replaces characters that roff interprets or changes.
 var roffMarks = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`)
 
-// roffText escapes text. Characters beyond ASCII are written by their numbers, so that the page does
-// not depend on an encoding.
+// roffText escapes s for roff. It writes non-ASCII characters as Unicode escapes, so that the page
+// does not depend on an encoding.
 func roffText(s string) string {
 	var b strings.Builder
-	if strings.HasPrefix(s, ".") { // else the line would be a macro
+	if strings.HasPrefix(s, ".") { // roff would read the line as a macro
 		b.WriteString(`\&`)
 	}
 
@@ -79,14 +80,15 @@ func roffText(s string) string {
 	return b.String()
 }
 
-// block is a paragraph, or lines of a table or an example.
+// block is a piece of help text: either a paragraph, or the verbatim lines of a table or an
+// example.
 type block struct {
 	Verbatim bool
 	Lines    []string
 }
 
-// blocks splits the text of a help or a topic. Indented lines are verbatim, and so is a paragraph
-// with columns that are more than one space apart.
+// blocks splits the text of a help page or topic into blocks. Indented lines are verbatim, and so
+// is a paragraph that looks like a table, with columns two or more spaces apart.
 func blocks(text string) []block {
 	var list []block
 	for part := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {

@@ -7,8 +7,8 @@ import (
 
 const overviewUsage = "Usage: scagent COMMAND [ARG…]\n\n"
 
-// quickStart begins the overview and the manual. Its examples are indented by four spaces, because
-// scripts read the lines with two as the list of commands.
+// quickStart contains the first examples in the overview and the manual. They are indented by four
+// spaces, because scripts take lines indented by two to be the list of commands.
 const quickStart = `Start "scagent agent" on each of your machines. Then run work from any of them:
 
     scagent submit -project make
@@ -16,7 +16,7 @@ const quickStart = `Start "scagent agent" on each of your machines. Then run wor
     scagent submit -all hostname
 `
 
-// introduction is the complete beginning of the overview and the manual.
+// introduction opens the full overview and the manual. It extends quickStart with a Python example.
 const introduction = "scagent runs commands on the machines you already have.\n" + quickStart + `
 In Python, the package scagent replaces ProcessPoolExecutor (see docs/guide/python.md):
 
@@ -24,7 +24,7 @@ In Python, the package scagent replaces ProcessPoolExecutor (see docs/guide/pyth
         scores = list(pool.map(score, grid))
 `
 
-// overview is the help of scagent itself.
+// overview returns the text of "scagent help": the introduction, and all commands and topics.
 func overview() string {
 	var b strings.Builder
 	b.WriteString(overviewUsage + introduction)

@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// taskCommands are the commands whose exit status is that of tasks. For errors of scagent itself they
-// exit with ExitOwn.
+// taskCommands are the commands that pass on the exit status of their tasks. When scagent itself
+// fails, they exit with ExitOwn, so that scripts can tell the difference.
 var taskCommands = []string{"submit", "map", "attach", "wait", "exec"}
 
 // Run runs the command, prints its error, and returns the exit status.
@@ -63,7 +63,7 @@ func Main(args []string) int {
 // an agent starts would ignore it too.
 func catchSIGPIPE() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
-// Run runs a command line in an Env.
+// Run runs a command line, without the program's name, in env and returns the exit status.
 func Run(env *Env, args []string) int {
 	if len(args) == 0 {
 		fmt.Fprint(env.Stderr, overviewFor(env.ErrTerminal))

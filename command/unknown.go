@@ -30,8 +30,9 @@ func unknownCommand(name string) string {
 	return fmt.Sprintf("unknown command %q; hint: for a list of commands, see: scagent help", short)
 }
 
-// foreignCommands has the commands of docker, kubectl, ssh, ansible, Serf, GNU parallel and Slurm that new users try.
-// Each hint states its purpose, so that a reader who meant something else can tell.
+// foreignCommands maps commands that new users know from docker, kubectl, ssh, ansible, Serf, GNU
+// parallel and Slurm to hints. Each hint says what the suggested command is for, so that a user who
+// meant something else can tell.
 var foreignCommands = []struct{ words, hint string }{
 	{"run create execute command sbatch srun", "to run a command on a worker: scagent submit COMMAND"},
 	{"ssh", "to run a command on one host: scagent submit -on HOST COMMAND; hint: for a shell on one host: scagent submit -on HOST -tty sh"},

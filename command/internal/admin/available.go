@@ -26,7 +26,7 @@ type availableOptions struct {
 	hostOptions
 	on     bool
 	now    bool
-	period time.Duration // 0: until the next command
+	period time.Duration // the value of -for; 0 means indefinitely
 }
 
 func availableFlags(o *availableOptions, f *cmdflag.Set) {
@@ -55,7 +55,7 @@ func availableFlags(o *availableOptions, f *cmdflag.Set) {
 func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *availableOptions, _ []string) (int, error) {
 	req := api.AvailableRequest{Available: &o.on, Now: o.now, ForSeconds: o.period.Seconds()}
 	if o.now {
-		req.Spare, _ = opaque.TaskOfCall(e.Getenv("SCAGENT_TASK_ID")) // an error: no task runs this command
+		req.Spare, _ = opaque.TaskOfCall(e.Getenv("SCAGENT_TASK_ID")) // fails if we aren't running inside a task
 	}
 
 	if len(o.hosts) > 0 {
@@ -83,7 +83,8 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 	return cmdutil.ExitOK, nil
 }
 
-// describeAvailability says when the worker comes back, and what happens to its tasks.
+// describeAvailability tells the user when the worker will accept tasks again, and what happens to
+// its running tasks.
 func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 	if !a.Until.IsZero() {
 		e.Status("this worker will accept tasks again at %s", a.Until.Local().Format(returnLayout))
@@ -114,10 +115,10 @@ func describeRemoteAvailability(host api.HostOutcome) string {
 
 const returnLayout = "2006-01-02 15:04:05 MST"
 
-// stopPoll is the time between two questions whether the stopped tasks have ended.
+// stopPoll is how often awaitStopped asks the agent whether the tasks have stopped.
 const stopPoll = 100 * time.Millisecond
 
-// awaitStopped returns when no task on the agent's host is stopping any more.
+// awaitStopped waits until every task that is being stopped on the agent's host has ended.
 func awaitStopped(ctx context.Context, cl *client.Client) error {
 	for {
 		list, err := cl.TasksHere(ctx)

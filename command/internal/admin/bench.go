@@ -20,7 +20,7 @@ import (
 // BenchCommand is "scagent bench".
 var BenchCommand = cmdutil.WithOptions(benchFlags, runBench)
 
-// benchWait is how long bench looks for a first other member where no agent runs.
+// benchWait is how long bench waits to find another member when it has to start a temporary agent.
 const benchWait = 10 * time.Second
 
 // benchOptions are the options of bench.
@@ -77,7 +77,7 @@ func benchRow(metric, value, unit, n, what string) string {
 	return strings.TrimRight(fmt.Sprintf("%-18s  %10s  %-7s  %7s  %s", metric, value, unit, n, what), " ") + "\n"
 }
 
-// figureValue formats a value with three digits, or with all digits before the point.
+// figureValue formats v with two decimals below 10, one below 100, and none otherwise.
 func figureValue(v float64) string {
 	decimals := 0
 	if v < 10 {
@@ -88,7 +88,7 @@ func figureValue(v float64) string {
 	return strconv.FormatFloat(v, 'f', decimals, 64)
 }
 
-// describe returns the meaning of a metric; empty: it is unknown.
+// describe returns the explanation of a metric for the WHAT column, or "" for an unknown metric.
 func (o *benchOptions) describe(metric string) string {
 	size := (*cmdflag.SizeValue)(&o.request.Size).String()
 	size += render.If(!strings.HasSuffix(size, "B"), " B")

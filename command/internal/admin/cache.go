@@ -71,7 +71,8 @@ func runCache(e *cmdutil.Env, o *cacheOptions, _ []string) (int, error) {
 	return status, nil
 }
 
-// requestCaches asks this host's agent. Without one, a temporary agent asks the other hosts.
+// requestCaches lists or clears the caches of the selected hosts through this host's agent. If none
+// is running, it starts a temporary agent to reach the other hosts.
 func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api.HostCache, error) {
 	start := &agentcmd.LocalStart{LocalOptions: o.local, Wait: o.wait, Settle: 2 * agentcmd.SettleTime, AwaitOthers: true}
 	if !o.request.All && len(o.request.On) == 0 {
@@ -80,7 +81,7 @@ func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api
 
 	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, start)
 	if errors.Is(err, errNoLocalAgent) && len(ownFiles(e)) > 0 {
-		name, _ := os.Hostname() // the table does without it
+		name, _ := os.Hostname() // the name is only for display
 		return []api.HostCache{o.withOwnFiles(e, api.HostCache{Name: name, Entries: []api.CacheEntry{}})}, nil
 	}
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// The kinds of the files that this user's commands keep. No agent knows them.
+// These kinds of cache entries are written by this user's commands, so no agent knows about them.
 const (
 	savedKind    = "saved"
 	snapshotKind = "snapshot"
 )
 
-// ownEntry is a directory of such files.
+// ownEntry is a cache entry that this user's commands wrote, with a function that deletes it.
 type ownEntry struct {
 	api.CacheEntry
 	remove func() error
@@ -38,7 +38,8 @@ func ownFiles(e *cmdutil.Env) (entries []ownEntry) {
 	return entries
 }
 
-// addOwnFiles adds them to the host of the agent, if that is among the selected ones.
+// addOwnFiles applies withOwnFiles to the host of the agent that cl is connected to, if that host
+// is in hosts.
 func (o *cacheOptions) addOwnFiles(ctx context.Context, e *cmdutil.Env, cl *client.Client, hosts []api.HostCache) ([]api.HostCache, error) {
 	if len(ownFiles(e)) == 0 {
 		return hosts, nil
@@ -57,7 +58,8 @@ func (o *cacheOptions) addOwnFiles(ctx context.Context, e *cmdutil.Env, cl *clie
 	return hosts, nil
 }
 
-// withOwnFiles lists or clears them.
+// withOwnFiles adds the cache entries written by this user's commands to host. With -clear it
+// deletes them instead, and adds them to host.Removed.
 func (o *cacheOptions) withOwnFiles(e *cmdutil.Env, host api.HostCache) api.HostCache {
 	for _, entry := range ownFiles(e) {
 		sum := &host.Kept

@@ -24,7 +24,7 @@ var DataCommand = cmdutil.WithAgent(dataFlags, runData)
 type dataOptions struct {
 	hostOptions
 	keys  api.DataChange
-	given agentcmd.DataValue // what the operands make of empty data
+	given agentcmd.DataValue // the result of applying the operands to empty data
 }
 
 func dataFlags(o *dataOptions, f *cmdflag.Set) {
@@ -71,7 +71,8 @@ func runData(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *dataOpti
 	return cmdutil.ExitOK, e.Write(string(raw) + "\n")
 }
 
-// changeKeys lets the agent merge a change. Agents up to release 9 cannot, so we merge it for them.
+// changeKeys asks the agent to merge change into its data. Agents up to release 9 can't do that, so
+// for them it reads the data, merges the change and writes the result back.
 func changeKeys(ctx context.Context, cl *client.Client, change api.DataChange) error {
 	if err := cl.ChangeData(ctx, change); !cmdutil.LacksRoute(err) {
 		return err
@@ -87,7 +88,7 @@ func changeKeys(ctx context.Context, cl *client.Client, change api.DataChange) e
 	return cl.SetData(ctx, raw)
 }
 
-// printDataOfHosts prints the data that this agent knows of other members.
+// printDataOfHosts prints the data of the hosts selected with -on, as far as this agent knows it.
 func printDataOfHosts(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *dataOptions) error {
 	names, err := resolveHosts(ctx, cl, o.hosts)
 	if err != nil {

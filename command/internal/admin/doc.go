@@ -1,3 +1,3 @@
-// Package admin has the commands that show or change an agent and its pool, such as members, join,
-// keep, secret and doctor. Each has a file of its name.
+// Package admin implements the commands that inspect or change an agent and its pool, such as
+// members, join, keep, secret and doctor. Each command is in a file named after it.
 package admin

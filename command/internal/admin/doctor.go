@@ -49,7 +49,7 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 	return status, err
 }
 
-// diagnose requests a diagnosis from the agent, or makes one itself if no agent runs.
+// diagnose asks the agent for a diagnosis. If no agent is running, it falls back to diagnoseAlone.
 func diagnose(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, addrs []string) (found api.Diagnosis, err error) {
 	cl, err := e.Connect(o)
 	if err == nil {
@@ -73,7 +73,7 @@ func formatDiagnosis(d *api.Diagnosis, isTerminal bool) string {
 		b.WriteString(printable.Text(f.Text) + "\n    " + printable.Text(agentcmd.Remedy(f)) + "\n")
 	}
 	if len(d.Findings) == 0 {
-		heading := "Nothing was found. Examined:\n" // released scripts may look for these words
+		heading := "Nothing was found. Examined:\n" // existing scripts may look for these words
 		if isTerminal {
 			heading = "No problems found. Checked:\n"
 		}
@@ -89,7 +89,8 @@ func formatDiagnosis(d *api.Diagnosis, isTerminal bool) string {
 // aloneWait is how long diagnoseAlone waits for another member. A pool sends an announcement about every 3 s.
 const aloneWait = 5 * time.Second
 
-// diagnoseAlone diagnoses with an agent that this command starts for itself.
+// diagnoseAlone reports that no agent is running on this host, and starts a temporary agent to
+// check the rest.
 func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Diagnosis, error) {
 	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent is running on this host", Remedy: "start one", Command: "scagent agent"}}
 	if portTaken(ctx) {
@@ -127,7 +128,7 @@ func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Dia
 	return found, err
 }
 
-// portTaken reports whether another program has the port of agents.
+// portTaken reports whether the default agent port is already in use, for TCP or UDP.
 func portTaken(ctx context.Context) bool {
 	at := net.JoinHostPort("", strconv.Itoa(port.DefaultNumber))
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at)

@@ -29,7 +29,8 @@ import (
 // EventCommand is "scagent event".
 var EventCommand = cmdutil.WithOptions(eventFlags, runEvent)
 
-// maxEventFileBytes bounds a file with data, which may have spaces that are not sent.
+// maxEventFileBytes is the size limit for event data read from a file. It exceeds the limit for an
+// event, because whitespace in JSON is not sent.
 const maxEventFileBytes = 2 * api.MaxEventDataBytes
 
 // eventOptions are the arguments of event.
@@ -75,7 +76,7 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 	}
 }
 
-// eventData returns the data of an operand: JSON or text, @FILE, or - for standard input.
+// eventData parses the DATA operand, which is JSON or text, @FILE, or - for standard input.
 func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 	source, content := "DATA", []byte(s)
 	if path, ok := strings.CutPrefix(s, "@"); ok {
@@ -86,7 +87,7 @@ func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 		content, err = text.Read(stdin, source, maxEventFileBytes)
 	}
 
-	if err == nil && !utf8.Valid(content) { // only an argument can be invalid
+	if err == nil && !utf8.Valid(content) { // files and stdin have already been checked
 		err = fmt.Errorf("%s isn't valid JSON or UTF-8 text", source)
 	}
 	if err != nil {
@@ -151,7 +152,8 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 	return status, err
 }
 
-// requestEvent prints the replies on arrival, and lists the members that did not reply.
+// requestEvent sends the event as a request, prints the replies as they come in, and lists the
+// members that did not reply.
 func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventOptions) (int, error) {
 	out := follow.NewStreams(e)
 	labels := label.NewWorkers(&api.Submitted{})

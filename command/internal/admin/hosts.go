@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// hostOptions are the options of a command that acts on this host, or with -on on others.
+// hostOptions are the options of a command that acts on this host by default, and on other hosts
+// with -on.
 type hostOptions struct {
 	cmdutil.Common
 	hosts []string
@@ -24,14 +25,16 @@ func (o *hostOptions) define(f *cmdflag.Set) {
 	o.Common.Define(f)
 }
 
-// resolveHosts interprets the words of -on. It does not warn, because the agent rejects any name that matches no host.
+// resolveHosts resolves the values of -on with hostlist.Resolve. It drops the warnings, because the
+// agent rejects any name that matches no host.
 func resolveHosts(ctx context.Context, cl *client.Client, words []string) ([]string, error) {
 	target := tasks.Target{On: words}
 	err := hostlist.Resolve(ctx, cl, &target, hostlist.Use{Warn: func(string) {}, NeedsEach: true})
 	return target.On, err
 }
 
-// change applies a change to the hosts of -on, and prints the outcome of each. describe returns the text for a success.
+// change applies c to the hosts selected with -on, and prints the outcome for each. describe
+// returns the text for a host on which the change succeeded.
 func (o *hostOptions) change(ctx context.Context, e *cmdutil.Env, cl *client.Client, c api.HostChange, describe func(api.HostOutcome) string) (int, error) {
 	names, err := resolveHosts(ctx, cl, o.hosts)
 	if err != nil {

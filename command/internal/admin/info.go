@@ -22,7 +22,7 @@ import (
 // InfoCommand is "scagent info".
 var InfoCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(cmdflag.NoOperands), runInfo)
 
-// runInfo shows this host's agent.
+// runInfo prints information about this host's agent.
 func runInfo(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, _ []string) (int, error) {
 	info, err := cl.Info(ctx)
 	if err != nil {
@@ -51,7 +51,7 @@ func formatInfo(i *api.Info, isTerminal bool) string {
 	b.Add("Access", i.TaskAccess)
 	b.Add("Kinds", strings.Join(lists.Convert[string](i.Kinds), ", "))
 
-	policy, _ := json.Marshal(i.Policy) // cannot fail: it came as JSON
+	policy, _ := json.Marshal(i.Policy) // cannot fail: it was decoded from JSON
 	b.Add("Policy", string(policy))
 	b.Add("Functions", strings.Join(i.Functions, ", "))
 	b.Add("Slots", fmt.Sprintf("%d busy of %d", i.Busy, i.Slots))
@@ -80,7 +80,8 @@ func formatInfo(i *api.Info, isTerminal bool) string {
 	return b.String()
 }
 
-// terminalInfoLabels has clearer labels for a terminal. Pipes get the released ones, which scripts may look for.
+// terminalInfoLabels replaces some labels with clearer ones on a terminal. Piped output keeps the
+// original labels, because scripts may look for them.
 var terminalInfoLabels = map[string]string{
 	"Id":      "ID",
 	"Join":    "Join error",
@@ -91,7 +92,7 @@ var terminalInfoLabels = map[string]string{
 	"State":   "State dir",
 }
 
-// formatCache returns "" for an agent without the cache.
+// formatCache summarizes a cache's entries and size. It returns "" if the agent has no such cache.
 func formatCache(c *api.CacheInfo) string {
 	if c == nil {
 		return ""

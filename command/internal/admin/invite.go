@@ -21,7 +21,7 @@ var InviteCommand = cmdutil.WithAgent(inviteFlags, runInvite)
 
 const (
 	poolInterval    = 300 * time.Millisecond
-	patientPolls    = 10 // before a message about the cause of the delay
+	patientPolls    = 10 // polls before join says what it is waiting for
 	maxCodeFromFile = 4 << 10
 )
 
@@ -80,7 +80,7 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 		return 0, err
 	}
 
-	if info, err := c.Info(ctx); err == nil { // the invitation is valid without it
+	if info, err := c.Info(ctx); err == nil { // only needed for the notes
 		informOfAccess(e, &info)
 		noteUninvited(ctx, e, c, &info)
 	}
@@ -89,7 +89,7 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 
 // noteUninvited tells the user of an open pool that its other members will need invitations too.
 func noteUninvited(ctx context.Context, e *cmdutil.Env, c *client.Client, info *api.Info) {
-	members, _ := c.Members(ctx) // without them there is nothing to say
+	members, _ := c.Members(ctx) // after an error, the note is skipped
 	isOtherHost := func(m api.Member) bool { return !m.Self && m.Status == "alive" && !m.Temporary }
 
 	if info.Posture != "secured" && slices.ContainsFunc(members, isOtherHost) {
@@ -106,11 +106,12 @@ func validityText(d time.Duration) string {
 	return fmt.Sprintf("%d %s", n, tasks.Plural(n, "minute", "minutes"))
 }
 
-// readCode returns the code for an operand of join.
+// readCode returns the invitation code that an operand gives: the operand itself, or standard input
+// for "-". The input may be the whole "scagent join CODE" command.
 func readCode(e *cmdutil.Env, operand string) string {
 	if operand != "-" {
 		return operand
 	}
-	b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // invite.Parse notices what is missing
+	b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // invite.Parse rejects an incomplete code
 	return strings.TrimPrefix(strings.TrimSpace(string(b)), "scagent join ")
 }

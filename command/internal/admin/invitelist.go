@@ -52,7 +52,8 @@ func listInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *i
 	return e.Print(o.JSON, list, rows.String())
 }
 
-// withdrawInvitations ends the invitations that the operands name, or all of this host.
+// withdrawInvitations withdraws the invitations given as operands, or all of this host's
+// invitations if there are no operands.
 func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions, operands []string) error {
 	open, err := c.Invitations(ctx)
 	if err != nil {
@@ -84,7 +85,8 @@ func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, 
 	return nil
 }
 
-// guestsStay returns the end of the message about a withdrawn invitation that hosts have used.
+// guestsStay returns a note that the hosts that have already used a withdrawn invitation stay in
+// the pool. It returns "" if the invitation is unused.
 func guestsStay(i *api.OpenInvitation) string {
 	if i.Used == 0 {
 		return ""
@@ -93,7 +95,8 @@ func guestsStay(i *api.OpenInvitation) string {
 	return count + render.Prefixed(": ", printable.Text(strings.Join(i.Hosts, ", ")))
 }
 
-// chooseInvitations returns the open invitations that the operands name. Without operands it returns all.
+// chooseInvitations returns the open invitations whose IDs or codes are in operands, or all of them
+// if operands is empty.
 func chooseInvitations(e *cmdutil.Env, open []api.OpenInvitation, operands []string) ([]api.OpenInvitation, error) {
 	if len(operands) == 0 {
 		return open, nil
@@ -113,7 +116,7 @@ func chooseInvitations(e *cmdutil.Env, open []api.OpenInvitation, operands []str
 	return slices.DeleteFunc(open, func(i api.OpenInvitation) bool { return !named[i.ID] }), nil
 }
 
-// invitationID returns the id for a text, which is an id or a code.
+// invitationID returns the ID of an invitation, given either its ID or its code.
 func invitationID(text string) (string, error) {
 	if !invite.IsCode(text) {
 		return strings.ToLower(text), nil

@@ -23,18 +23,21 @@ import (
 // JoinCommand is "scagent join".
 var JoinCommand = cmdutil.WithOptions(joinFlags, runJoin)
 
-// accessOfNextAgent stands in for Info.TaskAccess on a host without an agent.
+// accessOfNextAgent tells the user what tasks will be able to read on this host. It is printed
+// instead of Info.TaskAccess when no agent is running yet.
 const accessOfNextAgent = `tasks will be able to read every file on this host that the agent's user can, such as ~/.ssh; hint: ` +
 	`to confine them to images (Linux only), put {"images": "require"} in a file and use -policy FILE`
 
-// informOfAccess says what tasks can read on this host. It says nothing for an agent that runs none, or for an older one.
+// informOfAccess prints a note on what tasks can read on this host. It prints nothing if the agent
+// runs no tasks, or is too old to report it.
 func informOfAccess(e *cmdutil.Env, info *api.Info) {
 	if info.TaskAccess != "" {
 		e.NoteOf(info.TaskAccess)
 	}
 }
 
-// joinWithoutAgent stores the secret for the next agent.
+// joinWithoutAgent redeems an invitation on a host where no agent is running. It saves the pool's
+// secret, and tells the user how to start an agent.
 func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, error) {
 	code, badCode := invite.Parse(text)
 	file, err := secretPath("", e.Getenv)
@@ -42,7 +45,7 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 		return 0, err
 	}
 
-	name, _ := os.Hostname() // only for the log of the other host
+	name, _ := os.Hostname() // only used in the inviting host's log
 	pool, err := code.Join(name, file, port.Machine.Dial)
 	if err != nil {
 		return 0, err
@@ -58,7 +61,8 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 	return cmdutil.ExitOK, err
 }
 
-// joinInvited gives a code to the agent, and waits until the agent, which starts again, is in the pool of the invitation.
+// joinInvited passes an invitation code to the running agent, and waits until the agent has
+// restarted and joined the inviting pool.
 func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinPoolOptions, code string) (int, error) {
 	pool, err := c.JoinInvited(ctx, code, o.now)
 	if err != nil {
@@ -67,7 +71,7 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 
 	for poll := 0; ; poll++ {
 		time.Sleep(poolInterval)
-		info, _ := c.Info(ctx) // without an answer it is empty
+		info, _ := c.Info(ctx) // empty while the agent doesn't answer
 		members, _ := c.Members(ctx)
 		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
 
@@ -132,7 +136,7 @@ func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
 	}
 
 	err = o.Report(e, map[string]int{"joined": n}, "joined the pool through %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
-	if info, err := cl.Info(context.Background()); err == nil { // the agent has joined without it
+	if info, err := cl.Info(context.Background()); err == nil { // only needed for the note
 		informOfAccess(e, &info)
 	}
 	return cmdutil.ExitOK, err

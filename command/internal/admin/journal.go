@@ -42,8 +42,8 @@ func runJournal(e *cmdutil.Env, o *cmdutil.Common, operands []string) (int, erro
 	return checkOrSalvage(e, verb, dir)
 }
 
-// checkOrSalvage checks or repairs the journal of an agent that does not run. It only reads and writes
-// files.
+// checkOrSalvage checks or repairs the journal of a stopped agent. It works directly on the files
+// in stateDir.
 func checkOrSalvage(e *cmdutil.Env, verb, stateDir string) (int, error) {
 	if owner := ownerOfKeeperDir(stateDir); owner != "" && verb == "salvage" {
 		h, err := home.Claim(home.Options{StateDir: owner})
@@ -59,7 +59,8 @@ func checkOrSalvage(e *cmdutil.Env, verb, stateDir string) (int, error) {
 	}
 	defer h.Release()
 
-	// With other certificates an agent is another node, so there can be several journals.
+	// An agent that is given different certificates becomes a different node, so a state directory
+	// can contain several journals.
 	dirs, err := filepath.Glob(filepath.Join(h.StateDir, "journal", "*"))
 	if err == nil && len(dirs) == 0 {
 		err = fmt.Errorf("there is no journal in %s", h.StateDir)
@@ -81,9 +82,11 @@ func checkOrSalvage(e *cmdutil.Env, verb, stateDir string) (int, error) {
 	return status, err
 }
 
-// ownerOfKeeperDir returns the state directory in which dir is the copy of a keeper, or "". The agent locks only that.
+// ownerOfKeeperDir returns the agent's state directory if dir is the "pool" directory inside it,
+// where a keeper stores its copy of the pool's jobs. Otherwise it returns "". A running agent locks
+// only the outer directory.
 func ownerOfKeeperDir(dir string) string {
-	dir, _ = filepath.Abs(dir) // after an error, Claim reports it
+	dir, _ = filepath.Abs(dir) // Claim reports a bad path later
 	if target, err := filepath.EvalSymlinks(dir); err == nil && filepath.Base(dir) != "pool" {
 		dir = target
 	}

@@ -50,7 +50,7 @@ func runBackup(e *cmdutil.Env, o *cmdutil.Common, dir string) error {
 	return describeBackup(e, dir, info.ID, &keepers)
 }
 
-// describeBackup says how to use a backup, and whether it has the jobs of the pool.
+// describeBackup tells the user how to restore a backup, and whether it includes the keepers' jobs.
 func describeBackup(e *cmdutil.Env, dir, node string, keepers *api.Keepers) error {
 	isKeeper := slices.ContainsFunc(keepers.Keepers, func(k api.Keeper) bool { return k.ID == node })
 	_, err := os.Stat(filepath.Join(dir, backup.ReplicaDir))

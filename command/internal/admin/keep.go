@@ -97,7 +97,8 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	return cmdutil.ExitOK, nil
 }
 
-// noteRetention shows the limits of the keepers. A change can remove jobs, so it appears even with -q.
+// noteRetention prints how long the keepers retain finished jobs. A change of these limits can
+// delete jobs, so it is printed as a warning, even with -q.
 func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
 	was, is := formatRetention(before), formatRetention(after)
 	switch {
@@ -109,7 +110,7 @@ func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
 	}
 }
 
-// formatRetention returns "" for unknown limits.
+// formatRetention describes the keepers' retention limits. It returns "" if they are unknown.
 func formatRetention(r schema.KeeperRetention) string {
 	if r == (schema.KeeperRetention{}) {
 		return ""
@@ -119,12 +120,14 @@ func formatRetention(r schema.KeeperRetention) string {
 	return fmt.Sprintf("%s, up to %d %s and %s", render.Duration(age), r.Tasks, tasks.Plural(r.Tasks, "task", "tasks"), formatBytes(r.Bytes))
 }
 
-// complete reports whether there are n keepers that accept jobs and lack nothing.
+// complete reports whether there are exactly n keepers, and they accept jobs and are all up to
+// date.
 func complete(k *api.Keepers, n int) bool {
 	return k.Running && len(k.Keepers) == n && !slices.ContainsFunc(k.Keepers, func(h api.Keeper) bool { return h.Lacks != "" })
 }
 
-// confirmRecovery returns an error unless this host may go on alone, and the user accepts the loss.
+// confirmRecovery checks that this host is a keeper and that the keepers have lost their majority.
+// It then asks the user to accept that recovery may lose jobs, and returns nil only if they do.
 func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *client.Client, k *api.Keepers) error {
 	info, err := cl.Info(ctx)
 	i := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.ID == info.ID })
@@ -138,7 +141,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	}
 
 	loss := fmt.Sprintf("recovery loses any jobs and results that %s doesn't have (its last entry is %d)", printable.Text(info.Name), k.Keepers[i].LastEntry)
-	if k.Keepers[i].LastEntry == 0 { // its copy is not open, as after a backup or a salvage
+	if k.Keepers[i].LastEntry == 0 { // its copy of the jobs isn't open, as after a backup or a salvage
 		loss = fmt.Sprintf("recovery loses any jobs and results that %s doesn't have", printable.Text(info.Name))
 	}
 
@@ -155,7 +158,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	return nil
 }
 
-// formatKeepers returns a table.
+// formatKeepers formats the keepers as a table.
 func formatKeepers(keepers []api.Keeper) string {
 	t := render.Table{{"NAME", "STATE", "SINCE", "LACKS"}}
 	for _, h := range keepers {
@@ -170,7 +173,7 @@ func formatKeepers(keepers []api.Keeper) string {
 
 // noteKeepers describes the keepers in a message, if the pool has any.
 func noteKeepers(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
-	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 { // a list is complete without it
+	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 { // the message is optional
 		e.NoteKeepers(&k)
 	}
 }

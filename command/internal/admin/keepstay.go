@@ -14,13 +14,14 @@ import (
 )
 
 const (
-	maxCountedJobs = 10_000 // an agent lists no more
+	maxCountedJobs = 10_000 // the most that an agent will list
 	maxNamedJobs   = 5
 )
 
-// noteJobsThatStay names the open jobs of this host, which new keepers do not take over.
+// noteJobsThatStay tells the user which unfinished jobs remain on this host, because new keepers
+// don't take over existing jobs.
 func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
-	// The keepers are named by now, so an error only costs the message.
+	// The keepers have already been chosen, so after an error we just skip the note.
 	info, err := cl.Info(ctx)
 	if err != nil {
 		return
@@ -52,7 +53,8 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 		what, tasks.Plural(total, "stays", "stay"), printable.Text(info.Name), tasks.Plural(total, "needs", "need"))
 }
 
-// countJobs returns the number of some jobs and their first ids, or "" if there are none.
+// countJobs formats the number of jobs and the first few IDs, as in "2 schedules (ID ID)". It
+// returns "" if ids is empty.
 func countJobs(ids []string, noun string) string {
 	if len(ids) == 0 {
 		return ""

@@ -46,12 +46,13 @@ func runLeave(ctx context.Context, e *cmdutil.Env, cl *client.Client, _ *cmdutil
 	return cmdutil.ExitOK, nil
 }
 
-// awaitRelease reports whether the agent's process has released its state directory in time.
+// awaitRelease waits for the agent's process to release its state directory, and reports whether it
+// did so before the deadline.
 func awaitRelease(info *api.Info) bool {
 	for deadline := time.Now().Add(defaultLeaveWait); time.Now().Before(deadline); time.Sleep(leavePoll) {
 		holder, isHeld, err := home.HolderOf(info.StateDir)
 		switch {
-		case errors.Is(err, fs.ErrPermission): // we reached the agent through its group
+		case errors.Is(err, fs.ErrPermission): // the agent belongs to another user, in a shared group
 			if home.HasEnded(info.Pid) {
 				return true
 			}
@@ -88,12 +89,12 @@ func isOurInit(info *api.Info) bool {
 	return isHeld && holder.Pid == 1
 }
 
-// descendsFrom reports whether pid is this process or, on Linux, one of its ancestors. That still shows
-// after sudo has cleared the environment.
+// descendsFrom reports whether pid is this process or, on Linux, one of its ancestors. Unlike the
+// environment variables, this still works under sudo.
 func descendsFrom(pid int) bool {
 	for p := os.Getpid(); p > 0; p = parentOf(p) {
 		if p == pid {
-			return p > 1 || p == os.Getpid() // as process 1 of a container, the agent also adopts strangers
+			return p > 1 || p == os.Getpid() // process 1 also adopts unrelated orphans
 		}
 	}
 	return false

@@ -36,9 +36,9 @@ const watchEvery = time.Second
 // membersOptions are the options of members.
 type membersOptions struct {
 	cmdutil.Common
-	where     *query.Query // nil: every member
-	roles     []string     // any of them; none: every member
-	statuses  []string     // any of them; none: every member
+	where     *query.Query // nil matches every member
+	roles     []string     // a member needs one of these, unless empty
+	statuses  []string     // a member needs one of these, unless empty
 	watch     bool
 	resources bool
 	wait      time.Duration
@@ -68,7 +68,8 @@ func runMembers(e *cmdutil.Env, o *membersOptions, _ []string) (int, error) {
 	return cmdutil.ExitOK, err
 }
 
-// listMembers prints the members once, or with -watch at each change until ctx ends.
+// listMembers prints the members. With -watch, it prints them again after each change, until ctx is
+// done.
 func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &agentcmd.LocalStart{
 		LocalOptions: o.local,
@@ -129,10 +130,11 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	}
 }
 
-// noteAgent says if the pool has no secret: always on a terminal, and otherwise once. It also warns if this host's
-// agent has failed to join. With noMatch it omits the secret, which would look like the reason for the empty list.
+// noteAgent prints a note if the pool has no secret, every time on a terminal and otherwise only
+// once. It also warns if this host's agent has failed to join. If noMatch is set, it skips the
+// note, which would look like the reason for the empty list.
 func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client, noMatch bool) {
-	info, _ := cl.Info(ctx) // the list is complete without it
+	info, _ := cl.Info(ctx) // only needed for the notes
 
 	// A temporary agent without a secret can't tell whether the pool that it looks for has one.
 	isOpen := info.Posture != "" && info.Posture != "secured" && cl.Addr() != client.ThisProcess
@@ -143,7 +145,8 @@ func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *clie
 	e.NoteJoinError(&info)
 }
 
-// separator is printed between two lists of -watch. On a terminal it clears the screen.
+// separator returns what -watch prints between two lists: a code that clears the screen on a
+// terminal, and otherwise an empty line.
 func separator(e *cmdutil.Env) string {
 	if e.Color() {
 		return "\x1b[H\x1b[2J"
@@ -180,13 +183,13 @@ func (o *membersOptions) explainNoMatch(members []api.Member) string {
 	}
 
 	why := o.where.Explain(render.If(isFiltered, "remaining ")+"member", nodes)
-	if strings.Contains(why, " matches: ") { // it already says so
+	if strings.Contains(why, " matches: ") { // why already says that no member matches
 		return why
 	}
 	return "no member matches: " + why
 }
 
-// queryNode converts a member for a query.
+// queryNode converts m to the form that -where queries are evaluated against.
 func queryNode(m *api.Member) *query.Node {
 	facts := query.Decode(m.Facts)
 	return &query.Node{
@@ -203,7 +206,7 @@ func queryNode(m *api.Member) *query.Node {
 func (o *membersOptions) format(members []api.Member, width int) string {
 	switch {
 	case o.JSON:
-		b, _ := json.Marshal(members) // cannot fail: they came as JSON
+		b, _ := json.Marshal(members) // cannot fail: they were decoded from JSON
 		return string(b) + "\n"
 	case o.resources:
 		t := render.Table{{"NAME", "RESOURCES"}}
@@ -215,17 +218,18 @@ func (o *membersOptions) format(members []api.Member, width int) string {
 	return formatMembers(members, width)
 }
 
-// formatMembers returns a table, and a line below it for each problem that needs a sentence. width is 0
-// unless the output is a terminal.
+// formatMembers formats the members as a table, followed by a line for each detail that is too long
+// for a cell. width is the terminal's width, or 0 if the output isn't a terminal.
 func formatMembers(members []api.Member, width int) string {
 	t := render.Table{{"NAME", "ADDRESS", "ROLES", "STATUS", "SLOTS", "AVAILABLE", "DATA"}}
 	notes := ""
 	for _, m := range members {
 		addr := net.JoinHostPort(m.Addr, strconv.Itoa(m.Port))
 		note := func(text string) { notes += printable.Text(fmt.Sprintf("%s at %s: %s", m.Name, addr, text)) + "\n" }
-		fits := !strings.Contains(m.Reason, " ") // into the table
+		fits := !strings.Contains(m.Reason, " ") // a single word fits into the table
 
-		// The last announcement of a member outlasts it. Its slots stay as they were, because its tasks may still run.
+		// A member that has left or failed may still be marked as available from its last
+		// announcement. Its slots are left as they were, because its tasks may still be running.
 		if m.Status == "left" || m.Status == "failed" {
 			m.Available = false
 		}
@@ -246,7 +250,7 @@ func formatMembers(members []api.Member, width int) string {
 		if !fits {
 			note(m.Reason)
 		}
-		if len(m.Resources) > 1 { // more than memory
+		if len(m.Resources) > 1 { // it has resources other than memory
 			note("has " + m.Resources.Rounded())
 		}
 	}
@@ -270,7 +274,7 @@ func addGPUs(t render.Table, members []api.Member) {
 	}
 }
 
-// shortJSON returns JSON for a cell of a table, or nothing if it has no content.
+// shortJSON compacts and shortens b for a table cell. It returns "" for null, {} and invalid JSON.
 func shortJSON(b json.RawMessage) string {
 	var out bytes.Buffer
 	if json.Compact(&out, b) != nil || out.String() == "null" || out.String() == "{}" {

@@ -67,7 +67,7 @@ func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON 
 	}
 }
 
-// maxEventData limits the characters of an event's data on its line.
+// maxEventData is the most characters of an event's data that formatEvent prints.
 const maxEventData = 1000
 
 // formatEvent returns an event on one line.
@@ -79,7 +79,7 @@ func formatEvent(ev *api.Event) string {
 	words = append(words, render.Prefixed("from ", ev.From), render.If(ev.Request, "(wants a reply)"))
 
 	if ev.Data.Len() > 0 {
-		if b, err := ev.Data.MarshalJSON(); err == nil { // it came as JSON
+		if b, err := ev.Data.MarshalJSON(); err == nil { // it was decoded from JSON
 			words = append(words, tasks.Shorten(string(b), maxEventData))
 		}
 	}

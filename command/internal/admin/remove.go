@@ -22,7 +22,8 @@ import (
 // RemoveCommand is "scagent remove".
 var RemoveCommand = cmdutil.WithAgent(removeFlags, runRemove)
 
-// maxJobsOfRemoved is how many runs remove searches for jobs of the removed hosts. Open runs take precedence.
+// maxJobsOfRemoved is how many jobs remove examines when it looks for jobs from the removed hosts.
+// Unfinished jobs take precedence.
 const maxJobsOfRemoved = 1000
 
 // removeOptions are the parsed arguments of remove.
@@ -42,7 +43,7 @@ func removeFlags(o *removeOptions, f *cmdflag.Set) {
 	}
 }
 
-// runRemove shuts hosts out of the pool.
+// runRemove permanently excludes hosts from the pool, by replacing the secret on all other hosts.
 func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *removeOptions, hosts []string) (int, error) {
 	plan, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hosts, DryRun: true})
 	if err != nil {
@@ -55,7 +56,7 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 		}
 	}
 
-	// The ids tie the removal to the list that the user has seen.
+	// Sending the IDs from the plan makes sure that we do exactly what the user has confirmed.
 	done, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hostIDs(plan.Removed), Stay: hostIDs(plan.Stay)})
 	if err != nil {
 		return 0, err
@@ -77,7 +78,8 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 	return cmdutil.ExitOK, checkConfirmed(done.Stay)
 }
 
-// checkConfirmed returns an error that names the members that were asked and have not confirmed the new secret.
+// checkConfirmed returns an error that lists the members that were sent the new secret but have not
+// confirmed it, or nil if there are none.
 func checkConfirmed(hosts []api.KnownHost) error {
 	var causes []string
 	for _, h := range hosts {
@@ -91,7 +93,8 @@ func checkConfirmed(hosts []api.KnownHost) error {
 	return fmt.Errorf("the secret was replaced, but these members haven't confirmed it: %s; hint: to try again, repeat this command", strings.Join(causes, ", "))
 }
 
-// noteLeftOut names the hosts that only other members know.
+// noteLeftOut warns about each host that won't get the new secret because only other members know
+// it.
 func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	for _, h := range hosts {
 		e.Warn("%s won't get the new secret, because it is known to %s but not to this host; hint: %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
@@ -111,7 +114,7 @@ func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 	return nil
 }
 
-// prospectOfHost says what a removal will do for a host that stays.
+// prospectOfHost describes what a planned removal will mean for a host that stays in the pool.
 func prospectOfHost(h api.KnownHost) string {
 	switch {
 	case h.Outdated:
@@ -124,7 +127,7 @@ func prospectOfHost(h api.KnownHost) string {
 	return "gets the new secret"
 }
 
-// outcomeOfHost says what a removal has done for a host that stays.
+// outcomeOfHost describes what a completed removal has meant for a host that stays in the pool.
 func outcomeOfHost(h api.KnownHost) string {
 	switch {
 	case h.Updated && h.FileProblem != "":
@@ -139,7 +142,8 @@ func outcomeOfHost(h api.KnownHost) string {
 	return prospectOfHost(h)
 }
 
-// formatRemoval returns a table. removed is the state of the removed hosts, and state returns that of the others.
+// formatRemoval formats the hosts in r as a table. The STATE column shows removed for a removed
+// host, and the result of state for a host that stays.
 func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) string) string {
 	t := render.Table{{"NAME", "ID", "ADDRESS", "STATE"}}
 	for _, h := range r.Removed {
@@ -155,14 +159,14 @@ func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) str
 	return t.String()
 }
 
-// noteOutdated names the members whose version cannot receive the new secret.
+// noteOutdated warns about members whose version is too old to receive the new secret.
 func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
 		e.Warn("these members are too old to receive the new secret: %s; hint: %s", names, remedy)
 	}
 }
 
-// noteStaleFiles names the members that could not write the new secret to their files.
+// noteStaleFiles warns about members that could not write the new secret to their secret files.
 func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 	for _, h := range hosts {
 		if h.Updated && h.FileProblem != "" {
@@ -171,7 +175,7 @@ func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
 	}
 }
 
-// noteJobsOfRemoved names the open jobs that the removed hosts have handed to the keepers.
+// noteJobsOfRemoved warns about unfinished jobs that the removed hosts have handed to the keepers.
 func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, removed []api.KnownHost) {
 	runs, err := cl.Runs(ctx, maxJobsOfRemoved)
 	if err != nil {
@@ -195,7 +199,7 @@ func hostIDs(hosts []api.KnownHost) []string {
 	return lists.Map(hosts, func(h api.KnownHost) string { return h.ID })
 }
 
-// hostNames returns the names of the hosts that match, with commas.
+// hostNames returns the names of the hosts that match, separated by commas.
 func hostNames(hosts []api.KnownHost, match func(api.KnownHost) bool) string {
 	var names []string
 	for _, h := range hosts {

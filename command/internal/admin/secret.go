@@ -83,7 +83,8 @@ func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error)
 	return cmdutil.ExitOK, e.Write(text)
 }
 
-// secretPath returns where the secret is or will be. file is that of the flag.
+// secretPath returns the path of the secret file, whether or not it exists yet. file is the value
+// of -secret-file.
 func secretPath(file string, getenv func(string) string) (string, error) {
 	path := cmp.Or(secret.Find(file, getenv), secret.DefaultPath(getenv))
 	if path == "" {
@@ -92,8 +93,9 @@ func secretPath(file string, getenv func(string) string) (string, error) {
 	return path, nil
 }
 
-// secretFileFlag returns the flag, after a space, that makes a command use path. It is empty for the default file.
-// Hints also need it for a path from SCAGENT_SECRET_FILE, which may have been set for only one command.
+// secretFileFlag returns " -secret-file PATH" for the commands suggested in hints, or "" if path is
+// the default file. A path from SCAGENT_SECRET_FILE needs the flag too, because the variable may
+// have been set for only one command.
 func secretFileFlag(e *cmdutil.Env, path string) string {
 	isDefault := path == secret.DefaultPath(e.Getenv) && path == cmp.Or(e.Getenv("SCAGENT_SECRET_FILE"), path)
 	return render.If(!isDefault, " -secret-file "+tasks.QuoteWord(path))

@@ -10,11 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// staleCheckTimeout limits how long secret waits for an agent.
+// staleCheckTimeout is how long "scagent secret" waits for the agent in checkSecretInForce.
 const staleCheckTimeout = 3 * time.Second
 
-// checkSecretInForce returns an error if the agent of this host ignores the file, because a removal has replaced
-// its secret. Without an answer of an agent it returns nil.
+// checkSecretInForce returns an error if the file at path is out of date: "scagent remove" has
+// replaced the secret, and this host's agent could not update the file. It returns nil if no agent
+// answers.
 func checkSecretInForce(e *cmdutil.Env, path string) error {
 	cl, err := e.Find(e.Getenv("SCAGENT_ADDR"))
 	if err != nil {

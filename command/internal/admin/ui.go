@@ -46,11 +46,12 @@ func runUI(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *uiOptions,
 	return cmdutil.ExitOK, servePage(ctx, e, o, cl)
 }
 
-// newAddress returns an address of the page that works once. If user is not nil, it works only for that user.
+// newAddress returns a new single-use URL for the web page. If user is not nil, the URL works only
+// for that user ID.
 type newAddress func(user *int) (string, error)
 
-// servedPage returns addresses of the page that the agent itself serves, or nil if it serves none or
-// this user may not read its token.
+// servedPage returns a function that creates URLs for the web page that the agent itself serves. It
+// returns nil if the agent serves no page, or if this user can't read its token.
 func servedPage(ctx context.Context, cl *client.Client) newAddress {
 	info, err := cl.Info(ctx)
 	if err != nil || info.HTTP == "" {
@@ -71,7 +72,8 @@ func servedPage(ctx context.Context, cl *client.Client) newAddress {
 	}
 }
 
-// showPage prints an address of the page, and opens another one.
+// showPage prints a URL for the web page, and opens the page in a browser. Each URL works only
+// once, so the browser gets its own.
 func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 	url, err := address(nil)
 	if err != nil {
@@ -90,7 +92,8 @@ func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 	return nil
 }
 
-// StartPage serves the page for an agent that does not, and forwards the requests of the page, until stop is called.
+// StartPage serves the web page at addr on behalf of an agent that doesn't serve it, until stop is
+// called. The page's requests are forwarded to the agent through cl.
 func StartPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (address newAddress, stop func() error, err error) {
 	l, err := server.ListenTCP(ctx, addr)
 	if err != nil {
@@ -120,7 +123,7 @@ func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Cli
 		return fmt.Errorf("invalid -http %q: expected 127.0.0.1:PORT", o.http)
 	}
 
-	if _, err := cl.Info(ctx); err != nil { // checked before the address is printed
+	if _, err := cl.Info(ctx); err != nil { // don't print a URL if the agent is unreachable
 		return err
 	}
 
@@ -142,8 +145,8 @@ func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Cli
 
 var errNoBrowser = errors.New("no browser found on this host")
 
-// openPage opens the page in the user's browser. Other users can see the arguments of programs. Therefore, on
-// Linux the address works for this user alone, and on macOS the program gets it on standard input.
+// openPage opens the web page in the user's browser. Other users can see a program's arguments, so
+// on Linux the URL works only for this user, and on macOS it is passed on standard input.
 func openPage(e *cmdutil.Env, address newAddress) error {
 	var command []string
 	var user *int

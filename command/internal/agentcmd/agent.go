@@ -44,12 +44,15 @@ import (
 var AgentCommand = cmdutil.WithOwnParser(Flags, runAgent)
 
 const (
-	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace. A service
-	// manager that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
-	// default of -drain-timeout takes 7. The agent does not ask a manager for the time of -grace, so the manager caps it.
+	// interruptTimeout is how long a stopping agent waits for interrupted tasks to end, in addition
+	// to their -grace. It is short because docker stop kills the agent after 10 s, and the default
+	// -drain-timeout already takes 7 s. interruptTimeoutManaged applies instead under a service
+	// manager that the agent can notify, since such a manager can be asked to wait longer. The
+	// request covers the tasks' -grace too (see notifyStopping).
 	interruptTimeout        = 1500 * time.Millisecond
 	interruptTimeoutManaged = 8 * time.Second
-	// aloneAfter is the time without another member after which an agent logs what to try.
+	// aloneAfter is how long an agent waits for another member before it logs a warning with
+	// advice.
 	aloneAfter = 10 * time.Second
 )
 
@@ -64,7 +67,8 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 	signals, stop := e.Signals(true)
 	defer stop()
 	if isChild {
-		// A line of the log must not kill the agent while it stops after the death of its parent.
+		// If the parent has died, writing to the log raises SIGPIPE, which must not kill the agent
+		// while it shuts down.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
 		signals, stop = terminateAtEOF(e.Stdin, signals)
@@ -76,7 +80,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 		defer stopWatching()
 	}
 
-	output := newLossy(e.Stderr) // the agent must not wait for a reader of its log
+	output := newLossy(e.Stderr) // a stalled reader must not block the agent
 	defer output.close()
 	e.Stderr = output
 	logger, filter := newAgentLogger(output, o)
@@ -123,12 +127,13 @@ type runningAgent interface {
 	Interrupt(context.Context) error
 	TasksHere(context.Context) ([]api.HostTask, error)
 	Leave(context.Context) error
-	Done() <-chan struct{} // closed when a client asked the agent to leave
-	StartsAgain() bool     // after Close
+	Done() <-chan struct{} // closed when a client has asked the agent to leave
+	StartsAgain() bool     // whether to restart the agent after Close
 	Close() error
 }
 
-// agentProcess handles signals, reloads, the service manager and the end of a running agent.
+// agentProcess manages a running agent on behalf of "scagent agent". It handles signals,
+// configuration reloads, notifications to the service manager, and the shutdown.
 type agentProcess struct {
 	env         *cmdutil.Env
 	agent       runningAgent
@@ -137,15 +142,15 @@ type agentProcess struct {
 	options     *Options
 	readOptions func() (*Options, error)
 
-	isChild  bool            // see childFlag
+	isChild  bool            // the agent was started with childFlag
 	terminal bool            // the process has a terminal, so SIGHUP means that it was closed
-	manager  *serviceManager // nil: the agent is not a service
+	manager  *serviceManager // nil if the agent doesn't run as a service
 }
 
-// run runs an agent until a signal or a client stops it. again reports that the agent must
-// start again, with another identity or a new secret.
+// run runs an agent until a signal or a client stops it. again is true if the agent has to be
+// started again, because it has a new identity or a new secret.
 func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
-	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // it finds a new secret
+	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // on every start, to pick up a new secret
 	if err != nil {
 		return false, err
 	}
@@ -191,7 +196,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 		return false, withPortOwner(withSecretRemedy(err, cfg.SecretFile), p.options.Bind, runningAgents)
 	}
 
-	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes
+	debug.FreeOSMemory() // or the memory used to read the journal lingers for minutes
 	p.agent = a
 	if err := p.serve(signals); err != nil {
 		return false, err
@@ -199,17 +204,19 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	return a.StartsAgain(), a.Err()
 }
 
-// isReload reports whether a signal asks to read the configuration again. All others stop the agent.
+// isReload reports whether s asks for a reload of the configuration. Any other signal stops the
+// agent.
 func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP && !p.terminal }
 
-// serve returns when the agent is closed.
+// serve announces that the agent is up, and handles signals until the agent has to stop. It then
+// shuts the agent down.
 func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
-	io.WriteString(p.env.Stderr, formatUp(&info, p.options.Bind)) // in one piece, so that no log line comes between
+	io.WriteString(p.env.Stderr, formatUp(&info, p.options.Bind)) // one write, so that no log line gets in between
 	once.MarkOpenPool(p.env, &info)
 
 	if p.isChild {
-		json.NewEncoder(p.env.Stdout).Encode(info) // a parent that cannot read it has closed the input too
+		json.NewEncoder(p.env.Stdout).Encode(info) // if this fails, the parent has closed our stdin too
 	}
 	stopNotifying := p.startNotifying()
 	isWatched := p.env.ErrTerminal && p.options.logFormat == "text"
@@ -250,8 +257,8 @@ func (p *agentProcess) stopTime() time.Duration {
 	return p.options.drainTimeout + interruptTimeoutManaged + leaveTimeout + closeTimeout
 }
 
-// shutDown waits for running tasks, leaves the pool, and closes the agent. A signal ends the waiting, and
-// shutDown closes the agent at once.
+// shutDown waits for running tasks, leaves the pool, and closes the agent. Another signal cuts the
+// wait short, and the agent is then closed at once.
 func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	p.notifyStopping()
 
@@ -286,8 +293,8 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	return p.agent.Close()
 }
 
-// warnIfAlone logs the most likely reason why there is no other member. The search for the reason can
-// take seconds. It ends when the agent is closed.
+// warnIfAlone logs a warning with the most likely reason if the agent has found no other member.
+// The diagnosis can take several seconds, but stops when the agent is closed.
 func (p *agentProcess) warnIfAlone() {
 	if countOthers(p.agent.APIMembers()) > 0 {
 		return
@@ -327,7 +334,8 @@ type tunable struct {
 	apply func(p *agentProcess, o *Options) error
 }
 
-// tunables begins with the parts whose apply can fail, so that a failure leaves little to undo.
+// tunables lists everything that a reload can change. The entries whose apply can fail come first,
+// so that a failure leaves little to undo.
 var tunables = []tunable{
 	{[]string{"join"}, func(p *agentProcess, o *Options) error { return p.agent.SetJoin(o.Join) }},
 	{[]string{"data"}, func(p *agentProcess, o *Options) error { return p.agent.SetGivenData(o.Data) }},
@@ -373,8 +381,8 @@ func (p *agentProcess) reloadConfig() {
 	}
 }
 
-// applyChanges applies the differences between o and the options in force. It returns the keys that
-// changed, and those that need a restart.
+// applyChanges applies the differences between o and the options that the agent is using. It
+// returns the keys that it changed, and the keys that only take effect after a restart.
 func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err error) {
 	was := p.options.values()
 	now := o.values()
@@ -388,7 +396,7 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 		}
 		if err := t.apply(p, o); err != nil {
 			for _, done := range applied {
-				done.apply(p, p.options) // the old values, which were valid
+				done.apply(p, p.options) // roll back to the old values, which were valid
 			}
 			return nil, nil, err
 		}
@@ -408,7 +416,7 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 		}
 	}
 	if !reflect.DeepEqual(p.options.Policy, o.Policy) && !slices.ContainsFunc([]string{"policy", "allow", "run-as"}, differs) {
-		waiting = append(waiting, "policy") // the contents of its file changed
+		waiting = append(waiting, "policy") // the contents of the policy file have changed
 	}
 
 	o.inForce = was
@@ -417,5 +425,5 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 	return changed, waiting, nil
 }
 
-// Remedy returns the remedy for a finding, with its command.
+// Remedy returns the advice for a doctor finding, followed by the command to run, if any.
 func Remedy(f *api.Finding) string { return render.JoinNonEmpty(": ", f.Remedy, f.Command) }

@@ -18,8 +18,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// formatUp returns the lines that an agent prints when it is up. bind is its option. Scripts wait for
-// " is up at ", and read the address that begins with "unix://".
+// formatUp returns the messages that an agent prints once it has started. bind is the value of
+// -bind. Scripts wait for the text " is up at ", and read the address that starts with "unix://".
 func formatUp(i *api.Info, bind string) string {
 	var b strings.Builder
 	say := func(level message.Level, format string, a ...any) {
@@ -47,9 +47,9 @@ func formatUp(i *api.Info, bind string) string {
 	return b.String()
 }
 
-// announceStop says after Ctrl-C what the agent waits for.
+// announceStop tells a user who has pressed Ctrl-C what the agent is waiting for.
 func (p *agentProcess) announceStop() {
-	running, _ := p.agent.TasksHere(context.Background()) // the agent stops all the same
+	running, _ := p.agent.TasksHere(context.Background()) // only needed for the message
 	n := len(running)
 	if n == 0 || p.options.drainTimeout == 0 {
 		p.env.Status("stopping")
@@ -81,7 +81,7 @@ func (p *agentProcess) announceMembers() (stop func()) {
 // maxAnnouncements is how many changes are announced in a row, so that joining a large pool doesn't flood the terminal.
 const maxAnnouncements = 10
 
-// announcer turns changes of the members into messages.
+// announcer prints a message when a member joins, leaves or fails, up to a rate limit.
 type announcer struct {
 	out        message.Printer
 	limit      *rate.Limiter

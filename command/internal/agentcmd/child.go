@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// childFlag, as the first argument, starts an agent that belongs to another program: the package for Node.js. The agent
-// prints its api.Info as a line of JSON when it is up, and stops at the end of its standard input. The help omits the flag.
+// childFlag is a hidden flag with which the Node.js package starts an agent as its child process.
+// It must be the first argument. The agent then prints its api.Info as a line of JSON when it is
+// up, and stops when its standard input is closed.
 const childFlag = "-child"
 
 // cutChildFlag returns the arguments without childFlag.
@@ -22,17 +23,19 @@ func cutChildFlag(args []string) (rest []string, found bool) {
 	return args, false
 }
 
-// configureChild hides an agent from the commands of its host, whose jobs would otherwise end with its parent.
+// configureChild adjusts cfg for an agent started with childFlag. It hides the agent from the
+// commands on this host, because their jobs would end as soon as the agent's parent exits.
 func configureChild(cfg *agent.Config) {
 	cfg.Temporary = true
 	cfg.APIGroup = ""
-	cfg.HTTP = "127.0.0.1:0" // Node.js opens no Unix sockets on Windows
+	cfg.HTTP = "127.0.0.1:0" // Node.js can't open Unix sockets on Windows
 	cfg.KeepSettings = false
-	cfg.NewSecretFile = "" // an invitation would restart the agent at an address that its parent does not know
+	cfg.NewSecretFile = "" // joining by invitation would restart it at an address unknown to the parent
 }
 
-// terminateAtEOF returns the signals, and a SIGTERM when input ends. The kernel closes the pipe of a parent even if it
-// was killed. The caller must call stop, which does not interrupt the read.
+// terminateAtEOF returns a channel that forwards signals, and also delivers SIGTERM when input
+// ends. This detects the death of the parent, because the kernel closes its pipe even if it was
+// killed. The caller must call stop, which does not interrupt the pending read.
 func terminateAtEOF(input io.Reader, signals <-chan os.Signal) (all <-chan os.Signal, stop func()) {
 	ended := make(chan os.Signal, 1)
 	go func() {

@@ -25,10 +25,11 @@ import (
 // ConfigCommand is "scagent config".
 var ConfigCommand = cmdutil.WithOwnParser(cmdutil.NoFlags, runConfig)
 
-// settings are the keys of configuration files, by the names of their flags.
+// settings contains the values read from configuration files, keyed by flag name.
 type settings map[string]flagfile.Setting
 
-// settingError is an error in the setting of a flag.
+// settingError is an error caused by one setting in a configuration file. flag is the setting's
+// name.
 type settingError struct{ flag, text string }
 
 func (e *settingError) Error() string { return e.text }
@@ -47,7 +48,7 @@ func ParseAgent(args []string, getenv func(string) string) (*Options, error) {
 	return files.explained(func(files settings) (*Options, error) { return files.options(args, getenv) })
 }
 
-// parseGiven reads arguments and environment.
+// parseGiven parses the arguments and the environment variables, but reads no configuration files.
 func parseGiven(args []string, getenv func(string) string) (*Options, error) {
 	o := &Options{from: map[string]string{}}
 	f := cmdflag.New(Flags, o)
@@ -69,12 +70,14 @@ func parseGiven(args []string, getenv func(string) string) (*Options, error) {
 	return o, nil
 }
 
-// EnvName returns the environment variable of an agent's flag.
+// EnvName returns the name of the environment variable that sets an agent flag, such as
+// SCAGENT_STATE_DIR for "state-dir".
 func EnvName(flag string) string {
 	return "SCAGENT_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// options returns the checked options from arguments, environment and these settings.
+// options combines the arguments, the environment and these settings, in that order of precedence,
+// and checks the result.
 func (all settings) options(args []string, getenv func(string) string) (*Options, error) {
 	o, err := parseGiven(args, getenv)
 	if err != nil {
@@ -93,8 +96,8 @@ func (all settings) options(args []string, getenv func(string) string) (*Options
 	return o, o.Check()
 }
 
-// explained returns the result of try for all settings. If that is an error, explained adds the file and the line of its
-// cause: the setting without which try no longer returns this error, if there is one.
+// explained calls try with all settings. If that fails, it looks for the setting that caused the
+// error by leaving out one at a time, and adds that setting's file and line to the error.
 func (all settings) explained(try func(settings) (*Options, error)) (*Options, error) {
 	o, err := try(all)
 	if err == nil || errors.As(err, new(*settingError)) {
@@ -129,8 +132,8 @@ func defaultConfigPath(getenv func(string) string) string {
 	return filepath.Join(filepath.Dir(secretFile), "config.json")
 }
 
-// configPaths returns the files that an agent reads: the named ones, or else the default
-// file if it exists.
+// configPaths returns the configuration files to read: those in named, or else the default file at
+// path, if it exists.
 func configPaths(named []string, path string) []string {
 	if len(named) > 0 {
 		return named
@@ -163,7 +166,8 @@ func readSettings(paths, names []string) (settings, error) {
 	return all, nil
 }
 
-// configFiles returns path, or if it is a directory, its *.json files by name.
+// configFiles returns the *.json files in the directory path, sorted by name. If path is not a
+// directory, it returns just path.
 func configFiles(path string) ([]string, error) {
 	st, err := os.Stat(path)
 	if err != nil || !st.IsDir() {
@@ -180,7 +184,8 @@ func configFiles(path string) ([]string, error) {
 	return files, err
 }
 
-// read adds the keys of one file. It skips the unchanged defaults of config show.
+// read adds the settings in b, the contents of file. If "config show" wrote the file, read skips
+// the defaults that the user has not edited.
 func (all settings) read(file string, b []byte, names []string) error {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "config" })
 	found, err := flagfile.Parse(file, b, names)
@@ -204,7 +209,7 @@ func setJSON(f *cmdflag.Set, s flagfile.Setting) error {
 	case *cmdflag.ListValue, cmdflag.ResourcesValue:
 		repeatable = true
 	case *DataValue:
-		if s.Value[0] != '"' { // any JSON
+		if s.Value[0] != '"' { // pass on any JSON other than a string as it is
 			return f.SetValue(s.Position(), s.Flag, string(s.Value))
 		}
 	}
@@ -250,7 +255,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 	getenv := e.Getenv
 	names := cmdflag.New(Flags, &Options{}).Names()
 	if len(paths) > 0 {
-		getenv = func(name string) string { // without the variables of flags, which would override the files
+		getenv = func(name string) string { // hide SCAGENT_* options, which would override the files
 			if slices.ContainsFunc(names, func(flag string) bool { return EnvName(flag) == name }) {
 				return ""
 			}

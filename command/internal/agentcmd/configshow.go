@@ -15,8 +15,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The output of config show is a configuration file that also lists the defaults. A given value may mean more than the
-// equal default, as for the lease, and defaults differ between hosts. So a default counts only once the user has changed it.
+// The output of "config show" is a configuration file that also lists the defaults. When that file
+// is read back, a listed default is ignored unless the user has edited it. There are two reasons:
+// setting a value can mean more than leaving it at an equal default (as with -lease), and defaults
+// differ between hosts.
 
 // fromDefault is the source of a value that nobody has given.
 const fromDefault = "default"
@@ -32,7 +34,8 @@ func (o *Options) show(getenv func(string) string) string {
 		keys = append(keys, fmt.Sprintf("  %q: %s", name, value))
 		sources = append(sources, fmt.Sprintf("    %q: %s", name, tasks.JSONWord(cmp.Or(o.from[name], fromDefault))))
 
-		// The secret always counts. Another user has another default, and would start an open pool.
+		// The secret file is never marked as a default, so it always applies. Another user has a
+		// different default path, and would otherwise start an open pool.
 		if o.from[name] == "" && name != "secret-file" {
 			defaults = append(defaults, fmt.Sprintf("    %q: %s", name, value))
 		}
@@ -61,7 +64,7 @@ func (o *Options) shownValues() iter.Seq2[string, string] {
 	}
 }
 
-// jsonOf returns the value of a flag as in a configuration file; empty: it has no value.
+// jsonOf formats a flag's value for a configuration file. It returns "" if the flag has no value.
 func jsonOf(v flag.Value) string {
 	text := v.String()
 	switch v := v.(type) {
@@ -72,7 +75,7 @@ func jsonOf(v flag.Value) string {
 			return ""
 		}
 	case *DataValue:
-		if !strings.HasPrefix(text, `"`) { // a string is quoted twice, as -data wants JSON
+		if !strings.HasPrefix(text, `"`) { // a JSON string is quoted again below, as -data expects JSON
 			return text
 		}
 	case *cmdflag.ListValue:
@@ -87,23 +90,24 @@ func jsonOf(v flag.Value) string {
 	return string(tasks.JSONWord(text))
 }
 
-// shownDefaults has the defaults that config show has written into a file, by the names of their flags.
+// shownDefaults contains the defaults that "config show" wrote into a file, keyed by flag name.
 type shownDefaults map[string]json.RawMessage
 
-// readShownDefaults returns the defaults in a configuration file. A file from another source has none.
+// readShownDefaults returns the defaults that "config show" recorded in a configuration file, or
+// nil if it did not write the file.
 func readShownDefaults(file []byte) shownDefaults {
 	var comments struct {
 		From     map[string]string `json:"_from"`
 		Defaults shownDefaults     `json:"_defaults"`
 	}
-	if err := json.Unmarshal(file, &comments); err != nil { // comments may have any form
+	if err := json.Unmarshal(file, &comments); err != nil { // keys that start with _ are comments, of any type
 		return nil
 	}
 	if comments.Defaults != nil || comments.From == nil {
 		return comments.Defaults
 	}
 
-	// Releases up to 5 wrote only the sources, so the defaults of this host stand in.
+	// Releases up to 5 wrote "_from" but not "_defaults", so use this host's defaults instead.
 	plain, err := settings{}.options(nil, func(string) string { return "" })
 	if err != nil {
 		return nil
@@ -118,7 +122,7 @@ func readShownDefaults(file []byte) shownDefaults {
 	return defaults
 }
 
-// has reports whether the value of a flag is still the shown default.
+// has reports whether value is still the default that "config show" recorded for the flag name.
 func (d shownDefaults) has(name string, value json.RawMessage) bool {
 	var shown, now any
 	if err := json.Unmarshal(d[name], &shown); err != nil {

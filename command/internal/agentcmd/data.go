@@ -13,11 +13,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// maxDataFileBytes bounds a file with data; the agent's own limit is lower.
+// maxDataFileBytes is the size limit for an @FILE with node data. The agent applies a lower limit
+// to the data itself.
 const maxDataFileBytes = 1 << 20
 
-// DataValue is data about a node. Flags and arguments change it: KEY=VALUE sets a key, JSON or @FILE
-// replaces everything.
+// DataValue is the flag.Value for a node's data, the labels that -where can select by. KEY=VALUE
+// sets one key, whereas JSON or @FILE replaces all the data.
 type DataValue struct {
 	Raw      json.RawMessage
 	Replaces bool // one of the arguments was JSON or @FILE

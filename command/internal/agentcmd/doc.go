@@ -1,10 +1,11 @@
-// Package agentcmd has the commands agent and config, and starts an agent inside another command.
+// Package agentcmd implements the commands agent and config. It also starts the temporary agents
+// that other commands run in their own process.
 //
-// flags.go defines the options of an agent. config.go merges flags, environment and files, and
-// checks and shows the result. agent.go runs the agent: an agentProcess handles signals, reloads,
-// the service manager (notify.go) and the shutdown. logger.go formats the log,
+// flags.go defines an agent's options. config.go merges flags, environment variables and files, and
+// checks the result, which configshow.go prints. agent.go runs the agent: an agentProcess handles
+// signals, reloads, the service manager (notify.go) and the shutdown. logger.go formats the log,
 // and lossy.go keeps a stalled reader of the log from blocking the agent.
 //
-// If no agent runs on this host, submit, map, members and bench start one in their own process; see
-// ConnectOrStart.
+// If no agent is running on this host, commands such as submit, map, members and bench call
+// ConnectOrStart to start a temporary one.
 package agentcmd

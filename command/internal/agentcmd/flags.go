@@ -17,10 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// Options are the options of an agent, from flags, environment and files. Options that are
-// not in agent.Config, or have another form there, have a field of their own.
+// Options are an agent's options, from flags, environment variables and files. Most are stored
+// directly in the embedded agent.Config. The other fields are for options that Config lacks or
+// stores in a different form.
 type Options struct {
-	agent.Config // complete after check and agentConfig
+	agent.Config // completed by Check and agentConfig
 
 	roles               []string
 	noMulticast         bool
@@ -41,7 +42,7 @@ type Options struct {
 
 var RoleNames = []string{"worker", "master", "tracker"}
 
-// Flags defines the flags.
+// Flags sets o to its defaults, and defines the flags of "scagent agent" in f.
 func Flags(o *Options, f *cmdflag.Set) {
 	o.Config = commandConfig()
 	o.relay = "on"
@@ -143,7 +144,7 @@ func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cf
 	}
 
 	if o.from["allow"] != "" && o.Policy.Kinds == nil {
-		o.Policy.Kinds = []tasks.Kind{} // an empty list gets a warning
+		o.Policy.Kinds = []tasks.Kind{} // -allow may be an empty list, which gets a warning
 	}
 	if len(o.allow) > 0 {
 		o.Policy.Kinds = lists.Convert[tasks.Kind](o.allow)
@@ -166,7 +167,8 @@ func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cf
 	return cfg, nil
 }
 
-// warnings returns a line for each option whose effect may surprise. agentConfig must have read the policy.
+// warnings returns a message for each option whose effect may surprise the user. Call agentConfig
+// first, because it loads the policy.
 func (o *Options) warnings() (lines []string) {
 	for _, warning := range policy.Warnings(&o.Policy) {
 		lines = append(lines, "policy: "+warning)
@@ -179,7 +181,8 @@ func (o *Options) warnings() (lines []string) {
 	return lines
 }
 
-// NamesConfig reports whether -config was given. Its files may set any other option.
+// NamesConfig reports whether -config was given, in which case any other option may be set in a
+// file.
 func (o *Options) NamesConfig() bool { return len(o.config) > 0 }
 
 // commandConfig returns the default configuration of an agent that is not embedded in a user's program.

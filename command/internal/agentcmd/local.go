@@ -25,34 +25,40 @@ import (
 )
 
 const (
-	// SettleTime is how long the list of members must be unchanged to count as complete.
+	// SettleTime is how long the member list must stay unchanged before we assume that it is
+	// complete.
 	SettleTime = 150 * time.Millisecond
-	// memberPoll is the interval at which the list is read.
+	// memberPoll is how often awaitMembers reads the member list.
 	memberPoll = 10 * time.Millisecond
-	// leaveTimeout bounds the message with which the agent leaves the pool.
+	// leaveTimeout is how long an agent may take to tell the pool that it is leaving.
 	leaveTimeout = 2 * time.Second
-	// reasonTimeout bounds the search for the reason why no member answered.
+	// reasonTimeout is how long a command spends finding out why no member answered.
 	reasonTimeout = time.Second
 )
 
-// Version returns the version of this program, for commands that may not import package agent.
+// Version returns the version of this binary. It is here for commands that aren't allowed to import
+// package agent.
 func Version() string { return agent.Version() }
 
-// LocalStart configures the agent that a command starts for itself.
+// LocalStart configures the temporary agent that a command starts in its own process.
 type LocalStart struct {
 	LocalOptions
-	Wait        time.Duration // bounds the wait for the first other member
-	Settle      time.Duration // then the list of members must be unchanged for this long
-	AwaitOthers bool          // wait for other members even without -join, and continue without them
-	Refuse      error         // not nil: start no agent, and return this error
+	Wait        time.Duration // how long to wait for other members
+	Settle      time.Duration // how long the member list must then stay unchanged
+	AwaitOthers bool          // wait even without -join, but carry on if nobody answers
+	Refuse      error         // if not nil, return this error instead of starting an agent
 }
 
-// SecretFile returns the file of the secret that such an agent would use, or "".
+// SecretFile returns the path of the secret file that a temporary agent would use, or "" if there
+// is none.
 func (o *LocalOptions) SecretFile(e *cmdutil.Env) string { return secret.Find(o.secretFile, e.Getenv) }
 
-// StartLocal starts an agent in this process that submits tasks and runs none. It has no socket and leaves
-// nothing on disk. With -join, Settle or AwaitOthers, StartLocal waits for other members before it returns. Otherwise
-// the submission waits for the workers that it needs. The caller must call leave.
+// StartLocal starts a temporary agent in this process, and returns a client for it. The agent
+// submits tasks but runs none, has no API socket, and leaves nothing on disk. The caller must call
+// leave.
+//
+// With -join, Settle or AwaitOthers, StartLocal waits for other members before it returns.
+// Otherwise it returns at once, and a job then waits for the workers that it needs.
 func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.Client, leave func(), err error) {
 	if o.NoMulticast && len(o.Join) == 0 {
 		return nil, nil, errors.New("-no-multicast needs -join to find the pool; hint: add -join ADDR with the address of any member")
@@ -99,7 +105,8 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	return c, leave, nil
 }
 
-// localLogger returns the logger for the agent of a command. By default it prints only errors.
+// localLogger returns the logger for a command's temporary agent. It prints only errors, unless
+// SCAGENT_LOG_LEVEL sets another level.
 func localLogger(e *cmdutil.Env) *log.Logger {
 	level := strings.ToUpper(e.Getenv("SCAGENT_LOG_LEVEL"))
 	if !slices.Contains(logLevels, logutils.LogLevel(level)) {
@@ -110,8 +117,8 @@ func localLogger(e *cmdutil.Env) *log.Logger {
 	return logger
 }
 
-// anyPort returns bind with a free port if it names none. The usual port stays free for an agent
-// that may be started meanwhile.
+// anyPort adds port 0, which means any free port, to a bind address that has no port. This leaves
+// the default port free for a regular agent that may be started in the meantime.
 func anyPort(bind string) string {
 	if _, _, err := net.SplitHostPort(bind); err == nil {
 		return bind
@@ -119,8 +126,9 @@ func anyPort(bind string) string {
 	return net.JoinHostPort(strings.Trim(bind, "[]"), "0")
 }
 
-// ConnectOrStart returns a client of this host's agent, or starts an agent if none runs. If an agent runs, a flag
-// of localFlags is an error. The caller must call leave.
+// ConnectOrStart returns a client for this host's agent, or starts a temporary agent if none is
+// running. If one is running, it is an error to have given any of localFlags. The caller must call
+// leave.
 func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *LocalStart) (c *client.Client, leave func(), err error) {
 	if l.Private {
 		return startPrivate(ctx, e, &l.LocalOptions)
@@ -145,7 +153,8 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 	return StartLocal(ctx, e, l)
 }
 
-// awaitMembers waits for the first other member, and then until their number settles.
+// awaitMembers waits until there is another member and the number of members has been stable for
+// o.Settle, or until o.Wait has passed. Finding no member is an error only with -join.
 func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
 	timeout := time.After(o.Wait)
 	tick := time.Tick(memberPoll)
@@ -172,7 +181,8 @@ func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
 	}
 }
 
-// unanswered returns the error for -join without an answer, with the reason if there is one.
+// unanswered returns the error for a -join address that did not answer. It tries to join once more,
+// to find out why.
 func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
 	text := fmt.Sprintf("no agent is running on this host, and joining %s failed after %s", strings.Join(o.Join, ", "), render.Duration(o.Wait))
 
@@ -184,7 +194,7 @@ func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
 	return errors.New(text + ": no response; hint: check that an agent is running there, and that its TCP and UDP port (44201 by default) is open")
 }
 
-// LocalOptions configure the agent that a command starts where none runs.
+// LocalOptions are the options for the temporary agent that a command starts when none is running.
 type LocalOptions struct {
 	Join        []string
 	Cluster     string
@@ -195,12 +205,14 @@ type LocalOptions struct {
 	iface       string
 	NoMulticast bool
 
-	// Private starts an agent without a pool, even if another one runs here. Define has no flag for it.
+	// Private starts an agent that joins no pool and runs its own tasks, even if another agent is
+	// running on this host. Define adds no flag for it.
 	Private      bool
-	PrivateSlots int // 0: the default of an agent
+	PrivateSlots int // 0 means the agent's default
 }
 
-// localFlags are the flags that apply only where no agent runs.
+// localFlags are the flags that configure a temporary agent, and so apply only if no agent is
+// running.
 var localFlags = []string{"join", "cluster", "secret-file", "insecure", "bind", "advertise", "iface", "no-multicast", "wait"}
 
 // Define adds the flags that set o.

@@ -23,7 +23,8 @@ func NewLogger(w io.Writer, level string) (*log.Logger, *logutils.LevelFilter) {
 	return log.New(filter, "", log.LstdFlags|log.LUTC), filter
 }
 
-// newAgentLogger is NewLogger with the level and the format of an agent's options.
+// newAgentLogger returns a logger with the -log-level and -log-format in o, and the filter through
+// which the level can be changed.
 func newAgentLogger(w io.Writer, o *Options) (*log.Logger, *logutils.LevelFilter) {
 	text, filter := NewLogger(w, o.logLevel)
 
@@ -36,7 +37,7 @@ func newAgentLogger(w io.Writer, o *Options) (*log.Logger, *logutils.LevelFilter
 	return text, filter
 }
 
-// formatter is the sink for a format other than text.
+// formatter writes log entries in the json or journald format.
 type formatter struct {
 	out    *log.Logger // serializes the writes
 	filter *logutils.LevelFilter
@@ -67,8 +68,8 @@ func jsonLine(e logs.Entry) string {
 	return "{" + strings.Join(object.pairs, ",") + "}"
 }
 
-// cutPackage separates the name of the package from the event. The message of a library may have
-// no such name.
+// cutPackage splits a log message of the form "package: event". pkg is empty if there is no such
+// prefix, as in some messages from libraries.
 func cutPackage(message string) (pkg, event string) {
 	pkg, event, found := strings.Cut(message, ": ")
 	if !found || strings.Contains(pkg, " ") {
@@ -77,25 +78,25 @@ func cutPackage(message string) (pkg, event string) {
 	return pkg, event
 }
 
-// jsonObject collects the members of an object in their order.
+// jsonObject builds a JSON object whose keys stay in the order in which they were added.
 type jsonObject struct {
 	pairs []string
 	keys  map[string]bool
 }
 
-// add appends a member. A key that is in use gets an underscore behind it.
+// add appends a key and its value. If the key is already taken, underscores are appended to it.
 func (o *jsonObject) add(key, value string) {
 	for o.keys[key] {
 		key += "_"
 	}
 	o.keys[key] = true
 
-	k, _ := json.Marshal(key) // a string never fails
+	k, _ := json.Marshal(key) // a string always encodes
 	v, _ := json.Marshal(value)
 	o.pairs = append(o.pairs, string(k)+":"+string(v))
 }
 
-// priorities are the numbers of syslog, see sd-daemon(3).
+// priorities maps log levels to the syslog priority prefixes described in sd-daemon(3).
 var priorities = map[logs.Level]string{logs.Debug: "<7>", logs.Info: "<6>", logs.Warn: "<4>", logs.Err: "<3>"}
 
 // journalLine returns an entry as systemd reads it from standard error: each of its lines begins

@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// lossyBytes limits the text that waits for a reader.
+	// lossyBytes is how much unread text a lossy buffers before it drops lines.
 	lossyBytes = 256 << 10
 	// lossyCloseTimeout is how long close waits for a reader.
 	lossyCloseTimeout = time.Second
 )
 
-// lossy writes to a reader that may have stopped, such as a terminal after ^S or a paused pager.
-// Write never blocks. Lines above the limit are dropped, and a line in their place counts them.
+// lossy is a writer that never blocks, for output whose reader may stall, such as a terminal after
+// ^S or a paused pager. When its buffer is full, it drops lines, and later writes a warning with
+// the number of lines dropped.
 type lossy struct {
 	w       io.Writer
 	ended   chan struct{} // closed when run returns
@@ -26,7 +27,7 @@ type lossy struct {
 
 	mu      sync.Mutex // guards the fields below; not held over I/O
 	text    []byte
-	dropped int // lines after text
+	dropped int // lines dropped since text filled up
 	closed  bool
 }
 

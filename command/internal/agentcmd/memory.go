@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// restAfter is the time without a garbage collection after which an agent counts as resting.
+// restAfter is how long an agent must go without a garbage collection to be considered idle.
 const restAfter = 10 * time.Second
 
-// releaseMemoryAtRest returns the memory of finished work to the system, until ctx ends. Go would keep it
-// for the next garbage, of which agent.TuneHeap allows much.
+// releaseMemoryAtRest returns unused memory to the operating system whenever the agent becomes
+// idle, until ctx is done. Go would otherwise keep it for future garbage, and agent.TuneHeap allows
+// a lot of that.
 func releaseMemoryAtRest(ctx context.Context) {
 	collected := make(chan struct{}, 1)
 	signalCollections(ctx, collected)
@@ -21,7 +22,7 @@ func releaseMemoryAtRest(ctx context.Context) {
 
 // signalCollections signals after each garbage collection, until ctx ends. It drops signals while the channel is full.
 func signalCollections(ctx context.Context, collected chan<- struct{}) {
-	garbage := new(*byte) // a pointer, because Go packs other small values together
+	garbage := new(*byte) // a pointer, because Go batches other tiny allocations
 	runtime.AddCleanup(garbage, func(struct{}) {
 		if ctx.Err() != nil {
 			return
@@ -35,8 +36,9 @@ func signalCollections(ctx context.Context, collected chan<- struct{}) {
 	}, struct{}{})
 }
 
-// releaseAfterCollections calls release once after each series of collections. release reports whether it has
-// run a collection itself.
+// releaseAfterCollections calls release once after each burst of garbage collections, when there
+// has been none for restAfter. release reports whether it ran a collection itself, so that this one
+// isn't taken for a new burst.
 func releaseAfterCollections(ctx context.Context, collected <-chan struct{}, release func() bool) {
 	var resting <-chan time.Time
 	nextIsOwn := false
@@ -56,8 +58,9 @@ func releaseAfterCollections(ctx context.Context, collected <-chan struct{}, rel
 	}
 }
 
-// releaseSpareMemory collects garbage and releases free pages, if that can gain a quarter of the live heap. The
-// cost of a collection grows with the live heap.
+// releaseSpareMemory collects garbage and returns free pages to the operating system, and reports
+// whether it did. Because the cost of a collection grows with the live heap, it does so only if it
+// can free at least a quarter of the live heap's size.
 func releaseSpareMemory() (released bool) {
 	live := readBytes("/gc/heap/live:bytes")
 	held := readBytes("/memory/classes/heap/objects:bytes") + readBytes("/memory/classes/heap/free:bytes")

@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// withSecretRemedy adds the remedy to an error of an agent's start if it says that the secret file is missing.
+// withSecretRemedy adds hints to err if it says that the secret file is missing. It returns any
+// other error unchanged.
 func withSecretRemedy(err error, file string) error {
 	isMissing := errors.Is(err, fs.ErrNotExist) && strings.Contains(err.Error(), "secret file "+file+":")
 	if !isMissing {

@@ -18,29 +18,29 @@ import (
 )
 
 const (
-	// joinPatience is how long an agent waits for an answer to its first attempt to join before
-	// it reports that it is ready. An unresolved name gives no answer.
+	// joinPatience is how long an agent waits for the outcome of its first attempt to join before
+	// it reports that it is ready anyway. A name that doesn't resolve produces no outcome.
 	joinPatience = 10 * time.Second
-	// joinPoll is the interval at which it looks for the answer.
+	// joinPoll is how often awaitJoin checks for that outcome.
 	joinPoll = 100 * time.Millisecond
 	// closeTimeout is the time for Close that the service manager is asked to allow.
 	closeTimeout = 10 * time.Second
 )
 
-// serviceManager is the service manager that started the agent and receives its state, see sd_notify(3).
-// A nil *serviceManager receives nothing.
+// serviceManager reports the agent's state to the service manager that started it, as described in
+// sd_notify(3). A nil *serviceManager discards the notifications.
 type serviceManager struct {
 	// send sends lines such as READY=1.
 	send func(lines string)
-	// watchdog is the time without a sign of life after which the manager restarts the agent.
-	// 0: it never does.
+	// watchdog is how long the manager waits for a sign of life before it restarts the agent. Zero
+	// means that there is no watchdog.
 	watchdog time.Duration
 	// check returns an error if the agent does not work.
 	check func(ctx context.Context, i *api.Info) error
 }
 
-// newServiceManager returns the manager that the environment names, or nil. It passes errors of sending
-// to warn.
+// newServiceManager returns the service manager that listens at $NOTIFY_SOCKET, or nil if that
+// isn't set. If a notification can't be sent, warn is called with the error.
 func newServiceManager(getenv func(string) string, warn func(error)) *serviceManager {
 	socket := getenv("NOTIFY_SOCKET")
 	if socket == "" {
@@ -84,8 +84,9 @@ func answers(ctx context.Context, i *api.Info) error {
 	return err
 }
 
-// notifyUp reports to the manager that the agent is ready, and then at intervals that it works,
-// until ctx ends. If the agent was given an address to join, it is ready after the first attempt.
+// notifyUp tells the service manager that the agent is ready. If there is a watchdog, it then keeps
+// resetting it while the agent works, until ctx is done. If joins is set, the agent isn't ready
+// until its first attempt to join is over.
 func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 	if joins {
 		p.awaitJoin(ctx)
@@ -118,7 +119,8 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 	}
 }
 
-// awaitJoin returns when an address to join has answered or failed to.
+// awaitJoin waits until the first attempt to join has succeeded or failed, for at most
+// joinPatience.
 func (p *agentProcess) awaitJoin(ctx context.Context) {
 	wake.Until(ctx, joinPoll, joinPatience, func() bool {
 		c := p.agent.Info().Counters
@@ -135,7 +137,7 @@ func (p *agentProcess) startNotifying() (stop func()) {
 	return cmdutil.Background(context.Background(), func(ctx context.Context) { p.notifyUp(ctx, joins) })
 }
 
-// notifyStopping reports to the manager that the agent ends, and how long that may last.
+// notifyStopping tells the service manager that the agent is stopping, and how long that may take.
 func (p *agentProcess) notifyStopping() {
 	lines := []string{"STOPPING=1", "STATUS=Stopping"}
 	if n := p.agent.Info().Busy; n > 0 {

@@ -15,13 +15,14 @@ func monotonic() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// endSupervisor ends OpenRC's supervise-daemon if that started this process. It would start the
-// agent again after every exit status. Before it ends, it sends SIGTERM to this process, which must
-// still be there: it does not notice a child that has exited earlier.
+// endSupervisor stops OpenRC's supervise-daemon if it is our parent, because it would restart the
+// agent whatever the exit status. It then waits for the SIGTERM that supervise-daemon sends to its
+// child on the way out. This process must still exist at that point, since the daemon doesn't
+// notice a child that has already exited.
 func endSupervisor(signals <-chan os.Signal) {
 	parent := os.Getppid()
 	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", parent))
-	if err != nil || string(name) != "supervise-daemo\n" { // the kernel cuts the name
+	if err != nil || string(name) != "supervise-daemo\n" { // the kernel truncates the name
 		return
 	}
 

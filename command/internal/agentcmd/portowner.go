@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/errno"
 )
 
-// withPortOwner names the agent that already has the port in bind, if that is why a start has failed.
-// It returns any other error as it is.
+// withPortOwner replaces an "address in use" error with one that says which agent on this host is
+// using the port in bind. It returns err unchanged if it is another error, or if no agent is using
+// the port.
 func withPortOwner(err error, bind string, running func() []api.Info) error {
 	addr, isChosen, _ := port.ParseBind(bind)
 	if !isChosen || !errno.Is(err, syscall.EADDRINUSE) {

@@ -14,7 +14,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// CheckPrivate rejects the flags that name an agent or a pool, if the agent is private.
+// CheckPrivate returns an error if -local (o.Private) is combined with a flag that selects an agent
+// or a pool.
 func (o *LocalOptions) CheckPrivate(f *cmdflag.Set) error {
 	given := append(f.Given("addr"), f.Given(localFlags...)...)
 	if o.Private && len(given) > 0 {

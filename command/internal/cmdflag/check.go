@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// ParseAll returns the first error of parse for the operands.
+// ParseAll calls parse for each operand, and returns the first error.
 func ParseAll[T any](operands []string, parse func(string) (T, error)) error {
 	for _, s := range operands {
 		if _, err := parse(s); err != nil {

@@ -1,5 +1,5 @@
 // Package cmdflag parses the flags of a command.
 //
-// A Set wraps package flag: it also allows flags after operands, and groups them for the help. The
-// types of the values (values.go) check what the user gives.
+// A Set wraps a flag.FlagSet. In addition, it allows flags after operands, and groups flags under
+// titles for the help. The flag.Value types in values.go validate the user's input.
 package cmdflag

@@ -8,7 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// WarnIfRepeated marks flags that choose hosts but take only one value. -where and -prefer are always marked.
+// WarnIfRepeated makes RepeatWarnings report the named flags if they are given more than once. It
+// is meant for flags that choose hosts but take only one value. -where and -prefer are always
+// reported.
 func (f *Set) WarnIfRepeated(names ...string) { f.choosing = append(f.choosing, names...) }
 
 // noteValue records a value from the command line, for RepeatWarnings.
@@ -24,8 +26,9 @@ func (f *Set) noteValue(name, value string) {
 	f.typed[name] = append(others, value)
 }
 
-// RepeatWarnings returns a warning for each marked flag that was given with different values. Only the last value applies,
-// so the command may run on hosts that an earlier one was meant to rule out.
+// RepeatWarnings returns a warning for -where, -prefer and each flag passed to WarnIfRepeated, if
+// it was given several times with different values. Only the last value applies, so the command may
+// run on hosts that an earlier value was meant to rule out.
 func (f *Set) RepeatWarnings() (warnings []string) {
 	for _, name := range f.Names() {
 		values := f.typed[name]

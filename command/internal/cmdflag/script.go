@@ -8,17 +8,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// scriptOptions has the options with two dashes that follow the path of a script. The user may mean them for either program.
-// A known one is scagent's. The first unknown one begins the arguments of the script.
+// scriptOptions records the double-dash options that follow a script's path, as in "-file run.sh
+// --port 80". The user may mean them for scagent or for the script. scagent takes the options that
+// it knows, and the first unknown one starts the script's arguments.
 type scriptOptions struct {
 	path  string
-	taken []string // by scagent
-	first string   // of the script
+	taken []string // the options that scagent took
+	first string   // the first option left to the script
 }
 
 func (s *scriptOptions) mayOwn(arg string) bool { return s.path != "" && strings.HasPrefix(arg, "--") }
 
-// ScriptNotice says which program receives these options. It is empty for a line without them.
+// ScriptNotice returns a warning that says whether the double-dash options after a script's path
+// went to scagent or to the script. It returns "" if there were none.
 func (f *Set) ScriptNotice() string {
 	path := tasks.OneLine(f.script.path, 80)
 	first, _, _ := strings.Cut(tasks.OneLine(f.script.first, 40), "=") // the value may be a password
@@ -35,7 +37,8 @@ func (f *Set) ScriptNotice() string {
 	return ""
 }
 
-// WithScriptAdvice adds the notice to an error of Parse that such an option may have caused.
+// WithScriptAdvice adds ScriptNotice to an error from Parse, because an option meant for the script
+// may have caused it.
 func (f *Set) WithScriptAdvice(err error) error {
 	notice := f.ScriptNotice()
 	if notice == "" || errors.Is(err, ErrHelp) {

@@ -24,20 +24,23 @@ type Set struct {
 	// Mixed allows flags after operands. It is false where the operands are the
 	// command line of another program.
 	Mixed bool
-	// Preset, if not nil, gets the arguments before Parse reads them, and sets flags from another source.
+	// Preset, if not nil, is called with the arguments before Parse reads them. It can set flags
+	// from another source.
 	Preset func(args []string) error
 	// Finish checks the operands and the values after all flags were parsed. By default it accepts no operands.
 	Finish func(operands []string) error
-	// Rest gets the arguments after "--". If it is nil, they are operands.
+	// Rest, if not nil, receives the arguments after "--". Otherwise they are treated as operands.
 	Rest *[]string
-	// Others maps flag names of other programs to the flags of this command.
+	// Others maps flags that this command lacks, but that users may try, to what they should use
+	// instead. It supplies the hint for an unknown flag.
 	Others map[string]string
-	// ScriptFlag names the flag whose value is a script that gets the operands, see scriptOptions.
+	// ScriptFlag is the name of the flag whose value is a script, to which the operands are passed.
+	// Double-dash options after that flag may be meant for the script (see scriptOptions).
 	ScriptFlag string
 
-	script   scriptOptions       // of the last Scan
-	choosing []string            // see WarnIfRepeated
-	typed    map[string][]string // the distinct values of these flags, in order
+	script   scriptOptions       // from the last Scan
+	choosing []string            // the flags passed to WarnIfRepeated
+	typed    map[string][]string // their distinct values, in order, for RepeatWarnings
 }
 
 // Group is the flags that the help lists under one title.
@@ -46,7 +49,7 @@ type Group struct {
 	Flags []*flag.Flag
 }
 
-// New returns the flags that define adds for the options o.
+// New returns a Set with the flags that define adds. The flags store their values in o.
 func New[O any](define func(*O, *Set), o *O) *Set {
 	f := &Set{
 		Std:    flag.NewFlagSet("", flag.ContinueOnError),
@@ -61,8 +64,9 @@ func New[O any](define func(*O, *Set), o *O) *Set {
 // StartGroup starts a new group in the help.
 func (f *Set) StartGroup(title string) { f.Groups = append(f.Groups, Group{Title: title}) }
 
-// Add defines a flag. Usage names the value in back quotes, as in package flag. A value that is not a single word
-// would garble the sentence, so it stands before it: "`N|all`: use N slots, or all of them".
+// Add defines a flag. As in package flag, usage gives the name of the value in back quotes. A name
+// that isn't a single word would garble the sentence, so put it in front: "`N|all`: use N slots, or
+// all of them".
 func (f *Set) Add(v flag.Value, name, usage string) {
 	f.Std.Var(v, name, usage)
 
@@ -96,7 +100,8 @@ func (f *Set) Words(p *[]string, name, usage string, allowed ...string) {
 	f.Add(&ListValue{Values: p, split: true, Allowed: allowed}, name, usage)
 }
 
-// Hosts defines a repeatable flag that names hosts. The command must pass its words to package hostlist.
+// Hosts defines a repeatable flag that takes a list of hosts. The command must resolve the values
+// with package hostlist.
 func (f *Set) Hosts(p *[]string, name, usage string) {
 	f.Add(&ListValue{Values: p, split: true, hosts: true}, name, usage)
 }
@@ -110,10 +115,10 @@ func (f *Set) Choice(p *string, name, usage string) {
 // IsSet reports whether the flag was given.
 func (f *Set) IsSet(name string) bool { return f.seen[name] }
 
-// Forget makes a flag count as not given. Its value stays.
+// Forget makes IsSet report that the flag was not given, without changing its value.
 func (f *Set) Forget(name string) { delete(f.seen, name) }
 
-// Given returns which of names were given, with their dashes.
+// Given returns the flags among names that were given, each with a leading dash.
 func (f *Set) Given(names ...string) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.IsSet(n) })
 	return lists.Map(names, func(n string) string { return "-" + n })
@@ -126,7 +131,8 @@ func (f *Set) Names() []string {
 	return names
 }
 
-// Parse parses args and returns the operands. The text of an error has one line. The error is ErrHelp if the arguments ask for help.
+// Parse parses args and returns the operands. It returns ErrHelp if the arguments ask for help. Its
+// error messages are always a single line.
 func (f *Set) Parse(args []string) (operands []string, err error) {
 	if f.Preset != nil {
 		if err := f.Preset(args); err != nil {
@@ -155,13 +161,13 @@ func NoOperands(operands []string) error {
 	return nil
 }
 
-// NoValueError is the error for a flag whose value is missing at the end.
+// NoValueError is the error for a flag that needs a value but is the last argument.
 type NoValueError struct{ *flag.Flag }
 
 func (e NoValueError) Error() string { return "-" + e.Name + " needs a value" }
 
-// Scan returns the operands of args, and calls set with each flag and its value. An unknown flag is nil, and its
-// value is the whole argument.
+// Scan calls set for each flag in args with its value, and returns the operands. For an unknown
+// flag, fl is nil and value is the whole argument.
 func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (operands []string, err error) {
 	f.script = scriptOptions{}
 
@@ -172,7 +178,7 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 			*f.Rest = args[1:]
 			return operands, nil
 		case arg == "--":
-			f.script.taken = nil // the user knows where the options end
+			f.script.taken = nil // the user has marked the boundary, so don't warn
 			return append(operands, args[1:]...), nil
 		case len(arg) < 2 || arg[0] != '-':
 			if !f.Mixed {
@@ -231,8 +237,8 @@ func isSwitch(fl *flag.Flag) bool {
 	return ok
 }
 
-// joined splits a flag of one letter from the value behind it, as in -j4 and -I{}. A value that begins with a
-// letter needs a space, because -jsno is a misspelt flag.
+// joined splits an argument such as j4 or I{} into a one-letter flag and its value, or returns nil.
+// A value that starts with a letter isn't split off, because -jsno is more likely a misspelt flag.
 func (f *Set) joined(arg string) (*flag.Flag, string) {
 	if len(arg) < 2 || unicode.IsLetter(rune(arg[1])) {
 		return nil, ""
@@ -245,7 +251,8 @@ func (f *Set) joined(arg string) (*flag.Flag, string) {
 	return fl, arg[1:]
 }
 
-// SetValue gives the flag a value. An error includes where, the source of the value.
+// SetValue sets the flag name to value, and marks it as given. where describes the source of the
+// value for the error message.
 func (f *Set) SetValue(where, name, value string) error {
 	if err := f.Std.Set(name, value); err != nil {
 		return InvalidValue(where, value, err)

@@ -9,8 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// foreignFlags has the flags of docker, kubectl, ssh, ansible and Serf that new users try. The first row that has the word
-// and whose flag the command accepts gives the hint. Each hint states its purpose, because tools use the same letter for
+// foreignFlags maps flags that new users know from docker, kubectl, ssh, ansible and Serf to hints.
+// The hint comes from the first row whose words include the unknown flag, and whose needs is a flag
+// of this command. Each hint says what its suggestion is for, because tools use the same letter for
 // different things.
 var foreignFlags = []struct{ words, needs, hint string }{
 	// Commands that start jobs.

@@ -14,8 +14,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The types below implement flag.Value. An error of Set does not contain the name and the value of the flag,
-// because Set.set writes them before it.
+// The types below implement flag.Value. The errors from their Set methods leave out the flag's name
+// and value, because Set.SetValue adds those.
 
 type BoolValue bool
 
@@ -45,7 +45,8 @@ func (v *IntValue) Set(s string) error {
 	return nil
 }
 
-// ShareValue is a count or, with a percent sign, a share. Set sets one of the two and makes the other 0.
+// ShareValue is a flag that takes a count, such as 4, or a percentage, such as 25%. Setting one
+// resets the other to 0.
 type ShareValue struct{ Count, Percent *int }
 
 func (v *ShareValue) String() string { return "" }
@@ -117,7 +118,7 @@ func (v *SizeValue) Set(s string) error {
 	return errors.New("expected a size such as 1000000, 64KiB, 64MiB or 1GiB")
 }
 
-// TextValue is any text or, if allowed is not nil, one of these words, whose case does not matter.
+// TextValue is a string flag. If Allowed is not nil, it accepts only those words, ignoring case.
 type TextValue struct {
 	p       *string
 	Allowed []string
@@ -147,14 +148,14 @@ func WantOneOf(words []string) error {
 type ListValue struct {
 	Values  *[]string
 	split   bool     // commas separate values
-	hosts   bool     // except for those inside brackets, as in web[1-3,7]
-	Allowed []string // nil: every word
+	hosts   bool     // commas in brackets don't, as in web[1-3,7]
+	Allowed []string // the permitted values, or nil if any is allowed
 }
 
 func (v *ListValue) String() string { return strings.Join(*v.Values, ",") }
 
 func (v *ListValue) Set(s string) error {
-	isText := v.hosts && strings.Contains(s, "\n") // its comments may contain commas
+	isText := v.hosts && strings.Contains(s, "\n") // a multi-line list may have commas in comments
 	if !v.split || isText {
 		*v.Values = append(*v.Values, s)
 		return nil

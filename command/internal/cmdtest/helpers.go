@@ -46,7 +46,8 @@ func Getenv(pairs ...string) func(string) string {
 	}
 }
 
-// WantMessage checks that standard error contains a text, or is empty if the text is.
+// WantMessage checks that said, a command's standard error, contains want. If want is empty, said
+// must be empty too.
 func WantMessage(t *testing.T, said, want string) {
 	t.Helper()
 	if !strings.Contains(said, want) || want == "" && said != "" {
@@ -54,12 +55,12 @@ func WantMessage(t *testing.T, said, want string) {
 	}
 }
 
-// EditsMeanwhile returns a program that calls edit, as a user does while the task runs. Then it makes
-// its files.
+// EditsMeanwhile returns a task body that calls edit once, to simulate a user who changes files
+// while the task runs. The task then creates its files with MakeFiles.
 func EditsMeanwhile(edit func()) TaskBody {
 	edit = sync.OnceFunc(edit)
 	return func(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
-		time.Sleep(20 * time.Millisecond) // the times of files lag behind the clock
+		time.Sleep(20 * time.Millisecond) // file timestamps lag behind the clock
 		edit()
 		MakeFiles(a, dir)
 		return tasks.Outcome{}
@@ -82,21 +83,23 @@ func Serve(t *testing.T, h http.Handler) string {
 	return srv.URL
 }
 
-// NewAgent returns an agent, whose two workers run tasks with run, and its address.
+// NewAgent starts a fake agent with two workers, which call run for each task. It returns the agent
+// and its address.
 func NewAgent(t *testing.T, run apitest.Run) (*apitest.Backend, string) {
 	t.Helper()
 	b := apitest.New(t, run)
 	return b, Serve(t, server.NewHandler(b, server.Options{}))
 }
 
-// Parsed returns the options that arguments set.
+// Parsed parses args with the flags that define adds, and returns the resulting options.
 func Parsed[O any](define func(*O, *cmdflag.Set), args []string) (*O, error) {
 	o := new(O)
 	_, err := cmdflag.New(define, o).Parse(args)
 	return o, err
 }
 
-// UTF16File returns an ASCII text as Windows saves it as "Unicode".
+// UTF16File encodes ASCII text as UTF-16LE with a byte order mark, which is what Windows saves as
+// "Unicode".
 func UTF16File(text string) string {
 	b := []byte("\xff\xfe")
 	for i := range len(text) {
@@ -105,7 +108,8 @@ func UTF16File(text string) string {
 	return string(b)
 }
 
-// FakeKeepers gives its reports in turn, and repeats the last.
+// FakeKeepers fakes the keepers for a test. Keepers returns each of Reports in turn and then
+// repeats the last, and Keep records its requests.
 type FakeKeepers struct {
 	mu       sync.Mutex
 	Reports  []api.Keepers
@@ -129,7 +133,8 @@ func (f *FakeKeepers) Keep(_ context.Context, r api.KeepRequest) error {
 	return nil
 }
 
-// KeptAgent returns the address of the agent nas. It answers the GET requests in fixed with their values.
+// KeptAgent starts a fake agent named "nas" whose keepers are f, and returns its address. A request
+// for a path in fixed is answered with that value as JSON.
 func KeptAgent(t *testing.T, f *FakeKeepers, fixed map[string]any) string {
 	b := apitest.New(t, Script)
 	b.Self = api.Info{ID: "id-nas", Name: "nas"}
@@ -152,8 +157,8 @@ var (
 	}}
 )
 
-// WithSleep returns a runner for more commands than script has: "sleep" calls sleep, "hold TEXT" writes TEXT
-// and calls sleep, and "big N" writes N bytes.
+// WithSleep returns a runner that extends Script with three commands: "sleep" calls sleep, "hold
+// TEXT" writes TEXT and calls sleep, and "big N" writes N bytes.
 func WithSleep(sleep apitest.Run) apitest.Run {
 	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		if len(a.Task.Argv) > 0 {
@@ -177,8 +182,8 @@ func WithSleep(sleep apitest.Run) apitest.Run {
 	}
 }
 
-// MapScript is script with "index", which prints the task's index, and "show", which
-// prints its arguments.
+// MapScript extends Script with the commands "index", which prints the task's index, and "show",
+// which prints its arguments.
 func MapScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	switch {
 	case a.Task.Shell != "":
@@ -234,7 +239,8 @@ func WantFiles(t *testing.T, want map[string]string) {
 	}
 }
 
-// WriteLog logs the writes to both streams.
+// WriteLog is a writer that appends each write to Log, prefixed with Name, so that a test can check
+// the order of writes to two streams. Write returns Err.
 type WriteLog struct {
 	Log  *[]string
 	Name string
@@ -246,7 +252,7 @@ func (o WriteLog) Write(p []byte) (int, error) {
 	return len(p), o.Err
 }
 
-// TaskBody stands for the process of a task. dir is its work directory.
+// TaskBody simulates the process of a task. dir is the task's work directory.
 type TaskBody func(ctx context.Context, a *tasks.Attempt, dir string) tasks.Outcome
 
 // ResultLab is an agent whose workers have real work directories.
@@ -256,7 +262,8 @@ type ResultLab struct {
 	Addr string
 }
 
-// NewResultLab starts the agent, and enters a directory with files, see EnterDir.
+// NewResultLab starts a ResultLab whose tasks call run. It also changes to a new directory that
+// contains files, as EnterDir does.
 func NewResultLab(t *testing.T, run TaskBody, files ...string) *ResultLab {
 	l := &ResultLab{T: t}
 	cfg := &workdir.Config{Root: t.TempDir()}
@@ -284,7 +291,7 @@ func (l *ResultLab) keep(path string) (tasks.Content, error) {
 	return tasks.Content{Blob: hash, Size: size}, err
 }
 
-// Args returns the arguments of a command line, with the address of the agent.
+// Args splits a command line into arguments, and inserts -addr with the agent's address.
 func (l *ResultLab) Args(line string) []string {
 	words := strings.Fields(line)
 	return append([]string{words[0], "-addr", l.Addr}, words[1:]...)
@@ -300,8 +307,8 @@ func (l *ResultLab) RunLine(line string, status int) (stdout, stderr string) {
 	return strings.TrimSpace(c.Out.String()), c.Err.String()
 }
 
-// Deliver runs a command line of submit or map, with -detach followed by wait and fetch. It returns
-// the messages about files.
+// Deliver runs a submit or map command line, and returns the messages about its result files. If
+// the line contains -detach, it also runs wait and fetch.
 func (l *ResultLab) Deliver(line string, status int) string {
 	l.T.Helper()
 	if !strings.Contains(line, "-detach") {
@@ -315,10 +322,10 @@ func (l *ResultLab) Deliver(line string, status int) string {
 	return said
 }
 
-// MakeFiles makes the files that the arguments of a task name.
+// MakeFiles creates a file in dir for each of the task's arguments, with the content "new".
 func MakeFiles(a *tasks.Attempt, dir string) {
 	for _, name := range a.Task.Argv[1:] {
-		os.WriteFile(dir+"/"+name, []byte("new"), 0o644) // the test misses the file after an error
+		os.WriteFile(dir+"/"+name, []byte("new"), 0o644) // the test will notice a missing file
 	}
 }
 
@@ -333,7 +340,8 @@ func DryRunOf(t *testing.T, stdin io.Reader, args ...string) (stdout, stderr str
 	return con.Out.String(), con.Err.String()
 }
 
-// HostScript prints the name of its worker. It fails if its command is "fail" or that name, and "hang" runs until it is stopped.
+// HostScript is a task runner that prints its worker's name. The task fails if its command is
+// "fail" or the worker's name, and the command "hang" runs until it is stopped.
 func HostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	io.WriteString(a.Stdout, a.Node+"\n")
 	switch a.Task.Argv[0] {

@@ -60,14 +60,16 @@ type withCommon[O any] interface {
 // agentAction is the body of a command that calls an agent.
 type agentAction[O any] = func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)
 
-// WithAgent is WithOptions for a command that calls the agent.
+// WithAgent returns the action of a command that calls the agent. It parses the options as
+// WithOptions does, connects to the agent, and closes the connection when run returns.
 func WithAgent[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
 	return withClient[O, P](define, run, connectAsUsual)
 }
 
 func connectAsUsual(e *Env, o *Common, _ []string) (*client.Client, error) { return e.Connect(o) }
 
-// WithAgentOfJob is WithAgent for a command whose first operand names a job.
+// WithAgentOfJob is like WithAgent, for a command whose first operand identifies a job. If that job
+// belongs to a program that embeds an agent, it connects to that program instead.
 func WithAgentOfJob[O any, P withCommon[O]](define func(*O, *cmdflag.Set), run agentAction[O]) Action {
 	return withClient[O, P](define, run, (*Env).connectForJob)
 }

@@ -25,7 +25,8 @@ func (o *Common) DefineAddr(f *cmdflag.Set) {
 	f.Text(&o.Addr, "addr", "connect to the agent at `ADDRESS`, either unix:///PATH or http://127.0.0.1:PORT (default: SCAGENT_ADDR if set, then your own agent, then the system's agent)")
 }
 
-// Report prints the outcome of a command: v with -json, else a message unless -q is set.
+// Report prints the outcome of a command. With -json it prints v. Otherwise it prints a status
+// message, unless -q is set.
 func (o *Common) Report(e *Env, v any, format string, a ...any) error {
 	if o.JSON {
 		return e.WriteJSON(v)

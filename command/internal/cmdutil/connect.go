@@ -10,16 +10,18 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// Connect finds the agent that a command uses.
+// Connect returns a client for the agent that the command should use: the one at -addr, or else the
+// default one.
 func (e *Env) Connect(o *Common) (*client.Client, error) {
 	c, err := e.Find(o.Addr)
 	if err != nil {
 		return nil, err
 	}
-	return c.ByJob(), nil // for all commands, the first id of a job stands for its retries too
+	return c.ByJob(), nil // in every command, a job's first ID also covers its retries
 }
 
-// Find returns the client of an address, as client.Find does.
+// Find returns a client for the agent at addr. It calls e.FindAgent if that is set, and client.Find
+// otherwise.
 func (e *Env) Find(addr string) (*client.Client, error) {
 	if e.FindAgent != nil {
 		return e.FindAgent(addr)
@@ -27,13 +29,13 @@ func (e *Env) Find(addr string) (*client.Client, error) {
 	return client.Find(addr)
 }
 
-// MayStart reports whether a command may start an agent of its own after connect returned
-// err: no agent runs, and the user named none.
+// MayStart reports whether a command may start a temporary agent after Connect returned err. It may
+// if no agent is running and the user didn't ask for a particular one.
 func (e *Env) MayStart(o *Common, err error) bool {
 	return !e.HasChosenAgent(o) && errors.Is(err, home.ErrNoAgent)
 }
 
-// HasChosenAgent reports whether the user chose an agent.
+// HasChosenAgent reports whether the user chose an agent with -addr or SCAGENT_ADDR.
 func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("SCAGENT_ADDR") != "" }
 
 // NoteKeepers prints the state of the keepers, except with -q.

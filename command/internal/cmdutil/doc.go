@@ -1,8 +1,8 @@
-// Package cmdutil is the frame in which every command runs.
+// Package cmdutil is the framework in which every command runs.
 //
-// An Action has the flags of a command, which set a struct of options, and a function that gets the
-// options and the operands and returns an exit status or an error. Common has the options of all
-// commands that call an agent. An Env has the streams, the environment variables and the terminal of
-// the command, and connects it to the agent of this host. An Interrupter turns ^C and other signals
-// into requests to cancel a run.
+// An Action defines a command's flags, which fill in a struct of options. Its function receives the
+// options and the operands, and returns an exit status or an error. Common contains the options
+// shared by all commands that call an agent. An Env provides the command's streams, environment
+// variables and terminal, and connects it to this host's agent. An Interrupter turns Ctrl-C and
+// other signals into requests to cancel a job.
 package cmdutil

@@ -28,17 +28,18 @@ type Env struct {
 	Getenv         func(string) string
 	// Terminal reports whether standard output is a terminal.
 	Terminal bool
-	// Width is the number of columns of that terminal; 0: unknown.
+	// Width is the number of columns of that terminal, or 0 if unknown.
 	Width int
 	// InTerminal and ErrTerminal report whether standard input and standard error are terminals.
 	InTerminal, ErrTerminal bool
 	// Signals delivers the signals that ask to stop, until stop is called. With
 	// reload, it also delivers SIGHUP, which asks to read the configuration again.
 	Signals func(reload bool) (c <-chan os.Signal, stop func())
-	// HangsUp reports whether the process has a terminal, which sends SIGHUP when it is
-	// closed. nil: it has none.
+	// HangsUp reports whether the process has a terminal, which sends SIGHUP when it is closed. If
+	// HangsUp is nil, there is no terminal.
 	HangsUp func() bool
-	// Exit ends the process when a command is blocked. nil: the command stays blocked.
+	// Exit ends the process when an interrupted command is blocked and can't return. If Exit is
+	// nil, the command stays blocked.
 	Exit func(status int)
 
 	Command    string        // the name of the command that runs
@@ -49,11 +50,11 @@ type Env struct {
 
 	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
 
-	Listen func(network, addr string) (net.Listener, error) // overrides net.Listen in forward unless nil
+	Listen func(network, addr string) (net.Listener, error) // replaces net.Listen in "scagent forward" unless nil
 
-	SystemDirs []string // overrides those of -image mine unless nil
+	SystemDirs []string // overrides the system directories of -image mine unless nil
 
-	waitedFor string // see RecordWait
+	waitedFor string // the message last passed to RecordWait
 }
 
 // NewEnv returns the Env of this process.
@@ -76,7 +77,7 @@ func NewEnv() *Env {
 	}
 }
 
-// Color reports whether escapes may be written to standard output.
+// Color reports whether colors and other escape sequences may be written to standard output.
 func (e *Env) Color() bool { return e.Terminal && e.allowsColor() }
 
 func (e *Env) allowsColor() bool { return e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb" }
@@ -105,13 +106,14 @@ func (e *Env) Confirm(question string) bool {
 // ErrClosed is returned by Write when the reader has closed standard output.
 var ErrClosed = errors.New("standard output is closed")
 
-// Write writes a result.
+// Write writes a result to standard output. It returns ErrClosed if the reader is gone.
 func (e *Env) Write(text string) error {
 	_, err := io.WriteString(e.Stdout, text)
 	return WriteError("", err)
 }
 
-// WriteTable is Write for tables and fields. It colors their states on a terminal.
+// WriteTable writes a table or a list of fields to standard output. On a terminal, it colors the
+// words that are states.
 func (e *Env) WriteTable(text string) error {
 	if e.Color() {
 		text = render.ColorStates(text)
@@ -119,7 +121,8 @@ func (e *Env) WriteTable(text string) error {
 	return e.Write(text)
 }
 
-// WriteError returns ErrClosed if the reader of a pipe is gone, and any other error with a prefix.
+// WriteError converts an error from writing output. A broken pipe becomes ErrClosed, any other
+// error gets prefix, and nil stays nil.
 func WriteError(prefix string, err error) error {
 	switch {
 	case errno.Is(err, syscall.EPIPE):
@@ -147,7 +150,8 @@ func (e *Env) Print(asJSON bool, v any, text string) error {
 	return e.Write(text)
 }
 
-// Columns is the largest width of a list; 0: no limit, for a file or another program.
+// Columns returns the width that a table must fit into. It returns 0, for no limit, if standard
+// output isn't a terminal.
 func (e *Env) Columns() int {
 	if !e.Terminal {
 		return 0

@@ -9,8 +9,8 @@ const (
 
 // Exit statuses of submit, besides the task's own and 128+n for signal n.
 const (
-	ExitSeveralMax    = 100 // several targets: the largest number of failed tasks that is reported
-	ExitSeveralMore   = 101 // more than that
+	ExitSeveralMax    = 100 // with several tasks, the status counts failures up to this
+	ExitSeveralMore   = 101 // more than ExitSeveralMax tasks failed
 	ExitTimeout       = 124
 	ExitOwn           = 125 // an error of scagent itself
 	ExitNotExecutable = 126

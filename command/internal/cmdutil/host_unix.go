@@ -13,9 +13,9 @@ import (
 // hangsUp reports whether the process has a terminal, which sends SIGHUP when it is closed. It
 // returns false if the process ignores SIGHUP, as after nohup.
 //
-// It also gives the terminal up, so that tasks need no session of their own to be kept off it, see
-// process.Run. Signals of the terminal, such as ^C, still arrive. The leader of a session cannot do
-// that without losing them, and keeps the terminal.
+// It also gives up the controlling terminal, so that tasks can't use it even without a session of
+// their own (see process.Run). The terminal's signals, such as Ctrl-C, are still delivered. A
+// session leader would lose those signals, so it keeps the terminal.
 func hangsUp() bool {
 	f, err := os.OpenFile("/dev/tty", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {

@@ -18,46 +18,49 @@ import (
 // ErrInterrupted is the cause of a context that a signal has cancelled.
 var ErrInterrupted = errors.New("interrupted")
 
-// Limits for the answer of an agent to a request to cancel.
+// These timeouts limit how long a command waits for the agent to answer a request to cancel or kill
+// a job.
 const (
 	CancelTimeout = 10 * time.Second
 	killTimeout   = 2 * time.Second
 )
 
-// Signals other than ^C usually come from a program, which does not send a second one. These
-// limits end the command without it.
+// Signals other than Ctrl-C usually come from a program, which won't send a second one. These
+// timeouts make sure that the command ends after a single signal.
 const (
-	// termAnswer bounds the answer of the agent to a request.
+	// termAnswer is how long to wait for the agent to answer a request.
 	termAnswer = 5 * time.Second
-	// termTimeout bounds the end of the tasks, beyond their -grace.
+	// termTimeout is how long to wait for the tasks to end, in addition to their -grace.
 	termTimeout = 20 * time.Second
-	// lastTimeout bounds the end of the command itself: writing to a reader that has stopped
-	// can block.
+	// lastTimeout is how long the command itself may take to return before the process exits. The
+	// command can be blocked writing to a stalled reader.
 	lastTimeout = 5 * time.Second
 )
 
-// Interrupter turns signals into requests to cancel a run. On the first signal the agent stops
-// the tasks, and the command waits for their results. The second signal ends the command, and kills the
-// tasks if it is ^C. Before the submission has begun, the first signal ends the command. The first ^C does not
-// abort a submission in progress, because its run could continue unnoticed. Another signal, such as SIGTERM,
-// aborts it if the agent does not answer within termAnswer.
+// Interrupter turns signals into requests to cancel a run, which the command line calls a job. The
+// first signal asks the agent to stop the tasks, and the command waits for their results. The
+// second signal ends the command, and also kills the tasks if it is Ctrl-C.
+//
+// Before the submission has begun, the first signal ends the command. While the submission is in
+// progress, the first Ctrl-C does not abort it, because the run could then continue unnoticed.
+// Another signal, such as SIGTERM, aborts it if the agent does not answer within termAnswer.
 type Interrupter struct {
-	shownID atomic.Pointer[tasks.ID] // see ShowAs
-	isEmpty atomic.Bool              // see SetEmpty
+	shownID atomic.Pointer[tasks.ID] // the job's ID in messages, if ShowAs has set one
+	isEmpty atomic.Bool              // the run has no tasks yet
 
 	env   *Env
-	abort context.CancelCauseFunc // ends the context that submit works with
-	wg    sync.WaitGroup          // requests to cancel
-	over  context.Context         // ends with the command
+	abort context.CancelCauseFunc // cancels the context that the command works with
+	wg    sync.WaitGroup          // tracks the requests to cancel
+	over  context.Context         // done when the command has ended
 
 	// mu guards the fields below; it is not held over I/O.
 	mu       sync.Mutex
-	client   *client.Client // nil: the submission has not begun
-	run      tasks.ID       // zero: the agent has not accepted the submission
+	client   *client.Client // nil until the submission begins
+	run      tasks.ID       // zero until the agent accepts the submission
 	first    os.Signal
-	detached bool          // see Detach
-	count    int           // received signals
-	grace    time.Duration // of -grace
+	detached bool          // the run no longer belongs to this command
+	count    int           // the number of signals received
+	grace    time.Duration // the value of -grace
 }
 
 // Interruptibly calls f with an interrupter. If f returns an error after a signal, the exit
@@ -80,8 +83,9 @@ func Interruptibly(e *Env, f func(ctx context.Context, stop *Interrupter) (int, 
 	return status, err
 }
 
-// Submitting records that the submission begins. It returns false after a signal: then the
-// caller must not submit. A nil client withdraws the record, so that a signal stops no run.
+// Submitting records that the submission is about to begin, through c. It returns false if a signal
+// has already been received, in which case the caller must not submit. Passing nil undoes an
+// earlier call, so that a signal no longer tries to stop a run.
 func (i *Interrupter) Submitting(c *client.Client) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -89,7 +93,8 @@ func (i *Interrupter) Submitting(c *client.Client) bool {
 	return i.count == 0
 }
 
-// AllowGrace makes the command wait longer for tasks that a signal has stopped.
+// AllowGrace extends the time for which the command waits for its tasks after a signal by their
+// -grace period.
 func (i *Interrupter) AllowGrace(grace time.Duration) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -103,11 +108,12 @@ func (i *Interrupter) endWithin() time.Duration {
 	return termTimeout + i.grace
 }
 
-// Submitted records the run, so that later signals can stop it. After an earlier signal it stops the run at once.
+// Submitted records the accepted run, so that a signal can stop it. If a signal has already been
+// received, it stops the run at once.
 func (i *Interrupter) Submitted(run tasks.ID) {
 	i.mu.Lock()
 	i.run = run
-	earlier := i.count > 0 // a later signal stops the run itself
+	earlier := i.count > 0 // signals from now on are handled by signal
 	i.mu.Unlock()
 
 	if earlier {
@@ -115,7 +121,7 @@ func (i *Interrupter) Submitted(run tasks.ID) {
 	}
 }
 
-// ShowAs sets the ID by which messages name the job, if that isn't the ID of its run.
+// ShowAs sets the ID that messages use for the job, if it differs from the ID of the run.
 func (i *Interrupter) ShowAs(id tasks.ID) { i.shownID.Store(&id) }
 
 // shown returns the ID that messages use for a run.
@@ -140,7 +146,7 @@ func (i *Interrupter) Detached() bool {
 	return i.detached
 }
 
-// Signalled reports whether a signal came.
+// Signalled reports whether a signal has been received.
 func (i *Interrupter) Signalled() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -208,7 +214,8 @@ func (i *Interrupter) endIfUnanswered() {
 	}
 }
 
-// endLate ends the command although cancelled tasks have not ended.
+// endLate gives up waiting for cancelled tasks that still haven't ended, and ends the command with
+// a warning.
 func (i *Interrupter) endLate() {
 	i.endCommand()
 	if run, ok := i.submittedRun(); ok {
@@ -216,11 +223,12 @@ func (i *Interrupter) endLate() {
 	}
 }
 
-// messageHeadStart is how long the request to stop waits for its message, so that this comes before those of the tasks.
+// messageHeadStart is how long requestStop delays its request, at most, so that "stopping the
+// tasks" is printed before the tasks' own messages.
 const messageHeadStart = 100 * time.Millisecond
 
-// requestStop requests the agent to stop the run. The request runs in the background, because the
-// message can block until standard error is read.
+// requestStop asks the agent to stop the run, and tells the user. The request runs in the
+// background, because printing can block until standard error is read.
 func (i *Interrupter) requestStop() {
 	reason, timeout := tasks.StopInterrupt, CancelTimeout
 	if i.first != os.Interrupt {
@@ -248,7 +256,8 @@ func (i *Interrupter) requestStop() {
 	close(said)
 }
 
-// cancel requires that the run was submitted.
+// cancel asks the agent to stop the run, which must have been submitted. If the run has been
+// detached in the meantime, it keeps running and only the command ends.
 func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

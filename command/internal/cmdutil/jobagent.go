@@ -10,11 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// probeTimeout bounds the question whether an agent knows a job.
+// probeTimeout is how long knowsJob waits for an agent's answer.
 const probeTimeout = 5 * time.Second
 
-// connectForJob is Connect for a command whose first operand names a job. Commands prefer `scagent agent` to a program that embeds
-// an agent. But the job may be one of such a program, which may be in another pool.
+// connectForJob connects to the agent that has the job in operands[0]. Commands normally prefer
+// "scagent agent" to a program that embeds an agent, but the job may belong to such a program,
+// which may even be in another pool.
 func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error) {
 	usual, err := e.Connect(o)
 	if err != nil {
@@ -35,7 +36,8 @@ func (e *Env) connectForJob(o *Common, operands []string) (*client.Client, error
 	return e.Connect(&Common{Addr: addr})
 }
 
-// programWithJob returns the address of the program that should get the requests about a job, or "" for the usual agent.
+// programWithJob returns the address of the program whose embedded agent has the job in
+// operands[0]. It returns "" if the usual agent should be used.
 func (e *Env) programWithJob(usual *client.Client, operands []string) string {
 	word := operands[0]
 
@@ -70,7 +72,8 @@ func (e *Env) programWithJob(usual *client.Client, operands []string) string {
 	return ""
 }
 
-// ownsAll reports whether each operand is the id of a job of a node. Names and "last" mean jobs of the usual agent.
+// ownsAll reports whether every operand is the full ID of a job that belongs to node. Job names and
+// "last" don't qualify, because they refer to jobs of the usual agent.
 func ownsAll(node string, operands []string) bool {
 	for _, word := range operands {
 		if id, err := tasks.ParseID(word); err != nil || !strings.HasPrefix(node, id.Owner()) {
@@ -80,7 +83,7 @@ func ownsAll(node string, operands []string) bool {
 	return true
 }
 
-// knowsJob reports whether an agent finds an id, or the end of one.
+// knowsJob reports whether the agent has a job whose ID is word or ends with word.
 func knowsJob(c *client.Client, word string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()

@@ -10,18 +10,22 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// maxShownArgs is the length of the arguments that a message repeats.
+// maxShownArgs is the length in bytes up to which LineWith repeats the command's arguments.
 const maxShownArgs = 300
 
-// maxPastedArgs is maxShownArgs for a line that has a line of the terminal to itself.
+// maxPastedArgs is the length in bytes up to which LineOf repeats arguments. It exceeds
+// maxShownArgs because that command is printed on a line of its own.
 const maxPastedArgs = 2000
 
-// LineWith returns the line of this command with further flags. An ellipsis stands for arguments that are long, or may be secret.
+// LineWith returns the current command line with flags added, for use in a hint. The original
+// arguments are replaced by an ellipsis if they are long or may contain secrets.
 func (e *Env) LineWith(flags ...string) string {
 	return fmt.Sprintf("scagent %s %s %s", e.Command, printable.Text(quoteWords(flags)), shownArgs(e.Args, maxShownArgs))
 }
 
-// LineOf is LineWith for a line that begins with args, and ends with words that are quoted already.
+// LineOf returns a command line for the current command that consists of flags, args and quoted, in
+// that order. The words in quoted must already be quoted for the shell. As in LineWith, an ellipsis
+// replaces arguments that are long or may contain secrets.
 func (e *Env) LineOf(flags, args, quoted []string) string {
 	line := fmt.Sprintf("scagent %s %s %s", e.Command, printable.Text(quoteWords(flags)), shownArgs(args, maxPastedArgs))
 	if len(quoted) == 0 {
@@ -41,7 +45,7 @@ func shownArgs(args []string, maxBytes int) string {
 	return orEllipsis(quoteWords(args), maxBytes)
 }
 
-// orEllipsis returns a text if it is short and printable.
+// orEllipsis returns text, or "…" if it is longer than maxBytes or not printable.
 func orEllipsis(text string, maxBytes int) string {
 	if len(text) > maxBytes || text != printable.Text(text) {
 		return "…"

@@ -32,18 +32,21 @@ func (e *Env) Hint(format string, a ...any) { e.Messages().Hint(format, a...) }
 // Status prints progress or a confirmation without a label, except with -q.
 func (e *Env) Status(format string, a ...any) { e.Messages().Status(format, a...) }
 
-// WarnOf is Warn for a text that may come from another host.
+// WarnOf prints text as a warning. It escapes control characters, so it is safe for text from
+// another host.
 func (e *Env) WarnOf(text string) { e.Warn("%s", printable.Text(text)) }
 
-// NoteOf is Note for a text that may come from another host.
+// NoteOf prints text as a note, except with -q. It escapes control characters, so it is safe for
+// text from another host.
 func (e *Env) NoteOf(text string) { e.Note("%s", printable.Text(text)) }
 
-// Inform is Status. It remains because command.Env exposes it.
+// Inform calls Status. It is kept because command.Env exposes it.
 //
 // Deprecated: Use Status or Note.
 func (e *Env) Inform(format string, a ...any) { e.Status(format, a...) }
 
-// InformOf is Status for a text that may come from another host. It remains because command.Env exposes it.
+// InformOf prints text as a status message, with control characters escaped. It is kept because
+// command.Env exposes it.
 //
 // Deprecated: Use NoteOf.
 func (e *Env) InformOf(text string) { e.Status("%s", printable.Text(text)) }

@@ -15,11 +15,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
-// During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route
-// that it does not know. This file turns these errors into the option that the user gave, and the remedy.
+// During an upgrade, a command can be newer than the agent that it calls. An agent rejects any
+// field, parameter or route that it does not know. This file turns those errors into a message that
+// says which of the user's options needs the upgrade.
 //
-// So a new option travels as a field or a parameter, never as a header or as a new value of an old field. It needs a row in
-// the table of package release.
+// For this to work, a new option must be sent as a new field or parameter, never as a header or as
+// a new value of an existing field. It also needs a row in the table in package release.
 
 // OldAgentError says that an agent is too old for what the command was asked to do.
 type OldAgentError struct {
@@ -28,7 +29,7 @@ type OldAgentError struct {
 	Node      string // the member that is too old, if it is known to be another one
 }
 
-// keepersMember is the name of the member that the leader of the keepers runs.
+// keepersMember is the name of the extra pool member that the keepers' leader runs.
 const keepersMember = "pool"
 
 func (e OldAgentError) Error() string {
@@ -44,7 +45,7 @@ func (e OldAgentError) Error() string {
 	return needs + "this host's agent; hint: upgrade and restart the agent"
 }
 
-// AgentRelease returns the release of an agent, as far as its API shows it.
+// AgentRelease returns an agent's release number, as far as it can be told from the agent's API.
 func AgentRelease(ctx context.Context, c *client.Client) (release.Number, error) {
 	info, err := c.Info(ctx)
 	if err != nil {
@@ -53,7 +54,8 @@ func AgentRelease(ctx context.Context, c *client.Client) (release.Number, error)
 	return ReleaseOf(ctx, c, &info), nil
 }
 
-// ReleaseOf is AgentRelease for a caller that has the agent's description.
+// ReleaseOf returns an agent's release number, like AgentRelease, for a caller that already has the
+// agent's Info.
 func ReleaseOf(ctx context.Context, c *client.Client, info *api.Info) release.Number {
 	peer := release.Peer{Announced: release.Number(info.Release), NamesOwners: info.Owner != ""}
 	if peer == (release.Peer{}) {
@@ -62,7 +64,8 @@ func ReleaseOf(ctx context.Context, c *client.Client, info *api.Info) release.Nu
 	return release.Of(peer)
 }
 
-// acceptsOrigins sends a task with an origin. The task has no program, so each agent rejects it at once.
+// acceptsOrigins reports whether the agent knows the task field "origin". It finds out with a dry
+// run of a task that has no program, which every agent rejects at once.
 func acceptsOrigins(ctx context.Context, c *client.Client) bool {
 	probe := tasks.Task{Kind: tasks.Command, Origin: &tasks.Origin{}}
 	_, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: probe}})
@@ -90,7 +93,8 @@ func explainOldAgent(err error, command string) error {
 	return old
 }
 
-// whatIsUnknown returns the option for which an agent has rejected a request, or whole if no single option is known.
+// whatIsUnknown reports whether the agent rejected a request because it is too old. If so, old
+// identifies the option that the agent doesn't know, or is whole if no single option can be blamed.
 func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError, isOld bool) {
 	if field := UnknownField(rejected); field != "" {
 		return cmp.Or(optionOf(field), OldAgentError{What: fmt.Sprintf("the field %q", field), Forwarded: true}), true
@@ -105,8 +109,9 @@ func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError,
 	return whole, rejected.UnknownRoute
 }
 
-// optionOf returns the option of a field or parameter, or the zero value. A field such as setup_base64
-// belongs to the option of its stem.
+// optionOf returns an OldAgentError for the option that sets the request field or parameter name,
+// or the zero value if there is none. Suffixes are ignored, so setup_base64 belongs to the same
+// option as setup.
 func optionOf(name string) OldAgentError {
 	for stem := name; stem != ""; stem = stem[:max(0, strings.LastIndex(stem, "_"))] {
 		if f := release.InRequest(stem); f != nil {

@@ -9,12 +9,13 @@ import (
 
 // JobOption links a field of api.OptionsSpec to the flag that sets it.
 type JobOption struct {
-	Index int    // of the field in the struct
+	Index int    // the field's index in the struct
 	Field string // its name in JSON
 	Flag  string // without the dash
 }
 
-// irregularFlags has the flags that are not named after their fields. Empty: the field has no flag of its own.
+// irregularFlags maps the JSON name of a field to its flag, where the flag isn't named after the
+// field. An empty string means that the field has no flag of its own.
 var irregularFlags = map[string]string{
 	"all_slots":       "slots",
 	"at_once":         "j",
@@ -27,7 +28,8 @@ var irregularFlags = map[string]string{
 	"zone":            "",
 }
 
-// JobOptions returns the options of a job that have flags. The names link them: -retry-wait sets retry_wait_seconds.
+// JobOptions returns the fields of api.OptionsSpec that can be set by a flag. The flag is derived
+// from the field's JSON name: for example, -retry-wait sets retry_wait_seconds.
 func JobOptions() (options []JobOption) {
 	for i, f := range reflect.VisibleFields(reflect.TypeFor[api.OptionsSpec]()) {
 		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")

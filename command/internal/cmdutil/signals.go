@@ -42,8 +42,8 @@ func OnEach(signals <-chan os.Signal, f func(os.Signal)) (end func()) {
 	})
 }
 
-// signals is Env.Signals of this process. If the process was started with SIGHUP ignored, as by
-// nohup, SIGHUP stays ignored unless reload is set.
+// signals implements Env.Signals for this process. If the process was started with SIGHUP ignored,
+// as by nohup, SIGHUP stays ignored unless reload is set.
 func signals(reload bool) (<-chan os.Signal, func()) {
 	c := make(chan os.Signal, 4)
 	signal.Notify(c, os.Interrupt, syscall.SIGTERM)

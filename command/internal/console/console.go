@@ -1,4 +1,5 @@
-// Package console lends the terminal of a command to a program on a worker.
+// Package console connects the user's terminal to an interactive program on a worker, for -tty and
+// exec.
 package console
 
 import (
@@ -22,12 +23,12 @@ type Console struct {
 
 	// mu guards the fields below. It is not held while output is written.
 	mu    sync.Mutex
-	saved *term.State // nil: the terminal is not raw
+	saved *term.State // the state to restore; nil unless the terminal is raw
 	modes modes
 }
 
-// Open returns the terminal of e. It replaces e.Stdout, e.Stderr and e.Exit, so it must precede their use by other
-// goroutines. The caller must catch e.Signals while the terminal is raw.
+// Open returns the terminal of e. It replaces e.Stdout, e.Stderr and e.Exit, so call it before
+// other goroutines use them. The caller must catch e.Signals while the terminal is in raw mode.
 func Open(e *cmdutil.Env) (*Console, error) {
 	if !Exists(e) {
 		return nil, errors.New("standard input or output is not a terminal")
@@ -40,7 +41,7 @@ func Open(e *cmdutil.Env) (*Console, error) {
 	}
 	if exit := e.Exit; exit != nil {
 		e.Exit = func(status int) {
-			c.leaveRaw() // Restore could block, as the command does
+			c.leaveRaw() // not Restore, whose write could block like the command
 			exit(status)
 		}
 	}
@@ -56,13 +57,14 @@ func Exists(e *cmdutil.Env) bool {
 
 func isTerminal(f *os.File) bool { return f != nil && term.IsTerminal(int(f.Fd())) }
 
-// Terminal returns the type and the present size.
+// Terminal returns the terminal's type and current size.
 func (c *Console) Terminal() tasks.Terminal {
 	columns, rows, _ := term.GetSize(int(c.out.Fd())) // 0 after an error
 	return tasks.Terminal{Type: c.termType, Rows: uint16(rows), Columns: uint16(columns)}
 }
 
-// OnResize calls f with the present size and with each new one, until stop is called. stop waits for f.
+// OnResize calls f with the terminal's current size, and again whenever it changes, until stop is
+// called. stop waits for f to return.
 func (c *Console) OnResize(f func(rows, columns uint16)) (stop func()) {
 	var last tasks.Terminal
 	return watchSize(func() {
@@ -91,7 +93,7 @@ func (c *Console) MakeRaw() (err error) {
 // Restore undoes MakeRaw, and resets the modes that the program has left on. It may be called twice.
 func (c *Console) Restore() {
 	if resets := c.leaveRaw(); resets != "" {
-		c.out.WriteString(resets) // an error: the terminal was closed
+		c.out.WriteString(resets) // fails only if the terminal was closed
 	}
 }
 
@@ -101,7 +103,7 @@ func (c *Console) leaveRaw() (resets string) {
 	defer c.mu.Unlock()
 
 	if c.saved != nil {
-		term.Restore(int(c.in.Fd()), c.saved) // an error: the terminal was closed
+		term.Restore(int(c.in.Fd()), c.saved) // fails only if the terminal was closed
 		c.saved = nil
 	}
 	return c.modes.reset()
@@ -113,7 +115,7 @@ func (c *Console) isRaw() bool {
 	return c.saved != nil
 }
 
-// screen is standard output. It records the modes that the program sets.
+// screen wraps standard output, and records the terminal modes that the remote program sets.
 type screen struct{ c *Console }
 
 func (s screen) Write(b []byte) (int, error) {
@@ -124,7 +126,8 @@ func (s screen) Write(b []byte) (int, error) {
 	return s.c.out.Write(b)
 }
 
-// messages is standard error. It adds the carriage returns that a raw terminal omits.
+// messages wraps standard error. While the terminal is raw, it adds the carriage returns that the
+// terminal would normally add.
 type messages struct {
 	c *Console
 	w io.Writer

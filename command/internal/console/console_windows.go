@@ -32,6 +32,6 @@ func enableEscapes(out *os.File) {
 
 	var mode uint32
 	if err := windows.GetConsoleMode(handle, &mode); err == nil {
-		windows.SetConsoleMode(handle, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) // an error: it is too old
+		windows.SetConsoleMode(handle, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING) // fails on old versions of Windows
 	}
 }

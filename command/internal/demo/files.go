@@ -33,7 +33,8 @@ func writeTexts(dir string, files map[string]string) error {
 	return nil
 }
 
-// makeRepository makes the git repository of the demo in a directory, with a tag for each of two versions.
+// makeRepository creates the demo's git repository in parent/repository, with the tags v1.1 and
+// v1.2.
 func makeRepository(ctx context.Context, parent string) error {
 	dir := filepath.Join(parent, "repository")
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -49,7 +50,8 @@ func makeRepository(ctx context.Context, parent string) error {
 		}
 	}
 
-	// The tasks of root's agent run as nobody.
+	// If the agent runs as root, its tasks run as nobody, and must still be able to read the
+	// repository.
 	if err := os.Chmod(parent, 0o755); err != nil {
 		return err
 	}
@@ -93,7 +95,7 @@ func gitIn(ctx context.Context, dir string, args ...string) error {
 func makeReadable(dir string) error {
 	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		switch {
-		case os.IsNotExist(err): // the maintenance of git has removed its lock
+		case os.IsNotExist(err): // git's maintenance has just removed its lock file
 			return nil
 		case err != nil:
 			return err

@@ -159,6 +159,6 @@ func (p *pool) socket() string { return filepath.Join(p.dir, "api", "scagent.soc
 
 // canUseSocket reports whether the system has unix sockets, and TMPDIR is short enough for one.
 func (p *pool) canUseSocket() bool {
-	const maxPathBytes = 103 // of macOS; Linux allows 107
+	const maxPathBytes = 103 // the limit on macOS; Linux allows 107
 	return home.HasSockets() && len(p.socket()) <= maxPathBytes
 }

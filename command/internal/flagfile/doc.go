@@ -1,5 +1,7 @@
-// Package flagfile reads the values of flags from a file, for -config of an agent and -options of submit and map.
+// Package flagfile reads flag values from a file, for the agent's -config and for the -options of
+// submit and map.
 //
-// The file has one JSON object. A key is the name of a flag, with - or _ between words. Keys that begin with _ are comments.
-// The caller decides how the values combine with those of the command line.
+// The file contains one JSON object. Each key is the name of a flag, with - or _ between words.
+// Keys that begin with _ are comments. The caller decides how these values combine with the command
+// line.
 package flagfile

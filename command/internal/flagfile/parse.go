@@ -12,10 +12,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// MaxBytes bounds a file.
+// MaxBytes is the size limit for a file of flag values.
 const MaxBytes = 1 << 20
 
-// Parse returns the settings of a file in their order. b is its content from text.ReadFile, and names are the flags that it may set.
+// Parse returns the settings in a file, in the order in which they appear. b is the file's content,
+// as returned by text.ReadFile. names lists the flags that the file may set.
 func Parse(file string, b []byte, names []string) ([]Setting, error) {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }

@@ -8,19 +8,19 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Setting is a key of a file.
+// Setting is one key in a file, with its value and position.
 type Setting struct {
 	Place string // FILE:LINE
-	Key   string // as it is written
+	Key   string // as spelled in the file
 	Flag  string
 	Value json.RawMessage // valid JSON
 }
 
-// Position returns the beginning of a message about the setting.
+// Position returns "FILE:LINE: KEY", to start a message about the setting.
 func (s Setting) Position() string { return s.Place + ": " + s.Key }
 
-// Texts returns the values as on the command line. Value must be a string, a number, true or false, or for a
-// repeatable flag a list of those.
+// Texts converts Value to the strings that a user would give on the command line. Value must be a
+// string, a number or a boolean. If repeatable is set, it may also be a list of these.
 func (s Setting) Texts(repeatable bool) ([]string, error) {
 	text := string(s.Value)
 	switch first := text[0]; {

@@ -12,13 +12,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Use describes what a command does with its target.
+// Use tells Resolve how a command is going to use the hosts that it selects.
 type Use struct {
 	// Warn receives warnings about names that match no member, or that exclude more hosts than they seem to.
 	Warn func(text string)
 	// NeedsEach is true if the agent itself reports a name in -on that it does not know.
 	NeedsEach bool
-	// Lasts is true for a job that may still start tasks after other hosts have joined.
+	// Lasts is true for a job that may run long enough to start tasks on hosts that join later.
 	Lasts bool
 }
 
@@ -82,8 +82,9 @@ func (u Use) checkOn(names []string, members []api.Member) {
 	u.warnOf("-on", unmatched, members)
 }
 
-// checkExcept warns if the exact name of a member also excludes other hosts by their first label,
-// as web does with web.staging. It leaves out hosts that another name in the list matches.
+// checkExcept warns if a name in -except is a member's exact name but also excludes other hosts, as
+// "web" also excludes "web.staging". It doesn't warn about hosts that another name in the list
+// matches anyway.
 func (u Use) checkExcept(names []string, members []api.Member) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		if !slices.ContainsFunc(members, func(m api.Member) bool { return m.Name == name }) {
@@ -106,7 +107,8 @@ func (u Use) checkExcept(names []string, members []api.Member) {
 	}
 }
 
-// completeExcept adds the full names for the short ones, because masters up to release 9 only compare whole names.
+// completeExcept adds the full name of each member that -except gives by its short name, because
+// masters up to release 9 only compare whole names. It also warns about names that match no member.
 func (u Use) completeExcept(names []string, members []api.Member) []string {
 	complete := slices.Clone(names)
 	var unmatched []string

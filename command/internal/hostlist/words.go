@@ -13,7 +13,8 @@ import (
 
 const maxFileBytes = 1 << 20
 
-// mayBeList reports whether a word stands for a list, unless a member has exactly this name.
+// mayBeList reports whether word looks like a list of names: it is @FILE, or contains white space.
+// It is still a single name if a member has exactly that name.
 func mayBeList(word string) bool {
 	return strings.HasPrefix(word, "@") || strings.ContainsFunc(word, unicode.IsSpace)
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// readPrograms returns the programs at a path of -binary, which is a file or a directory.
+// readPrograms returns the scagent binaries at a -binary path, which may be a file or a directory.
 func readPrograms(path string) ([]*program, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -26,8 +26,8 @@ func readPrograms(path string) ([]*program, error) {
 	return []*program{p}, nil
 }
 
-// readDirectory returns one program for each kind of host that a directory serves. Programs for
-// Linux come first, because a dry run shows the first one.
+// readDirectory returns the scagent binaries in dir, one for each platform. The Linux binaries come
+// first, because a dry run shows the first one.
 func readDirectory(dir string) ([]*program, error) {
 	files, err := candidateFiles(dir)
 	if err != nil {
@@ -38,12 +38,13 @@ func readDirectory(dir string) ([]*program, error) {
 	for _, file := range files {
 		p, err := readProgram(file)
 
-		// A damaged archive is an error, because its hosts could get another version instead.
+		// Skipping a damaged archive could silently give its hosts a different version, so it is an
+		// error.
 		isDamaged := err != nil && strings.HasSuffix(file, archiveSuffix) && !errors.Is(err, errNoProgram)
 		switch {
 		case isDamaged:
 			return nil, err
-		case err != nil: // a package, or the source
+		case err != nil: // not a binary, such as a package or a source archive
 		case p.kind.os == "linux":
 			linux = append(linux, p)
 		default:
@@ -58,9 +59,9 @@ func readDirectory(dir string) ([]*program, error) {
 	return onePerKind(programs)
 }
 
-// candidateFiles returns the files of a directory whose names begin with "scagent". For a
-// subdirectory with such a name, it returns the file scagent in it. Unpacked archives and the
-// builds of GoReleaser have that form.
+// candidateFiles returns the files in dir whose names begin with "scagent". For a subdirectory with
+// such a name, it returns the file "scagent" inside it, which is how unpacked archives and
+// GoReleaser's builds are laid out.
 func candidateFiles(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -84,8 +85,8 @@ func candidateFiles(dir string) ([]string, error) {
 	return files, nil
 }
 
-// onePerKind drops the copies of programs. Several versions are an error, because the names of the
-// files would then decide which version a host gets.
+// onePerKind keeps only the first binary for each platform. It returns an error if the binaries
+// have different versions, because file names would then decide which version a host gets.
 func onePerKind(programs []*program) ([]*program, error) {
 	first := programs[0]
 

@@ -1,10 +1,13 @@
-// Package install has the command install, which installs and starts agents over ssh.
+// Package install implements "scagent install", which installs and starts agents over ssh.
 //
-// install.go finds out what to install, and host.go runs commands on the hosts. The first script,
-// installlook.sh, examines a host and changes nothing. newPlan compares its output with the wanted
-// state. The plan makes the script that installs what is missing, from installsteps.sh.
+// install.go works out what to install, and host.go runs the commands on each host. The first
+// script, installlook.sh, examines the host without changing anything. newPlan compares its output
+// with the desired state. The plan then builds a second script from installsteps.sh, which installs
+// whatever is missing.
 //
-// options.go decides which options an agent gets. installedoptions.go reads those of an installed service.
+// options.go decides which options an agent gets, and installedoptions.go reads the options from a
+// service that is already installed.
 //
-// program.go and directory.go read the programs of -binary. kind.go chooses the one for a host.
+// program.go and directory.go read the binaries given with -binary, and kind.go chooses the right
+// one for each host.
 package install

@@ -26,8 +26,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// sshOptions make ssh fail instead of waiting for a password or for a dead host. Options of -ssh
-// come first and take precedence.
+// sshOptions make ssh fail instead of waiting for a password or for a dead host. Any options in
+// -ssh come first, and so take precedence.
 var sshOptions = []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"}
 
 const (
@@ -35,20 +35,20 @@ const (
 	agentDown = 3   // exit status of a plan's script if the agent does not come up
 )
 
-// logLines limits the lines of a log or of error messages that are shown.
+// logLines is how many of the last lines of a log or of error output are shown.
 const logLines = 10
 
 // installer installs the same files on each host. Its fields are constant.
 type installer struct {
-	ssh        []string // the command
-	prefix     string   // of the program, for root
+	ssh        []string // the ssh command and its arguments
+	prefix     string   // the value of -prefix, used when installing as root
 	programs   []*program
-	secret     string // contents of the secret file; empty: none is installed
+	secret     string // the contents of the secret file; empty to install none
 	secretFile string
 	options    optionRules
 }
 
-// installed is the result of an installation. With -json it is a line.
+// installed is the result of the installation on one host. With -json, it is printed as one line.
 type installed struct {
 	Host    string   `json:"host"`
 	Up      bool     `json:"up"`
@@ -57,15 +57,15 @@ type installed struct {
 	Addr    string   `json:"addr"`
 	Changed []string `json:"changed"` // any of program, secret and service
 	Error   string   `json:"error"`   // empty if the agent is up
-	Log     []string `json:"log"`     // last lines of the agent, or of the command that failed
+	Log     []string `json:"log"`     // the end of the agent's log, or of the failed command's errors
 	Note    string   `json:"note"`
 
-	Options       []string `json:"options"`        // of the agent
-	OptionsBefore []string `json:"options_before"` // nil: there was no service, or its options cannot be read
-	RunAs         string   `json:"run_as"`         // the user of tasks; empty: the agent is no worker, or is not up
+	Options       []string `json:"options"`        // the agent's options
+	OptionsBefore []string `json:"options_before"` // the old service's options; nil if absent or unreadable
+	RunAs         string   `json:"run_as"`         // the user that runs tasks; empty unless a worker is up
 }
 
-// String returns a line, and below it the log.
+// String returns a one-line summary, followed by any log lines and hints.
 func (r *installed) String() string {
 	lines := message.Split(message.Status, r.Error)
 	text := r.Host + ": " + lines[0].Text
@@ -84,7 +84,7 @@ func (r *installed) String() string {
 	return text
 }
 
-// lookScript returns lookScript for the prefix.
+// lookScript returns the script that examines a host, with /usr/local replaced by -prefix.
 func (in *installer) lookScript() string {
 	return strings.Replace(lookScript, "/usr/local", in.prefix, 1)
 }
@@ -153,7 +153,8 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	return errors.New("can't confirm that the agent is up; hint: check it on that host with: scagent info")
 }
 
-// readOutput reads the output of a plan's script, which has the output of scagent info.
+// readOutput fills in r from the output of a plan's script, which includes the JSON from "scagent
+// info".
 func (r *installed) readOutput(out string) {
 	for _, line := range reported.FindAllStringSubmatch(out, -1) {
 		switch key, value := line[1], line[2]; key {
@@ -247,8 +248,8 @@ func (in *installer) explainSSH(host, stderr string, lines []string) error {
 	return errors.New(lines[len(lines)-1])
 }
 
-// dryRun returns the commands for hosts as a shell script. It assumes that nothing is installed
-// there.
+// dryRun returns a shell script with the commands that install would run on hosts. It assumes that
+// scagent isn't installed there yet.
 func (in *installer) dryRun(hosts []string) string {
 	var b strings.Builder
 	b.WriteString(`# These commands are for a host with systemd and no scagent yet. On other hosts, install skips the steps
@@ -280,7 +281,7 @@ done
 			continue
 		}
 		pl, err := newPlan(hostFacts{as: as, manager: systemd}, p, in.prefix, secret, in.options.forNewHost())
-		if err != nil { // impossible without a package
+		if err != nil { // only happens if a package is installed
 			return err.Error()
 		}
 
@@ -310,15 +311,16 @@ func likelyUser(host string) string {
 	return "sudo"
 }
 
-// isLoopback reports whether other hosts cannot use an address, ip:port.
+// isLoopback reports whether addr, in the form ip:port, is useless to other hosts, because it is a
+// loopback address, unspecified or invalid.
 func isLoopback(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
 	return err != nil || a.Addr().IsLoopback() || a.Addr().IsUnspecified()
 }
 
-// lookScript prints the system of a host and the installed files, in lines that begin with
-// "scagent-install". It changes nothing. The script is in braces, so that the shell reads all of it before
-// it runs the first command. The script of a plan is in braces too.
+// lookScript examines a host without changing anything. It prints the host's system and the
+// installed files, on lines that begin with "scagent-install". Like a plan's script, it is wrapped
+// in braces, so that the shell reads all of it before it runs the first command.
 //
 //go:embed installlook.sh
 var lookScript string
@@ -332,18 +334,18 @@ const (
 // hostFacts are the results of lookScript.
 type hostFacts struct {
 	system   string // output of uname -sm
-	cpuFlags string // features of an x86 processor, as Linux lists them; empty: unknown
+	cpuFlags string // the x86 features that Linux lists; empty if unknown
 	as       string // how commands run there: root, sudo or user
-	manager  string // the service manager; empty: unknown
+	manager  string // the service manager; empty if unknown
 	packaged bool   // a package of scagent is installed
-	version  string // of the installed program; empty: none
+	version  string // the installed binary's version; empty if there is none
 
 	hasSecret bool
-	installed string // the text of the service; empty: there is none
+	installed string // the contents of the service file, if there is one
 }
 
-// reported matches the lines that a script of install has printed for this command, as a word and the rest. Login
-// shells may print other lines.
+// reported matches a line that our scripts print for this command, and captures its key and value.
+// The marker sets these lines apart from anything that a login shell prints.
 var reported = text.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
 
 // parseFacts reads the output of lookScript.
@@ -373,15 +375,16 @@ func parseFacts(out string) hostFacts {
 	}
 }
 
-// plan has the files for a host. Their paths are absolute or relative to the home directory.
+// plan describes the files to install on one host. Their paths are absolute, or relative to the
+// home directory.
 type plan struct {
 	hostFacts
 	bin, secret, service    string
-	secretText, serviceText string // empty: the file is not written
-	newProgram              bool   // the program is copied
+	secretText, serviceText string // the file contents; empty if the file isn't written
+	newProgram              bool   // the binary has to be uploaded
 }
 
-// newPlan returns the plan for a host. For root, the program is below prefix.
+// newPlan returns the plan for a host. When installing as root, the binary goes into prefix/bin.
 func newPlan(f hostFacts, p *program, prefix, secretText string, options []string) (*plan, error) {
 	pl := &plan{
 		hostFacts:  f,
@@ -420,13 +423,13 @@ func (p *plan) shell() string {
 	return "sh"
 }
 
-// upload returns the command that copies the program from standard input. Login shells other than
-// sh understand it too.
+// upload returns the remote command that saves the binary from standard input. It also works in
+// login shells other than sh.
 func (p *plan) upload() string {
 	return fmt.Sprintf("%s -c 'mkdir -p %s && cat >%s.new'", p.shell(), path.Dir(p.bin), p.bin)
 }
 
-// installSteps has the functions of the scripts that install.
+// installSteps defines the shell functions that a plan's script calls.
 //
 //go:embed installsteps.sh
 var installSteps string
@@ -447,7 +450,7 @@ func (p *plan) script() string {
 	return text + "} </dev/null\n"
 }
 
-// The services of the packages.
+// serviceUnit is the systemd unit that scagent's packages ship. systemdUnit uses it as a template.
 //
 //go:embed install.service
 var serviceUnit string
@@ -456,20 +459,25 @@ var serviceUnit string
 var openrcService string
 
 var (
-	// packageLines name files that only the packages have.
+	// packageLines matches the lines of the unit that refer to files that only the packages
+	// install.
 	packageLines = text.MustCompile(`(?m)^Documentation=.*\n`)
-	// rootLines would move the state of a user's agent to ~/.config.
+	// rootLines matches the lines that only suit root. In a user's unit, they would move the
+	// agent's state to ~/.config.
 	rootLines = text.MustCompile(`(?ms)^StateDirectory=.*?\n\n`)
 )
 
-// guestLines make the service yield. A weight counts only among the cgroups of one slice, and the programs of users are in other slices.
+// guestLines are added to the unit of a -guest agent, so that it yields to other programs. They
+// move it to the root slice, because a weight only counts among the cgroups in one slice, and
+// users' programs are in other slices.
 const guestLines = `# A guest gets a twentieth of the processor and the disk while other programs want them. Its tasks yield to the agent.
 Slice=-.slice
 CPUWeight=5
 IOWeight=5
 `
 
-// systemdUnit returns the unit for an agent with options, of root or of another user.
+// systemdUnit returns the systemd unit that runs the agent with the given options. If user is set,
+// it returns a user unit rather than a system unit.
 func systemdUnit(bin string, options []string, user bool) string {
 	start := bin + " agent"
 	for _, o := range options {
@@ -503,9 +511,9 @@ func shellLine(words []string) string {
 	return strings.Join(lists.Map(words, tasks.QuoteWord), " ")
 }
 
-// openrcScript returns the service of an agent for OpenRC. OpenRC splits command_args into words,
-// expands patterns in them and then evaluates them. Therefore options with special characters are
-// in variables.
+// openrcScript returns the OpenRC service script that runs the agent with the given options.
+// Options with special characters are stored in variables, because OpenRC splits command_args into
+// words, expands patterns in them and then evaluates them.
 func openrcScript(bin string, options []string) string {
 	args := "agent"
 	variables := ""

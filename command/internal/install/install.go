@@ -25,14 +25,14 @@ import (
 // Command is "scagent install".
 var Command = cmdutil.WithOptions(installFlags, runInstall)
 
-// poolTimeout bounds the request to this host's agent for the address of its pool.
+// poolTimeout is how long install waits for this host's agent to report the pool's address.
 const poolTimeout = 5 * time.Second
 
 // installOptions are the arguments of install.
 type installOptions struct {
 	cmdutil.Common
 	hosts      []string // without duplicates
-	agent      []string // options of the agents; nil: see optionRules
+	agent      []string // the agent options after "--"; nil if there was no "--"
 	ssh        string
 	binaries   []string
 	prefix     string
@@ -90,8 +90,9 @@ func (o *installOptions) check(hosts []string) error {
 	return nil
 }
 
-// parseAgentOptions rejects options that no agent would start with. It does not read the named
-// files, which are on the hosts.
+// parseAgentOptions parses the options for the remote agents, and rejects any that would keep an
+// agent from starting. It doesn't read the files that the options refer to, because those are on
+// the remote hosts.
 func parseAgentOptions(args []string) (*agentcmd.Options, error) {
 	for _, a := range args {
 		if strings.ContainsFunc(a, unicode.IsControl) {
@@ -197,8 +198,8 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 	return in, nil
 }
 
-// poolOptions returns the options with which agents on other hosts find the pool of this host's
-// agent. It returns none if no agent runs.
+// poolOptions returns the options that let agents on other hosts join the pool of this host's
+// agent. It returns nil if no agent is running.
 func poolOptions(ctx context.Context, e *cmdutil.Env, o *installOptions, secured bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, poolTimeout)
 	defer cancel()
@@ -219,8 +220,9 @@ func poolOptions(ctx context.Context, e *cmdutil.Env, o *installOptions, secured
 	return joinOptions(&info, secured), nil
 }
 
-// joinOptions returns the options with which agents on other hosts find the pool of an agent.
-// Without a secret, agents join only on their own networks, where they find the pool by multicast.
+// joinOptions returns the options that let agents on other hosts join the pool of the agent that
+// info describes. It adds -join only for a pool with a secret. Without one, agents can only join on
+// their own network, where they find the pool by multicast.
 func joinOptions(info *api.Info, secured bool) []string {
 	var options []string
 	if info.Cluster != "" && info.Cluster != "default" {

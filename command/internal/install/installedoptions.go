@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// An administrator may have edited a service. Text that the service manager would expand is an error here, because
-// its meaning would change when it is quoted again.
+// An administrator may have edited the service file. The functions below reject any text that the
+// service manager would expand, because quoting it again would change its meaning.
 
 var errNoAgentLine = errors.New(`the service doesn't have exactly one line that runs "scagent agent"`)
 
@@ -34,7 +34,7 @@ var (
 	literalUnitWord = text.MustCompile(`^(?:"(?:[^"\\%$]|\\["\\]|%%|\$\$)*"|'[^'\\%$]*'|[^"'\\%$]|%%|\$\$)+$`)
 )
 
-// systemdOptions is the inverse of systemdUnit.
+// systemdOptions extracts the agent's options from a unit that systemdUnit wrote.
 func systemdOptions(unit string) ([]string, error) {
 	lines := execStart.FindAllStringSubmatch(strings.ReplaceAll(unit, "\\\n", " "), -1)
 	if len(lines) != 1 || path.Base(lines[0][1]) != "scagent" {
@@ -58,7 +58,7 @@ var (
 	optionVariable = text.MustCompile(`(?m)^(option\d+)=((?:'[^'\n]*'|\\'|[\w@%+=:,./-])+)$`)
 )
 
-// openrcOptions is the inverse of openrcScript.
+// openrcOptions extracts the agent's options from a script that openrcScript wrote.
 func openrcOptions(script string) ([]string, error) {
 	lines := commandArgs.FindAllStringSubmatch(script, -1)
 	if len(lines) != 1 {

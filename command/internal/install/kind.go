@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 )
 
-// kind is a system and a processor: those of a host, or those that a program needs.
+// kind is a platform: the operating system and processor that a host has, or that a binary needs.
 type kind struct {
 	os, arch string // GOOS and GOARCH
-	level    int    // the number in GOARM or GOAMD64; 0: unknown, or the processor has no levels
+	level    int    // the number in GOARM or GOAMD64; 0 if unknown or not applicable
 }
 
 // String returns a name such as linux/armv6 or linux/amd64v3. It omits the level that every amd64 has.
@@ -24,7 +24,8 @@ func (k kind) String() string {
 	return fmt.Sprintf("%s/%sv%d", k.os, k.arch, k.level)
 }
 
-// runs reports whether a host of this kind can run a program. A host of unknown level may run all levels.
+// runs reports whether a host of kind k can run a binary built for program. If the host's level is
+// unknown, any level is accepted.
 func (k kind) runs(program kind) bool {
 	isSamePlatform := k.os == program.os && k.arch == program.arch
 	return isSamePlatform && (k.level == 0 || k.level >= program.level)
@@ -33,12 +34,12 @@ func (k kind) runs(program kind) bool {
 // prefers reports whether program a suits a host of this kind better than program b. The host can run both.
 func (k kind) prefers(a, b kind) bool {
 	if k.level == 0 {
-		return a.level < b.level // the safest
+		return a.level < b.level // the lowest level is the safest
 	}
 	return a.level > b.level
 }
 
-// buildVariables returns the environment in which Go builds a program for a host of this kind.
+// buildVariables returns the environment variables that make "go build" produce a binary for k.
 func (k kind) buildVariables() string {
 	variables := "CGO_ENABLED=0 GOOS=" + k.os + " GOARCH=" + k.arch
 	if k.arch == "arm" && k.level > 0 {
@@ -63,7 +64,7 @@ func kindOfBuild(settings map[string]string) kind {
 	return k
 }
 
-// machines maps the processors of uname -m to those of Go, where the names differ.
+// machines maps processor names from uname -m to Go's names, where the two differ.
 var machines = map[string]kind{
 	"x86_64":      {arch: "amd64"},
 	"i386":        {arch: "386"},
@@ -90,14 +91,15 @@ func kindOfHost(uname, cpuFlags string) kind {
 	return k
 }
 
-// amd64Features has the features that the levels 2, 3 and 4 of amd64 add, with their names in Linux.
+// amd64Features lists the CPU flags that amd64 levels 2, 3 and 4 each add, by their names in Linux.
 var amd64Features = [][]string{
 	{"cx16", "lahf_lm", "pni", "popcnt", "sse4_1", "sse4_2", "ssse3"},
 	{"abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "xsave"},
 	{"avx512bw", "avx512cd", "avx512dq", "avx512f", "avx512vl"},
 }
 
-// amd64Level returns the highest level of a processor with these flags, or 0 without flags.
+// amd64Level returns the highest GOAMD64 level that a processor with these flags supports, or 0 if
+// flags is empty.
 func amd64Level(flags []string) int {
 	if len(flags) == 0 {
 		return 0
@@ -114,8 +116,9 @@ func amd64Level(flags []string) int {
 	return level
 }
 
-// chooseProgram returns the best program for a host. Among equals it returns the first.
-// The running program is last in the list, and never replaces one that the user named.
+// chooseProgram returns the binary that suits a host best, or the first of several equally good
+// ones. The running binary, which is last in the list, is never preferred to one given with
+// -binary.
 func chooseProgram(programs []*program, host kind) (*program, error) {
 	var best *program
 	for _, p := range programs {
@@ -138,7 +141,8 @@ func chooseProgram(programs []*program, host kind) (*program, error) {
 		host, strings.Join(slices.Compact(kinds), " and "), host.buildVariables(), file, file)
 }
 
-// describeChoice returns the comment of a dry run that lists the programs, if there are several.
+// describeChoice returns a shell comment for the output of -dry-run that lists the binaries, or ""
+// if there is only one.
 func describeChoice(programs []*program) string {
 	if len(programs) == 1 {
 		return ""

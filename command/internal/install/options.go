@@ -10,9 +10,9 @@ import (
 
 // optionRules decide which options the agent of a host gets.
 type optionRules struct {
-	given []string // after "--"; nil: there was no "--"
-	pool  []string // see poolOptions
-	guest bool     // -guest is added
+	given []string // the options after "--"; nil if there was no "--"
+	pool  []string // the options for joining this host's pool
+	guest bool     // add -guest
 }
 
 // forNewHost returns the options for a host without a service.
@@ -23,9 +23,10 @@ func (r *optionRules) forNewHost() []string {
 	return r.withGuest(r.pool)
 }
 
-// forHost returns the options for a host, and those of its service. before is nil if these are not known.
+// forHost returns the options that the agent on a host should get. before contains the options of
+// the service that is already installed there, or is nil if they are unknown.
 func (r *optionRules) forHost(f hostFacts) (options, before []string, err error) {
-	isOfPackage := f.packaged && f.as != "user" // newPlan rejects that
+	isOfPackage := f.packaged && f.as != "user" // newPlan rejects such a host
 	if f.installed == "" || isOfPackage {
 		return r.forNewHost(), nil, nil
 	}
@@ -45,15 +46,16 @@ func (r *optionRules) forHost(f hostFacts) (options, before []string, err error)
 	return r.withGuest(options), before, nil
 }
 
-// withJoin adds the pool's -join to the options of a host that gets its first secret. The pool has a -join only
-// with a secret. Options that may name another pool stay as they are.
+// withJoin adds the pool's -join to the existing options of a host that is getting its first
+// secret. (r.pool contains -join only if the pool has a secret.) It leaves the options unchanged if
+// they may refer to another pool.
 func (r *optionRules) withJoin(options []string) []string {
 	kept, err := parseAgentOptions(options)
 	if err != nil {
 		return options
 	}
 
-	pool, _ := parseAgentOptions(r.pool) // joinOptions has made them
+	pool, _ := parseAgentOptions(r.pool) // joinOptions made them, so they are valid
 	if len(pool.Join) == 0 || len(kept.Join) > 0 || kept.Cluster != pool.Cluster || kept.NamesConfig() {
 		return options
 	}
@@ -67,7 +69,8 @@ func (r *optionRules) withGuest(options []string) []string {
 	return slices.Concat(options, []string{"-guest"})
 }
 
-// settings says what has happened to the options, and as which user tasks run. It is empty if there is nothing to say.
+// settings returns a message that says whether the agent's options were kept or changed, and which
+// user runs its tasks. It returns "" if there is nothing to say.
 func (r *installed) settings() string {
 	list := func(options []string) string { return cmp.Or(shellLine(options), "none") }
 	isKnown := r.OptionsBefore != nil

@@ -22,22 +22,22 @@ import (
 // mainPath is the import path of scagent.
 const mainPath = "github.com/scagent/scagent"
 
-// archiveSuffix ends the names of the archives of a release, except those for Windows.
+// archiveSuffix is the file extension of release archives, except for Windows.
 const archiveSuffix = ".tar.gz"
 
-// maxProgramBytes bounds the memory for a program in an archive.
+// maxProgramBytes is the size limit for a binary in an archive, which is read into memory.
 const maxProgramBytes = 256 << 20
 
 // errNoProgram means that an archive is intact, and has no file named scagent.
 var errNoProgram = errors.New("the archive contains no scagent binary")
 
-// program is an executable file of scagent for one kind of host.
+// program is a scagent binary for one platform, either as a file or inside a release archive.
 type program struct {
 	path      string
-	member    string // the name of the program in the archive at path; empty: path is the program
+	member    string // the binary's name in the archive at path; empty if not an archive
 	kind      kind
 	version   string
-	isRunning bool // it is the program of this process
+	isRunning bool // this process is running this binary
 }
 
 // ownProgram returns the program of this process.
@@ -59,8 +59,8 @@ func ownProgram() (*program, error) {
 	return p, nil
 }
 
-// readProgram reads the kind and the version of a program, or of the program in an archive.
-// Another program than scagent is an error.
+// readProgram reads the platform and version of a binary, or of the binary in a release archive. It
+// returns an error if the binary isn't scagent.
 func readProgram(file string) (*program, error) {
 	if strings.HasSuffix(file, archiveSuffix) {
 		return readArchive(file)
@@ -73,7 +73,7 @@ func readProgram(file string) (*program, error) {
 	return newProgram(file, "", info)
 }
 
-// readArchive is readProgram for an archive.
+// readArchive reads the platform and version of the binary in a release archive.
 func readArchive(file string) (*program, error) {
 	member, contents, err := unpackProgram(file)
 	if err != nil {
@@ -117,7 +117,7 @@ func unpackProgram(file string) (member string, contents []byte, err error) {
 		return "", nil, err
 	}
 
-	// The checksum of gzip is at the end of the file.
+	// Read to the end, where gzip verifies its checksum.
 	if _, err := io.Copy(io.Discard, archive.unzipped); err != nil {
 		return "", nil, err
 	}
@@ -187,7 +187,7 @@ func (p *program) open() (io.ReadCloser, error) {
 	return archive, nil
 }
 
-// asInputOf returns a shell line that gives the program to a command as its standard input.
+// asInputOf returns a shell command line that runs command with the binary as its standard input.
 func (p *program) asInputOf(command string) string {
 	if p.member == "" {
 		return command + " <" + tasks.QuoteWord(p.path)
@@ -195,8 +195,8 @@ func (p *program) asInputOf(command string) string {
 	return shellLine([]string{"tar", "-xzOf", p.path, "--", p.member}) + " | " + command
 }
 
-// isSame reports whether the program on a host, with this version, is the same. Different programs can have the same
-// version if they were built without one or with uncommitted changes.
+// isSame reports whether an installed binary with the given version is known to be the same as p.
+// Binaries that were built without a version, or with uncommitted changes, never count as the same.
 func (p *program) isSame(version string) bool {
 	return version == p.version && version != "devel" && !strings.HasSuffix(version, "+dirty")
 }

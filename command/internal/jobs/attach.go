@@ -129,7 +129,7 @@ func (a *attachment) follow(ctx context.Context) (_ int, err error) {
 	return a.conclude(ctx)
 }
 
-// connect adds the printer, the joblog and the counts to the watch.
+// connect sets up the Watch with attach's printer, job log, result counts and file downloads.
 func (a *attachment) connect() {
 	a.endings.Several = a.Several
 	if a.IsList {
@@ -179,14 +179,16 @@ func (a *attachment) newPrinter() follow.Printer {
 
 func positionOf(e *api.StreamEvent) int { return inputOf(e).Position }
 
-// inputOf returns the input of a result. Tasks outside lists, and those of older agents, have only an index.
+// inputOf returns the map input that a result belongs to. Tasks of other commands, and results from
+// older agents, have no input, so it derives one from the task's index.
 func inputOf(e *api.StreamEvent) *schema.StreamInput {
 	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }
 
 var errFilesRemoved = errors.New("the agent no longer has some of the job's files; hint: use the copies that you downloaded earlier, if any, or rerun the job")
 
-// conclude prints the failures, and returns the exit status. It fails unless the user has all that the job has made.
+// conclude reports the failed tasks, and returns the exit status. It returns an error if any of the
+// job's output or files didn't reach the user.
 func (a *attachment) conclude(ctx context.Context) (int, error) {
 	a.endings.Report(a.env.Messages())
 	if isList := a.endings.Causes != nil; isList {
@@ -226,7 +228,8 @@ func (a *attachment) conclude(ctx context.Context) (int, error) {
 	return cmdutil.ExitOK, CheckNoInputIsLeft(a.id, &run.RunSummary)
 }
 
-// checkComplete returns an error if the user lacks something that the job has made. runErr says why run is not known.
+// checkComplete returns an error if any of the job's output, values or files didn't reach the user.
+// runErr is the error from fetching run, if that failed.
 func (a *attachment) checkComplete(ctx context.Context, run *api.RunSummary, runErr error) error {
 	switch {
 	case cmdutil.HasCode(a.Unwritten, api.CodeUnknownBlob):

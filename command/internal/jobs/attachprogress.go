@@ -18,7 +18,8 @@ import (
 // progressEvery is how often attach asks for the progress of its job.
 const progressEvery = 500 * time.Millisecond
 
-// showProgress draws the bar of the job until end is called. Without a bar, it says once why the job has not begun.
+// showProgress draws the job's progress bar until end is called. If no bar is wanted, it only says
+// once why the job hasn't started.
 func (a *attachment) showProgress(ctx context.Context) (end func()) {
 	e, o := a.env, a.o
 	hasTerminal := e.ErrTerminal && e.Getenv("TERM") != "dumb"
@@ -38,13 +39,13 @@ func (a *attachment) showProgress(ctx context.Context) (end func()) {
 		stop()
 		a.draw(ctx)
 		io.WriteString(e.Stderr, "\n")
-		a.Out.Bar = nil // its last drawing stays
+		a.Out.Bar = nil // the final bar stays on the screen
 	}
 }
 
 func (a *attachment) draw(ctx context.Context) {
 	run, err := a.client.Run(ctx, a.id)
-	if err != nil { // the events report that
+	if err != nil { // the event stream reports the error
 		return
 	}
 
@@ -72,7 +73,8 @@ func (a *attachment) draw(ctx context.Context) {
 	a.Out.Bar.Draw(counts, render.If(run.Running == 0, printable.Text(message.Summary(run.Waits))), a.env.Width)
 }
 
-// ExplainWait says why a job waits if none of its tasks has started after a moment.
+// ExplainWait waits for WaitUnsaid and then, if none of the job's tasks has started, prints the
+// reason.
 func ExplainWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) {
 	if !wake.Wait(ctx, time.After(WaitUnsaid)) {
 		return

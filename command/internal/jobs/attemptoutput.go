@@ -24,7 +24,8 @@ func (o *LogsOptions) setAttempt(s string) error {
 	return nil
 }
 
-// opener returns the function that opens the events for logs.
+// opener returns the client method that opens the event stream for logs, which depends on -f and
+// -attempt.
 func (o *LogsOptions) opener(cl *client.Client) func(context.Context, tasks.ID) (*client.Stream, error) {
 	switch {
 	case o.follow:
@@ -37,8 +38,8 @@ func (o *LogsOptions) opener(cl *client.Client) func(context.Context, tasks.ID) 
 	}
 }
 
-// otherOutputCommand returns the command that prints the last attempt of t which has output and does not count. It is
-// empty if there is none.
+// otherOutputCommand returns the logs command that prints the output of the attempt found by
+// lastWithOutput, or "" if there is no such attempt.
 func otherOutputCommand(t *api.TaskStatus) string {
 	if n := lastWithOutput(t); n > 0 {
 		return fmt.Sprintf("scagent logs -attempt %d %s", n, t.ID.Short())
@@ -46,7 +47,8 @@ func otherOutputCommand(t *api.TaskStatus) string {
 	return ""
 }
 
-// otherAttemptText names the attempt of otherOutputCommand. That is a later one if an older attempt has won.
+// otherAttemptText describes the attempt found by lastWithOutput. It is normally "an earlier
+// attempt", but "a later attempt" if an older attempt produced the task's result.
 func otherAttemptText(t *api.TaskStatus) string {
 	if t.Attempt > 0 && lastWithOutput(t) > t.Attempt {
 		return "a later attempt"
@@ -54,7 +56,8 @@ func otherAttemptText(t *api.TaskStatus) string {
 	return "an earlier attempt"
 }
 
-// lastWithOutput returns the number of the last attempt of t which has output and does not count, or 0.
+// lastWithOutput returns the number of t's last attempt that has stored output but didn't produce
+// the task's result, or 0 if there is none.
 func lastWithOutput(t *api.TaskStatus) uint32 {
 	for _, a := range slices.Backward(t.Attempts) {
 		if a.OutputBytes > 0 {
@@ -64,12 +67,13 @@ func lastWithOutput(t *api.TaskStatus) uint32 {
 	return 0
 }
 
-// attemptAdvice watches the events of logs, to say at the end which output the user may miss.
+// attemptAdvice watches the events that logs prints, so that it can point out at the end that
+// another attempt also wrote output.
 type attemptAdvice struct {
 	sawOutput bool
-	restarted map[int]bool // by index: earlier attempts of the task were printed
-	command   string       // see otherOutputCommand; of the first task that has one
-	which     string       // see otherAttemptText; of the same task
+	restarted map[int]bool // by task index: its earlier attempts were printed
+	command   string       // the first non-empty otherOutputCommand
+	which     string       // the otherAttemptText of the same task
 }
 
 func (a *attemptAdvice) event(e *api.StreamEvent) {

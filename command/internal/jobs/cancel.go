@@ -100,7 +100,8 @@ func (o *cancelOptions) whyNothing(jobs int) string {
 	return "there are no unfinished jobs from this host"
 }
 
-// noteSilentWorkers names the workers that the cancellation has not reached.
+// noteSilentWorkers warns about the workers that didn't receive the cancellation because they
+// aren't responding.
 func noteSilentWorkers(e *cmdutil.Env, names []string) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -108,8 +109,8 @@ func noteSilentWorkers(e *cmdutil.Env, names []string) {
 	}
 }
 
-// openRuns returns the runs that were submitted here and have not ended. On a terminal it asks first whether to
-// cancel them.
+// openRuns returns the IDs of the unfinished jobs that were submitted on this host. On a terminal,
+// it first asks the user to confirm that they should be cancelled.
 func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []string, err error) {
 	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // older agents have no keepers
 		return nil, fmt.Errorf("nothing was cancelled: %s", k.WhyNoJobs())
@@ -148,7 +149,8 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 	return ids, nil
 }
 
-// openFromHost reduces a list to the runs that the node with an id has submitted, and that have not ended.
+// openFromHost filters runs down to the unfinished jobs that were submitted by the node with the
+// given ID.
 func openFromHost(runs []api.RunSummary, node string) []api.RunSummary {
 	return slices.DeleteFunc(runs, func(r api.RunSummary) bool {
 		fromOtherHost := r.From != "" && r.From != node

@@ -11,28 +11,29 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// cancellation stops jobs in an order in which the end of one starts no other. The jobs may belong to several agents, so no single
-// request can do that.
+// cancellation cancels several jobs, in an order that keeps the end of one from starting another. A
+// single request can't do that, because the jobs may belong to different agents.
 type cancellation struct {
 	e      *cmdutil.Env
 	client *client.Client
 	reason tasks.StopReason
 
-	status  int      // of the command
-	stopped int      // tasks
-	running int      // tasks that use their grace; only counted for a terminal
+	status  int      // the command's exit status
+	stopped int      // the number of tasks cancelled
+	running int      // tasks still in their grace period; counted only on a terminal
 	silent  []string // workers that were not reached
 }
 
 // jobToCancel is a job with the counts of its tasks, if they are known.
 type jobToCancel struct {
 	id      tasks.ID
-	open    int // before the cancellation
+	open    int // unfinished tasks before the cancellation
 	dropped int
 }
 
-// cancelAll first stops all tasks that wait, and then frees the slots. It begins with the newest job, because that may wait for
-// the end of an older one.
+// cancelAll cancels the jobs in operands. It first cancels all waiting tasks, and only then the
+// running ones, whose slots would otherwise be filled again. It starts with the newest job, which
+// may be waiting for an older one to end.
 func (c *cancellation) cancelAll(ctx context.Context, operands []string) error {
 	f := finder{e: c.e, cl: c.client, purpose: ToChange}
 	ids, rejected, err := f.findAll(ctx, operands)
@@ -66,7 +67,8 @@ func (c *cancellation) cancelAll(ctx context.Context, operands []string) error {
 	return nil
 }
 
-// dropBesideRunning reports whether a job has running tasks, and then drops its others. It ignores errors, which cancel meets again.
+// dropBesideRunning reports whether a job has running tasks and, if so, cancels its queued ones. It
+// ignores errors, because cancel will run into them again.
 func (c *cancellation) dropBesideRunning(ctx context.Context, id tasks.ID) (_ jobToCancel, hasSlots bool) {
 	run, _ := c.client.Run(ctx, id)
 	job := jobToCancel{id: id, open: run.Queued + run.Running}
@@ -80,15 +82,17 @@ func (c *cancellation) dropBesideRunning(ctx context.Context, id tasks.ID) (_ jo
 	return job, true
 }
 
-// cancel stops a job. It prints an error of the API, and returns any other.
+// cancel cancels one job. It prints an error from the API and sets the exit status, and returns any
+// other error.
 func (c *cancellation) cancel(ctx context.Context, job jobToCancel) error {
 	answer, err := c.client.CancelAndReport(ctx, job.id, c.reason)
-	if answer.Stopped > 0 && c.e.ErrTerminal { // scripts get one line, whenever the tasks end
-		run, _ := c.client.Run(ctx, job.id) // the tasks are cancelled all the same
+	if answer.Stopped > 0 && c.e.ErrTerminal { // scripts get the same line, however long the tasks take
+		run, _ := c.client.Run(ctx, job.id) // only needed for the note
 		c.running += run.Running
 	}
 
-	// Both requests count a task that is on its way back from the queue of a worker.
+	// A task that is being recalled from a worker's queue is counted by both Drop and the
+	// cancellation, so cap the sum.
 	c.stopped += max(answer.Stopped, min(answer.Stopped+job.dropped, job.open))
 	if answer.SilentWorkers != nil {
 		c.silent = append(c.silent, *answer.SilentWorkers...)

@@ -112,7 +112,8 @@ func changeOwnJobs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ch
 	return cmdutil.ExitOK, o.Report(e, &answer, "%d %s the limit %s", n, tasks.Plural(n, "job now has", "jobs now have"), limit)
 }
 
-// addSettings adds the hold, the priority and the limits of an open run, unless they are the defaults.
+// addSettings adds status fields for whether an unfinished job is held, and for its priority and
+// limits. It omits default values.
 func addSettings(b *render.Fields, r *api.RunSummary) {
 	b.Add("Held", render.If(r.Held, "yes"))
 	b.Add("Priority", render.If(r.Priority != 0, fmt.Sprint(r.Priority)))

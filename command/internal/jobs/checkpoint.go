@@ -64,7 +64,7 @@ func secondsText(seconds float64) string {
 	return render.Duration(time.Duration(seconds * float64(time.Second)).Round(time.Second))
 }
 
-// writeCheckpoints writes the checkpoints of the job or the task.
+// writeCheckpoints downloads the checkpoints of the job or task.
 func (f *fetchRun) writeCheckpoints(ctx context.Context) {
 	err := f.WriteCheckpoints(ctx, func(c delivery.FetchedCheckpoint) {
 		noteCheckpoint(f.env, c)
@@ -81,8 +81,9 @@ func (f *fetchRun) writeCheckpoints(ctx context.Context) {
 	}
 }
 
-// checkOldAgent returns an error if one of the first tasks has a checkpoint. An agent that cannot list checkpoints
-// still passes on the status of a task that a newer one keeps.
+// checkOldAgent is called when the agent is too old to list checkpoints. It returns an
+// OldAgentError if any of the first few tasks that aren't done has a checkpoint. That can happen
+// because an old agent still forwards the status of a task that a newer agent stores.
 func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) error {
 	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
 
@@ -94,7 +95,8 @@ func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) e
 	return nil
 }
 
-// noteCheckpoint prints the notes on a checkpoint. It names the age of a job's only checkpoint.
+// noteCheckpoint prints the warnings about a downloaded checkpoint. If it is the job's only
+// checkpoint, it also prints its age.
 func noteCheckpoint(e *cmdutil.Env, c delivery.FetchedCheckpoint) {
 	t := c.Task
 	for _, n := range c.Notes {

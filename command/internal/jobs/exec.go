@@ -24,7 +24,7 @@ var ExecCommand = cmdutil.WithAgentOfJob(execFlags, runExec)
 
 type execOptions struct {
 	cmdutil.Common
-	argv []string // empty: a shell
+	argv []string // the command to run; empty for a shell
 }
 
 // plainExec is the advice for the flags with which docker and kubectl ask for a terminal.
@@ -82,7 +82,8 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 	return outcome.ExitStatus(&status), nil
 }
 
-// execOnTerminal lends the terminal to a command. ^C is a key then, and a signal kills the command.
+// execOnTerminal runs a command in the task, connected to the user's terminal. Ctrl-C is passed on
+// as a key press, and a signal to this process kills the command.
 func execOnTerminal(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req schema.ExecRequest) (none schema.ExecResult, _ error) {
 	con, err := console.Open(e)
 	if err != nil {
@@ -123,8 +124,8 @@ func execPlain(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 	return x.Attach(e.Stdin, e.Stdout, e.Stderr)
 }
 
-// passSignals stops a command at the first signal. It hangs up, which kills the command, at the second signal or after
-// cmdutil.CancelTimeout.
+// passSignals asks the remote command to stop at the first signal. At the second signal, or after
+// cmdutil.CancelTimeout, it closes the connection, which kills the command.
 func passSignals(e *cmdutil.Env, x *client.Execution) (stop func()) {
 	signals, ignore := e.Signals(false)
 
@@ -133,7 +134,7 @@ func passSignals(e *cmdutil.Env, x *client.Execution) (stop func()) {
 
 		select {
 		case s := <-signals:
-			go x.Stop(stopReasonOf(s)) // a dead connection blocks it until Close
+			go x.Stop(stopReasonOf(s)) // on a dead connection, this blocks until Close
 		case <-ctx.Done():
 			return
 		}

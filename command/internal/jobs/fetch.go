@@ -48,7 +48,7 @@ func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
 	}
 }
 
-// runFetch brings back the files that the tasks of a run or a task have made.
+// runFetch downloads the result files of a job or a task.
 func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, operands []string) (int, error) {
 	id, err := FindID(ctx, e, cl, operands[0])
 	if err == nil {
@@ -63,7 +63,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 
-	cl = cl.WithView(schema.ViewInputs) // see rowForResume
+	cl = cl.WithView(schema.ViewInputs) // rowForResume needs the inputs
 	stream, err := cl.Results(ctx, id)
 	if err != nil {
 		return 0, err
@@ -102,7 +102,7 @@ type fetchRun struct {
 	delivery.Fetch
 	env      *cmdutil.Env
 	client   *client.Client
-	before   *schema.RunOverview // when the command began
+	before   *schema.RunOverview // the job's state when the command started
 	patterns []string
 
 	status int
@@ -122,7 +122,7 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 			lastError = err.Error()
 			f.status = f.env.Fail(err)
 		}
-		job.Step(ctx, event) // it prints only remarks, so it cannot fail
+		job.Step(ctx, event) // only prints notes, so it cannot fail
 	})
 	job.Finish()
 
@@ -134,7 +134,8 @@ func (f *fetchRun) writeResults(ctx context.Context) error {
 	return cmp.Or(err, checkResultsAreKept(&f.before.RunSummary, job.Results))
 }
 
-// conclude sends the receipt, prints the counts, and returns the exit status.
+// conclude tells the agent which files were delivered, prints the counts, and returns the exit
+// status.
 func (f *fetchRun) conclude(ctx context.Context) (int, error) {
 	done := f.Receiver.Tally()
 	var received *api.RunSummary
@@ -148,7 +149,7 @@ func (f *fetchRun) conclude(ctx context.Context) (int, error) {
 	case done.LeftTemp:
 		return 0, errors.New(delivery.TempNote(f.Job))
 	default:
-		follow.FinishFiles(ctx, f.env, f.Receiver, nil) // it may name the changes of failed tasks
+		follow.FinishFiles(ctx, f.env, f.Receiver, nil) // it may mention changes made by failed tasks
 		return 0, ExplainRemoval(ctx, f.client, f.Job, delivery.NothingFetched(f.Job, &f.before.RunSummary, f.patterns, done.Made))
 	}
 
@@ -159,7 +160,8 @@ func (f *fetchRun) conclude(ctx context.Context) (int, error) {
 	return f.status, nil
 }
 
-// hasFoundFiles reports whether the job had something to fetch. Tasks may leave a project as it is.
+// hasFoundFiles reports whether the job had anything to fetch. Without patterns, a -project job
+// counts even if its tasks changed nothing.
 func (f *fetchRun) hasFoundFiles(done *delivery.Tally) bool {
 	return done.Written+done.Kept+done.Earlier > 0 || done.ProjectTasks > 0 && len(f.patterns) == 0
 }

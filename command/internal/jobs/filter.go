@@ -15,10 +15,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// listFilter has -owner and -since. The command applies them, so they work with agents and keepers of any release.
+// listFilter implements the -owner and -since options of "scagent tasks". The command does the
+// filtering itself, so they work with agents and keepers of any release.
 type listFilter struct {
-	owner string    // USER or USER@HOST; empty: all
-	since time.Time // zero: all
+	owner string    // USER or USER@HOST; empty matches everyone
+	since time.Time // zero matches any time
 }
 
 func (l *listFilter) define(f *cmdflag.Set) {
@@ -46,15 +47,15 @@ func (l *listFilter) hasOwner(owner string) bool {
 	return l.owner == "" || owner == l.owner || strings.HasPrefix(owner, l.owner+"@")
 }
 
-// String returns the filter as the end of a sentence.
+// String describes the filter for the end of a message, as in " from ann since TIME".
 func (l *listFilter) String() string {
 	return render.Prefixed(" from ", l.owner) + render.If(!l.since.IsZero(), " since "+calendar.Format(l.since))
 }
 
-// listed is what a filter sees of a task or a run.
+// listed contains the fields of a task or job that a listFilter looks at.
 type listed struct {
 	owner string
-	ended *api.Time // nil: it is open
+	ended *api.Time // nil if it hasn't ended
 }
 
 func listedRun(r api.RunSummary) listed { return listed{r.Owner, r.FinishedAt} }
@@ -66,7 +67,8 @@ func listedTask(t api.TaskStatus) listed {
 	return listed{t.Owner, cmp.Or(t.FinishedAt, &api.Time{})}
 }
 
-// narrow returns the tasks or runs to print. noun is "task" or "run".
+// narrow applies the filter and -limit to a list of tasks or jobs, and tells the user if it had to
+// cut the list. noun is "task" or "job".
 func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, describe func(T) listed) []T {
 	mayLackSome := o.filter.isSet() && len(list) == maxListed
 	list = slices.DeleteFunc(list, func(item T) bool {
@@ -87,7 +89,7 @@ func narrow[T any](e *cmdutil.Env, o *tasksOptions, noun string, list []T, descr
 		return list[:o.limit]
 	}
 
-	list = slices.DeleteFunc(list, func(item T) bool { // ended ones make room first
+	list = slices.DeleteFunc(list, func(item T) bool { // drop the ended ones first
 		goes := excess > 0 && describe(item).ended != nil
 		if goes {
 			excess--

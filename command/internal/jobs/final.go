@@ -10,7 +10,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// finalOverview returns a job after its last event. It waits for an agent that has gone just after that event.
+// finalOverview fetches the overview of a job after its last event. If the agent has gone away
+// since that event, it waits for the agent to return.
 func finalOverview(ctx context.Context, cl *client.Client, resumer *jobstream.Resumer, id tasks.ID) (api.RunOverview, error) {
 	for {
 		run, err := cl.Run(ctx, id)
@@ -23,8 +24,9 @@ func finalOverview(ctx context.Context, cl *client.Client, resumer *jobstream.Re
 	}
 }
 
-// CheckNoInputIsLeft returns an error for a job that has not succeeded although all results that the caller has read
-// are successes. If the job still accepts inputs, its agent was killed before it had stored the end of the list.
+// CheckNoInputIsLeft returns an error if a map job didn't run all of its inputs. Call it when all
+// the results that you have read are successes. A job that still accepts inputs at that point had
+// its agent killed before the end of the list was stored.
 func CheckNoInputIsLeft(id tasks.ID, job *api.RunSummary) error {
 	switch {
 	case job.Found:

@@ -21,13 +21,14 @@ import (
 // ForwardCommand is "scagent forward".
 var ForwardCommand = cmdutil.WithAgentOfJob(forwardFlags, runForward)
 
-// failurePause is the least time before a message about connections is repeated. A browser opens many, and tries again.
+// failurePause is how long forward waits before it repeats the same connection error. A browser
+// opens many connections, and retries them.
 const failurePause = 10 * time.Second
 
 // forwardOptions are the parsed arguments of forward.
 type forwardOptions struct {
 	cmdutil.Common
-	local   int // 0: any free port
+	local   int // the local port; 0 means any free port
 	remote  int
 	private bool
 }
@@ -76,13 +77,14 @@ func (o *forwardOptions) parsePorts(s string) error {
 	return nil
 }
 
-// runForward carries connections to a port of a task, until the task ends or a signal comes.
+// runForward forwards local connections to a port of a task, until the task ends or a signal is
+// received.
 func runForward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardOptions, operands []string) (int, error) {
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
 
 	err := forward(ctx, e, cl, o, operands[0])
-	if ctx.Err() != nil { // ^C is the usual end
+	if ctx.Err() != nil { // Ctrl-C is the normal way to stop
 		return cmdutil.ExitOK, nil
 	}
 	return cmdutil.ExitOK, err
@@ -132,7 +134,7 @@ func forward(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forwardO
 	return nil
 }
 
-// forwarder passes the connections of a listener to a session.
+// forwarder accepts connections on a local listener, and forwards them to the task.
 type forwarder struct {
 	env      *cmdutil.Env
 	session  *client.Forwarding
@@ -141,7 +143,7 @@ type forwarder struct {
 	wg       sync.WaitGroup
 
 	mu       sync.Mutex
-	message  string // the last one about a connection
+	message  string // the last connection error that was printed
 	reported time.Time
 }
 

@@ -23,7 +23,8 @@ func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *fo
 		return nil, err
 	}
 
-	// On the task's own port, the command would lock the task out, and forward each connection to itself.
+	// If we listened on the task's own port, the task couldn't use it, and we would forward each
+	// connection to ourselves.
 	local := o.local
 	if local == o.remote && runsOnThisHost(members, worker) {
 		e.Note("using a free local port, because the task runs on this host and needs port %d itself", o.remote)
@@ -47,7 +48,7 @@ func listenForTask(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *fo
 	return listener, err
 }
 
-// runsOnThisHost reports whether a worker is the agent that has listed the members, or another agent of its host.
+// runsOnThisHost reports whether worker is on the same host as the agent that listed members.
 func runsOnThisHost(members []api.Member, worker string) bool {
 	i := slices.IndexFunc(members, func(m api.Member) bool { return m.Self })
 	if i < 0 {

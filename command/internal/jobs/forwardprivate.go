@@ -20,7 +20,8 @@ func openPortText() string {
 	return text
 }
 
-// checkPrivate returns an error if the kernel does not name the users of sockets, so that each connection would be refused.
+// checkPrivate returns an error if the kernel can't tell us who owns a socket, in which case
+// -private would refuse every connection.
 func checkPrivate(listener net.Listener) error {
 	if _, err := socketOwner(addrPortOf(listener.Addr()), netip.AddrPort{}); err != nil {
 		return fmt.Errorf("-private can't identify users on this host: %w; note: it needs the kernel module tcp_diag", err)
@@ -28,7 +29,8 @@ func checkPrivate(listener net.Listener) error {
 	return nil
 }
 
-// checkOwnUser returns an error unless the user of this process has made an accepted connection.
+// checkOwnUser returns an error unless conn comes from a program that runs as the same user as this
+// process.
 func checkOwnUser(conn net.Conn) error {
 	uid, err := socketOwner(addrPortOf(conn.RemoteAddr()), addrPortOf(conn.LocalAddr()))
 	if err != nil {
@@ -46,7 +48,8 @@ func addrPortOf(addr net.Addr) netip.AddrPort {
 	return parsed
 }
 
-// reset closes a connection so that its program sees an error, and not an empty answer.
+// reset closes conn with a TCP reset, so that the other program sees an error rather than an empty
+// response.
 func reset(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetLinger(0)

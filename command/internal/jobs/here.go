@@ -38,7 +38,8 @@ func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	return e.WriteTable(hereTable(list, time.Now(), e.Terminal).Within(e.Columns()))
 }
 
-// hereTable returns a row for each task. On a terminal it also shows their cards, if any task has one.
+// hereTable returns the table for "scagent tasks -here". On a terminal it adds a GPU column, if any
+// task uses a GPU.
 func hereTable(list []api.HostTask, now time.Time, terminal bool) render.Table {
 	table := render.Table{{"OWNER", "FROM", "NAME", "STATE", "AGE", "CPU", "MEMORY"}}
 	for i := range list {
@@ -59,7 +60,7 @@ func hereTable(list []api.HostTask, now time.Time, terminal bool) render.Table {
 	return table
 }
 
-// pointToHere mentions -here below a list that lacks the running tasks of this host.
+// pointToHere suggests -here if this host is running tasks that the list doesn't include.
 func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
 	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
 	if n := info.Busy; n > 0 && wantsRunning {

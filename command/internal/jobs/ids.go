@@ -15,12 +15,13 @@ import (
 
 var errSeveralIDs = errors.New("too many arguments: expected one job or task ID")
 
-// Purpose decides which job a name means if several have it.
+// Purpose says what a command will do with a job. It decides which job a name refers to if several
+// jobs have that name.
 type Purpose int
 
 const (
-	ToRead   Purpose = iota // the newest
-	ToChange                // the open one, or else the newest; several open ones are an error
+	ToRead   Purpose = iota // choose the newest job
+	ToChange                // choose the unfinished job, or else the newest; several unfinished are an error
 )
 
 // CheckIDs returns an error unless there is at least one operand, and each can be an id or a name.
@@ -37,14 +38,16 @@ func CheckIDs(operands []string) error {
 	return nil
 }
 
-// FindID returns the id for an operand of a command that reads a job. In the order of precedence, the operand is a
-// whole id, the end of one, "last", or the name of one of the caller's jobs.
+// FindID resolves an operand to the ID of a job or task, for a command that only reads it. The
+// operand can be a full ID, the end of an ID, "last", or the name of one of the user's jobs, in
+// that order of precedence.
 func FindID(ctx context.Context, e *cmdutil.Env, cl *client.Client, word string) (tasks.ID, error) {
 	f := finder{e: e, cl: cl, purpose: ToRead}
 	return f.find(ctx, word)
 }
 
-// FindIDs is FindID for several operands and any purpose. It returns each id once.
+// FindIDs resolves several operands as FindID does, but for the given purpose. It removes duplicate
+// IDs.
 func FindIDs(ctx context.Context, e *cmdutil.Env, cl *client.Client, purpose Purpose, operands []string) ([]tasks.ID, error) {
 	f := finder{e: e, cl: cl, purpose: purpose}
 	ids, rejected, err := f.findAll(ctx, operands)
@@ -54,8 +57,9 @@ func FindIDs(ctx context.Context, e *cmdutil.Env, cl *client.Client, purpose Pur
 	return ids, err
 }
 
-// eachID calls do once for each id. It prints errors of the API and continues with the next id. It finds all ids
-// first, so a line with a usage error has no effect.
+// eachID resolves the operands, and calls do once for each ID. It prints API errors and continues
+// with the next ID, but returns any other error. All operands are resolved first, so a command with
+// a usage error has no effect.
 func eachID(ctx context.Context, e *cmdutil.Env, cl *client.Client, purpose Purpose, operands []string, do func(tasks.ID) error) (status int, err error) {
 	f := finder{e: e, cl: cl, purpose: purpose}
 	ids, rejected, err := f.findAll(ctx, operands)
@@ -83,11 +87,12 @@ type finder struct {
 	cl      *client.Client
 	purpose Purpose
 
-	recent    []api.RunSummary // for noteHiddenName
+	recent    []api.RunSummary // the recent jobs, cached for noteHiddenName
 	hasListed bool
 }
 
-// findAll returns each id once, and the errors of the API for the other operands. Any other error ends the search.
+// findAll resolves the operands to IDs, without duplicates. rejected contains the API errors for
+// operands that couldn't be resolved. Any other error ends the search.
 func (f *finder) findAll(ctx context.Context, operands []string) (ids []tasks.ID, rejected []error, err error) {
 	for _, word := range operands {
 		switch id, err := f.find(ctx, word); {

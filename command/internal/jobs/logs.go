@@ -25,7 +25,7 @@ var LogsCommand = cmdutil.WithAgentOfJob(logsFlags, runLogs)
 type LogsOptions struct {
 	cmdutil.Common
 	follow   bool
-	attempt  uint32 // 0: the attempt that counts, or the newest
+	attempt  uint32 // 0 means the attempt that produced the result, or the newest
 	Stream   string // stdout, stderr, both or setup
 	noPrefix bool
 }
@@ -87,7 +87,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	isMap := s.Several && len(s.Tasks) == 0
 	if isMap && !o.JSON && !o.noPrefix {
 		l.inputOf = func(task tasks.ID) string {
-			t, _ := cl.Task(ctx, task) // without an answer the label is the worker
+			t, _ := cl.Task(ctx, task) // after an error, the worker is used as the label
 			return t.Input
 		}
 	}
@@ -122,7 +122,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		return 0, follow.Explain(job.Broken, s.ShownID())
 	case job.Broken != nil:
 		return 0, whyCut(ctx, cl, job.Broken, s.ShownID())
-	case o.attempt > 0: // it prints only parts by design
+	case o.attempt > 0: // -attempt prints only part of the output, so gaps are expected
 		return cmdutil.ExitOK, l.lostValuesError()
 	}
 
@@ -152,13 +152,13 @@ type logFilter struct {
 	out    *follow.Streams
 	labels *label.Workers
 
-	inputOf func(tasks.ID) string // nil: lines are labelled with the worker
-	inputs  map[int]string        // of the open tasks, by index
+	inputOf func(tasks.ID) string // looks up a task's input; nil to label lines with the worker
+	inputs  map[int]string        // the inputs of unfinished tasks, by index
 
-	lostValues int // of those that -stream selects
+	lostValues int // function results that should be printed, but are gone
 }
 
-// lostValuesError returns an error if values of functions are missing in the output.
+// lostValuesError returns an error if any function results were missing from the output.
 func (l *logFilter) lostValuesError() error {
 	if l.lostValues == 0 {
 		return nil
@@ -181,13 +181,13 @@ func (l *logFilter) inspect(e *api.StreamEvent) bool {
 		l.out.Warn("%s: %s", l.label(e), printable.Text(e.Result.Error))
 	}
 	if valueIsGone || !l.wants(follow.Stdout) {
-		e.Result.Kind = "" // else its value is printed to standard output
+		e.Result.Kind = "" // or its value would be printed to standard output
 	}
 	return true
 }
 
-// label returns the input of a task of map, and the worker of other tasks. Only results have the input, so for
-// output that comes earlier the agent is asked.
+// label returns the prefix for a task's output: its input for a map job, and its worker otherwise.
+// Only result events carry the input, so for earlier output it asks the agent.
 func (l *logFilter) label(e *api.StreamEvent) string {
 	input, known := l.inputs[e.Index]
 	switch {
@@ -210,8 +210,8 @@ func (l *logFilter) wants(stream string) bool {
 // whyTimeout is how long it may take to find out why a stream broke.
 const whyTimeout = 5 * time.Second
 
-// whyCut returns the error of a stream that broke. If the agent that owns the run has left the pool,
-// the error says so.
+// whyCut returns the error for a stream that broke off. If the agent that stores the job has left
+// the pool, the error says so.
 func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
 	defer cancel()
@@ -222,7 +222,8 @@ func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) e
 	return follow.CutShort(broken, run.String())
 }
 
-// lacksValue reports whether a function has succeeded, and its agent could not read the value.
+// lacksValue reports whether t is a function call that succeeded, but whose return value the agent
+// couldn't read.
 func lacksValue(t *api.TaskStatus) bool {
 	isEmpty := len(t.Result) == 0 || string(t.Result) == "null"
 	return isEmpty && t.State == tasks.StateDone && t.Kind.ReturnsValue() && t.Error != ""

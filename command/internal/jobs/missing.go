@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// missingResults says how much an unfinished job with several tasks lacks, and how to get it. It returns "" for other jobs.
+// missingResults returns a warning that says how many results of a multi-task job are missing, and
+// how to get them. It returns "" if none is missing, or if id isn't such a job.
 func missingResults(id tasks.ID, job *api.RunSummary) string {
 	open := job.Queued + job.Running
 	notRun := job.Cancelled + job.Lost + job.Unsent
@@ -33,8 +34,8 @@ func missingResults(id tasks.ID, job *api.RunSummary) string {
 	return ""
 }
 
-// checkResultsAreKept returns an error if a command has read fewer results than a list has successes. That happens with -pipe, whose
-// results are not stored.
+// checkResultsAreKept returns an error if the command has read fewer results than the job has
+// successful tasks. That happens with map -pipe, whose results are not stored.
 func checkResultsAreKept(job *api.RunSummary, read int) error {
 	if read >= job.Done {
 		return nil
@@ -43,18 +44,19 @@ func checkResultsAreKept(job *api.RunSummary, read int) error {
 		job.Done-read, job.Done, tasks.Plural(job.Done, "task", "tasks"))
 }
 
-// FilesGoneError is the error for a number of tasks whose files the agent lacks.
+// FilesGoneError returns the error for count tasks whose result files the agent no longer has.
 func FilesGoneError(count int) error {
 	return fmt.Errorf("the agent no longer has the files of %d %s; hint: unless you already downloaded them, submit the %[2]s again", count, tasks.Plural(count, "task", "tasks"))
 }
 
-// ExplainRemoval adds to an error about missing results, which may be nil, when and why the agent has removed them.
+// ExplainRemoval adds a note to missing, an error about missing results, that says when and why the
+// agent removed them. It returns nil if missing is nil.
 func ExplainRemoval(ctx context.Context, cl *client.Client, id tasks.ID, missing error) error {
 	if missing == nil {
 		return nil
 	}
 
-	job, _ := cl.Run(ctx, id) // after an error, the first one is all that is known
+	job, _ := cl.Run(ctx, id) // if this fails, missing is returned as it is
 	if job.Removed == nil {
 		return missing
 	}

@@ -20,19 +20,21 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// lastJob stands for the caller's newest job. No id ends in this word.
+// lastJob is the operand that refers to the user's newest job. No ID can end in this word.
 const lastJob = "last"
 
-// searchLimits are the lengths of the lists in which a name is searched. Most names are those of recent jobs.
+// searchLimits are the list sizes that searchLists tries in turn. It starts small, because most
+// names refer to recent jobs.
 var searchLimits = []int{20, 500, maxListed}
 
-// The search for a name that an id hides only gives a notice, so it is short.
+// These limits keep noteHiddenName quick, since it only produces a warning.
 const (
 	maxRunsForNotice = 1000
 	noticeTimeout    = 3 * time.Second
 )
 
-// findName returns the id of the caller's job that a word names, or zero.
+// findName returns the ID of the user's job with the name word, or of their newest job for "last".
+// It returns the zero ID if there is none.
 func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 	named, err := f.jobsNamed(ctx, word)
 	if err != nil || len(named) == 0 {
@@ -65,7 +67,7 @@ func removedError(word string, removal *tasks.Removal) error {
 	return &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
 }
 
-// choose returns the job that a word means for the purpose.
+// choose picks one of the jobs in named, according to f.purpose.
 func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, error) {
 	open := slices.DeleteFunc(slices.Clone(named), func(j schema.NamedJob) bool { return !j.Open })
 	switch {
@@ -83,8 +85,9 @@ func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, 
 	}
 }
 
-// jobsNamed returns the caller's jobs that a word can mean, the oldest first: at least the newest, and all open ones.
-// A schedule stands for its runs.
+// jobsNamed returns the user's jobs that word can refer to, oldest first. The list includes at
+// least the newest of them and all unfinished ones. For a schedule, it includes the schedule itself
+// rather than its runs.
 func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob, error) {
 	mine, err := onlyMine(ctx, f.cl)
 	if err != nil {
@@ -97,7 +100,7 @@ func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob,
 		return named, err
 	}
 
-	// Agents and keepers before release 7 have no index.
+	// Agents and keepers before release 7 have no index of names, so search their lists of jobs.
 	listed, err := searchLists(ctx, mine, word)
 	for _, r := range listed {
 		named = append(named, schema.NamedJob{ID: r.ShownID(), Open: r.FinishedAt == nil})
@@ -107,7 +110,8 @@ func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob,
 	return slices.CompactFunc(named, func(a, b schema.NamedJob) bool { return a.ID == b.ID }), err
 }
 
-// searchLists is jobsNamed by the lists of a client.
+// searchLists finds the jobs that word can refer to by listing the user's jobs. It is jobsNamed's
+// fallback for older agents.
 func searchLists(ctx context.Context, mine *client.Client, word string) (named []api.RunSummary, _ error) {
 	incomplete := false
 	mine = mine.ByJob().OnIncomplete(func() { incomplete = true })
@@ -121,7 +125,9 @@ func searchLists(ctx context.Context, mine *client.Client, word string) (named [
 			return nil, fmt.Errorf("can't look up job %q: the keepers didn't respond; hint: use the job's ID, or check the keepers with: scagent keep", word)
 		}
 
-		// Lists prefer open and retried jobs. So they can lack only jobs that are older than the first other one.
+		// A list that is cut short keeps unfinished and retried jobs in preference to others. It is
+		// therefore complete from the first job that is neither of these onwards, and can only lack
+		// older jobs.
 		named = nil
 		noneMissing := false
 		hasNewest := false
@@ -147,13 +153,14 @@ func cannotListByOwner(err error) bool {
 	return errors.As(err, new(cmdutil.OldAgentError)) || cmdutil.HasCode(err, api.CodeNotFound)
 }
 
-// noteHiddenName prints a notice if a word that is the end of id also names one of the caller's jobs.
+// noteHiddenName warns if word, which has matched the end of id, is also the name of one of the
+// user's jobs.
 func (f *finder) noteHiddenName(ctx context.Context, word string, id tasks.ID) {
 	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
 	defer cancel()
 
 	if !f.hasListed {
-		f.recent, _ = f.cl.Runs(ctx, maxRunsForNotice) // the id applies in any case
+		f.recent, _ = f.cl.Runs(ctx, maxRunsForNotice) // only needed for the warning
 		f.hasListed = true
 	}
 	if !slices.ContainsFunc(f.recent, func(r api.RunSummary) bool { return r.Name == word }) {

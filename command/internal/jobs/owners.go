@@ -26,8 +26,8 @@ func onlyMine(ctx context.Context, cl *client.Client) (*client.Client, error) {
 	return cl.Mine(&info), nil
 }
 
-// noteJobsWithoutOwner says how many open jobs of this host an older version has accepted. They may be this user's, but
-// -mine cannot select them.
+// noteJobsWithoutOwner warns about unfinished jobs from this host that an older version stored
+// without an owner. They may be this user's, but -mine can't select them.
 func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the cancellation reports an agent that does not answer
 	runs, _ := cl.Runs(ctx, maxListed)
@@ -38,7 +38,7 @@ func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client
 	}
 }
 
-// otherOwners returns the owners of runs, except one, as a list for people.
+// otherOwners returns the owners of runs other than self, separated by commas.
 func otherOwners(runs []api.RunSummary, self ownership.Identity) string {
 	var others []string
 	for _, r := range runs {

@@ -68,15 +68,15 @@ func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
 
 // pointToPool mentions -pool below an empty list, if other hosts are busy.
 func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
-	members, _ := cl.Members(ctx) // the list is complete without the hint
+	members, _ := cl.Members(ctx) // only needed for the hint
 	if slices.ContainsFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" && m.Busy > 0 }) {
 		e.Messages().Print(message.Note, "other hosts are running tasks; hint: list their jobs, on a host that can submit, with: scagent tasks -pool")
 	}
 }
 
-// isMine reports whether a job belongs to the user who has received info.
+// isMine reports whether a job belongs to the current user, whom info identifies.
 func isMine(j *schema.PoolJob, info *api.Info) bool {
-	if j.ID.IsZero() { // of another agent, such as a temporary one on this host
+	if j.ID.IsZero() { // a job of another agent, such as a temporary one on this host
 		return j.Owner == info.Owner
 	}
 	return schema.IdentityOf(info).Owns(j.Owner, j.From)

@@ -15,7 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// NewReceiver returns the receiver for a stored task or run. It completes c.
+// NewReceiver returns a Receiver that downloads the result files of a stored job or task. It fills
+// in the agent, the job and the options from o, and takes the other settings from c.
 func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted, c delivery.Config) (*delivery.Receiver, error) {
 	info, err := cl.Info(ctx)
 	if err != nil {
@@ -29,13 +30,14 @@ func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tas
 
 	c.Job = delivery.Job{ID: id, Submitted: s, User: schema.IdentityOf(&info), JoblogRow: rowForResume}
 	c.Job.IsFromHere = strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID
-	if !c.Job.IsFromHere { // an earlier name of this host may be that of another one now
+	if !c.Job.IsFromHere { // a former name of this host may now belong to another host
 		c.Job.User.Hosts = nil
 	}
 	return delivery.New(c), nil
 }
 
-// rowForResume returns the row by which the map of a project learns that it must not run a task again, or "".
+// rowForResume returns the job log row for a result of map -project, which tells a resumed map not
+// to run that task again. It returns "" if the job has no such log.
 func rowForResume(e *api.StreamEvent) string {
 	if origin := e.Result.Origin; origin == nil || origin.Project == nil || origin.Project.Joblog == "" {
 		return ""
@@ -45,7 +47,7 @@ func rowForResume(e *api.StreamEvent) string {
 	return follow.JoblogRow{Seq: in.Seq, Command: in.Command}.Line(e.Result, 0)
 }
 
-// Receive writes the files of a result, and prints the notes on them.
+// Receive writes the files of a task's result to disk, and prints any warnings about them.
 func Receive(ctx context.Context, e *cmdutil.Env, r *delivery.Receiver, event *api.StreamEvent) error {
 	t := event.Result
 	if dropped := outcome.DroppedFiles(t); dropped != "" {

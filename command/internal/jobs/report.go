@@ -15,7 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// reportOf returns the report of an ended job or a schedule, whose overview is run. It is zero for others.
+// reportOf fetches the report on a finished job or a schedule. For any other job, it returns the
+// zero Report. run is the overview for id.
 func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.RunOverview) (report schema.Report) {
 	if run.FinishedAt != nil || run.Schedule != nil {
 		report, _ = cl.Report(ctx, id) // an older agent lacks the route, and the status is useful without it
@@ -35,7 +36,8 @@ func showFailedRunsAsListed(ctx context.Context, cl *client.Client, r *schema.Re
 	}
 }
 
-// addReport explains the times and the memory of a job.
+// addReport adds the status fields from a job's report: a schedule's failed runs, where the time
+// went, and the peak memory.
 func addReport(b *render.Fields, r *schema.Report, several bool) {
 	for _, f := range r.Failures {
 		id := render.If(!f.Run.IsZero(), f.Run.Short()+" ")
@@ -63,7 +65,7 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 	}
 }
 
-// maxSlowestShown is how many of the slowest tasks and hosts status names.
+// maxSlowestShown is how many of the slowest tasks and hosts "scagent status" lists.
 const maxSlowestShown = 3
 
 func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
@@ -105,7 +107,8 @@ func runTimeText(seconds float64) string {
 	return durationText(time.Duration(seconds * float64(time.Second)))
 }
 
-// needText compares a peak with the memory of -need, which may be 0.
+// needText describes peak memory use relative to need, the memory requested with -need, which is 0
+// if none was.
 func needText(peak, need int64) string {
 	if need == 0 {
 		return "no -need memory was set"

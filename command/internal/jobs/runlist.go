@@ -19,12 +19,13 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// TaskTable is a table of tasks and runs. The line of a run with one task is about that task.
+// TaskTable builds a table of tasks and jobs, as "scagent tasks" prints it. A job with a single
+// task is shown as that task.
 type TaskTable struct {
 	Now    time.Time
-	Width  int // largest width in characters; 0: no limit, as for output that programs read
+	Width  int // the maximum width; 0 means no limit, as for piped output
 	rows   render.Table
-	owners []string // of each row
+	owners []string // the owner of each row
 	usages render.Usages
 }
 
@@ -52,12 +53,12 @@ func (t *TaskTable) run(r *api.RunSummary) {
 	t.add(r.Run, r.Owner, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
 }
 
-// roundsText names the retries of a job, or is empty.
+// roundsText returns "retried as" followed by the IDs of a job's retries, or "" if there are none.
 func (t *TaskTable) roundsText(rounds []tasks.ID) string {
 	return render.Prefixed("retried as ", strings.Join(lists.Map(rounds, t.idText), " "))
 }
 
-// idText returns an id for the table.
+// idText returns the short form of id for a terminal, and the full form otherwise.
 func (t *TaskTable) idText(id tasks.ID) string {
 	if t.Width == 0 { // grep has to find the id that submit or retry printed
 		return id.String()
@@ -76,7 +77,8 @@ func (t *TaskTable) add(id tasks.ID, owner, command, input, state, worker string
 	t.rows = append(t.rows, lists.Map(row, func(cell string) string { return cmp.Or(cell, "-") }))
 }
 
-// String returns the table. Without inputs it has no column for them. It names owners if there are several.
+// String returns the table. It has an INPUT column only if some row has an input, and an OWNER
+// column only if there are several owners.
 func (t *TaskTable) String() string {
 	const input = 2
 	all := append(render.Table{{"ID", "COMMAND", "INPUT", "STATE", "WORKER", "AGE", "TOOK", "DETAILS"}}, t.rows...)
@@ -95,14 +97,15 @@ func (t *TaskTable) String() string {
 	return all.Within(t.Width)
 }
 
-// hasSeveralOwners reports whether the rows name different owners. Jobs of older versions name none.
+// hasSeveralOwners reports whether the rows have more than one owner. It ignores jobs from older
+// versions, which have none.
 func (t *TaskTable) hasSeveralOwners() bool {
 	named := slices.DeleteFunc(slices.Clone(t.owners), func(owner string) bool { return owner == "-" })
 	return len(slices.Compact(named)) > 1
 }
 
-// Details is the first line of Condition. If the task has run before, it begins with the number of the attempt,
-// which logs -attempt takes.
+// Details returns the DETAILS cell for a task, which is its Condition without hints and notes. If
+// the task has run before, the text starts with the attempt number, as used by logs -attempt.
 func Details(k *api.TaskStatus) string {
 	isRepeated := k.State != tasks.StateQueued && hasRunBefore(k)
 	return render.JoinNonEmpty(": ", render.If(isRepeated, fmt.Sprint("attempt ", k.Attempt)), message.Summary(Condition(k)))
@@ -116,10 +119,11 @@ func hasRunBefore(k *api.TaskStatus) bool {
 	})
 }
 
-// maxAttemptLookups bounds the requests of loadAttempts.
+// maxAttemptLookups is the most requests that one call of loadAttempts makes.
 const maxAttemptLookups = 200
 
-// loadAttempts fills in the earlier attempts of listed tasks, which lists omit. After an error, a task counts as not repeated.
+// loadAttempts fetches the earlier attempts of the given tasks, because the agent's lists omit
+// them. If a request fails, that task is shown as not having run before.
 func loadAttempts(ctx context.Context, cl *client.Client, list []api.TaskStatus, runs []api.RunSummary) {
 	lookups := 0
 	load := func(k *api.TaskStatus) {
@@ -149,13 +153,13 @@ func Condition(k *api.TaskStatus) string {
 		text = "stopping"
 	case k.State == tasks.StateRunning && k.TimeoutSeconds > 0 && k.Waits == "":
 		text = "time limit " + timeLimit(k)
-	case k.State.Final() && outcome.ExitStatus(k) != cmdutil.ExitOK && !outcome.Cancelled(k): // else the state says it
+	case k.State.Final() && outcome.ExitStatus(k) != cmdutil.ExitOK && !outcome.Cancelled(k): // for a cancelled task, the state is enough
 		text = outcome.CauseAndLine(k)
 	}
 	return text
 }
 
-// timeLimit returns the time limit of a task that has not ended; empty: it has none.
+// timeLimit formats the time limit of an unfinished task. It returns "" if there is none.
 func timeLimit(k *api.TaskStatus) string {
 	return render.If(k.TimeoutSeconds > 0, render.Duration(time.Duration(k.TimeoutSeconds*float64(time.Second)).Round(time.Microsecond)))
 }
@@ -174,7 +178,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 
 	parts = append(parts, render.If(r.Unsent > 0 && !r.Growing, fmt.Sprint(r.Unsent, " not submitted")))
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
-	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // otherwise Waits says it
+	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // with no running tasks, Waits already says so
 	if r.Retries != nil {
 		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
 	}
@@ -214,7 +218,8 @@ func runTime(k *api.TaskStatus, now time.Time) string {
 	return lasted(k.StartedAt, k.FinishedAt, now)
 }
 
-// lasted returns the time between two others. Without to, it lasts until now.
+// lasted formats the time between from and to, or between from and now if to is nil. It returns "-"
+// if from is nil.
 func lasted(from, to *api.Time, now time.Time) string {
 	if from == nil {
 		return "-"

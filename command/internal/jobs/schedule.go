@@ -19,15 +19,16 @@ import (
 // IsActiveSchedule reports whether a run is a schedule that was not cancelled.
 func IsActiveSchedule(run *api.RunOverview) bool { return run.Schedule != nil && run.Queued > 0 }
 
-// IsListedSchedule reports whether a run of a list is a schedule that keeps its times.
+// IsListedSchedule reports whether a job in a list is a schedule that will still start runs.
 func IsListedSchedule(run *api.RunSummary) bool { return run.Wait != nil && run.Wait.Schedule != nil }
 
-// CheckScheduleIsKnown returns an error for a schedule of an older agent, which names no last run and starts none on
-// request. run describes id, and command is for the message.
+// CheckScheduleIsKnown returns an OldAgentError if id is a schedule stored by an older agent, which
+// can't report a schedule's last run or start one on request. run is the overview for id, and
+// command is the command's name, for the message.
 func CheckScheduleIsKnown(id tasks.ID, run *api.RunOverview, command string) error {
 	keptBy := release.Of(release.Peer{NamesOwners: run.Owner != ""})
 	isFromOlderAgent := run.Schedule == nil && !keptBy.Has(release.ScheduleRuns)
-	isTaskOfMap := id != run.Run && run.Task != nil && run.Task.Input != "" // it does not stand for its schedule
+	isTaskOfMap := id != run.Run && run.Task != nil && run.Task.Input != "" // such a task doesn't represent its schedule
 	if isFromOlderAgent && !isTaskOfMap && IsListedSchedule(&run.RunSummary) {
 		return cmdutil.OldAgentError{What: command + " of a schedule", Forwarded: true}
 	}
@@ -45,12 +46,14 @@ func shortLastRun(run *api.RunSummary) string {
 	return oldtext.LastRun(run.Waits)
 }
 
-// withListedID returns the Waits of a schedule, with the ShownID of run if that is its last run.
+// withListedID edits waits, the Waits text of a schedule, so that it refers to run by the ID that
+// users see (its ShownID).
 func withListedID(waits string, run *api.RunSummary) string {
 	return strings.Replace(waits, run.Run.Short(), run.ShownID().Short(), 1)
 }
 
-// nameLastRunsAsListed makes each schedule in a list name its last run by the id in the row of that run.
+// nameLastRunsAsListed edits the Waits text of each schedule in runs, so that it refers to the
+// schedule's last run by the ID shown in that run's row.
 func nameLastRunsAsListed(runs []api.RunSummary) {
 	byShortID := map[string]*api.RunSummary{}
 	for i := range runs {
@@ -71,13 +74,14 @@ func nameLastRunsAsListed(runs []api.RunSummary) {
 	}
 }
 
-// describeLastRun returns the last run of a schedule. The summary is zero for other jobs, and if that run was removed.
+// describeLastRun returns the summary of a schedule's last run. It returns the zero value if run
+// isn't a schedule, or if its last run has been removed.
 func describeLastRun(ctx context.Context, cl *client.Client, run *api.RunOverview) api.RunSummary {
 	if run.Schedule == nil || run.Schedule.LastRun.IsZero() {
 		return api.RunSummary{}
 	}
 
-	last, _ := cl.Run(ctx, run.Schedule.LastRun) // a status is complete without it
+	last, _ := cl.Run(ctx, run.Schedule.LastRun) // the status is useful without it
 	return last.RunSummary
 }
 
@@ -106,9 +110,10 @@ func openResults(ctx context.Context, e *cmdutil.Env, cl *client.Client, id task
 	return stream, last, err
 }
 
-// checkUnmarkedSchedule is CheckScheduleIsKnown for a stream, in which older agents do not mark a schedule.
+// checkUnmarkedSchedule calls CheckScheduleIsKnown for a job whose stream has been opened. It is
+// needed because older agents don't mark schedules in the stream.
 func checkUnmarkedSchedule(ctx context.Context, cl *client.Client, id tasks.ID, s *api.Submitted, command string) error {
-	if len(s.Tasks) > 1 { // the stream of a schedule names at most one task
+	if len(s.Tasks) > 1 { // a schedule's stream lists at most one task
 		return nil
 	}
 
@@ -116,7 +121,8 @@ func checkUnmarkedSchedule(ctx context.Context, cl *client.Client, id tasks.ID, 
 	return CheckScheduleIsKnown(id, &run, command)
 }
 
-// lastRunOf returns the id of the last run of a schedule, and says so. It returns the id of any other job unchanged.
+// lastRunOf returns the ID of the last run if id is a schedule, and prints a note about that. For
+// any other job, it returns id unchanged.
 func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) (tasks.ID, error) {
 	run, err := cl.Run(ctx, id)
 	if err != nil {
@@ -144,12 +150,13 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 	return last, nil
 }
 
-// noteMissing names the workers that were absent or left out when a run started. s describes that run.
+// noteMissing warns about the workers that were absent or skipped when a job started. s describes
+// that job.
 func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted) {
-	if !s.Several || id != s.Run || len(s.Tasks) == 0 { // only runs of submit for several workers miss any
+	if !s.Several || id != s.Run || len(s.Tasks) == 0 { // only a submit to several workers can miss any
 		return
 	}
-	run, _ := w.client.Run(ctx, id) // an agent that is gone by now has sent all results
+	run, _ := w.client.Run(ctx, id) // if the agent is gone by now, we already have all results
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -21,18 +21,19 @@ import (
 const (
 	// setupStream is the value of -stream that selects the output of setups.
 	setupStream = "setup"
-	// setupInterval is the time between two requests of logs -f for that output.
+	// setupInterval is how often logs -f asks the agent for new setup output.
 	setupInterval = time.Second
 )
 
-// setupPrinter prints the output of the setups of a job. With -stream setup it prints all to standard output. Otherwise it
-// prints unfinished ones to standard error: the tasks report a failure, and a success is of little interest.
+// setupPrinter prints the output of a job's setups. With -stream setup, it prints all of them to
+// standard output. Otherwise it prints only unfinished setups, to standard error, because the tasks
+// already report a failed setup, and a successful one is of little interest.
 type setupPrinter struct {
 	client  *client.Client
 	options *LogsOptions
 	id      tasks.ID
 
-	mu     sync.Mutex // guards the fields below; the printer of the tasks shares out
+	mu     sync.Mutex // guards the fields below; the task printer also uses out
 	out    *follow.Streams
 	setups map[setupKey]printedSetup
 }
@@ -42,7 +43,8 @@ type setupKey struct {
 	id     uint32
 }
 
-// printedSetup has offsets in the output of a setup, and its last state.
+// printedSetup records how much of a setup's output has been printed and seen, and the setup's last
+// state.
 type printedSetup struct {
 	printed, seen int64
 	state         tasks.SetupState
@@ -52,7 +54,7 @@ func newSetupPrinter(cl *client.Client, o *LogsOptions, id tasks.ID, out *follow
 	return &setupPrinter{client: cl, options: o, id: id, out: out, setups: map[setupKey]printedSetup{}}
 }
 
-// printSetups is logs -stream setup.
+// printSetups implements "scagent logs -stream setup".
 func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOptions, id tasks.ID) error {
 	id, err := lastRunOf(ctx, e, cl, id)
 	if err != nil {
@@ -74,8 +76,9 @@ func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Logs
 	return err
 }
 
-// accompany prints unfinished setups beside the output of tasks, until stop is called. It ignores errors: an older agent
-// has no such output, and the stream of the tasks reports all others.
+// accompany prints the output of unfinished setups alongside the tasks' output, until stop is
+// called. It ignores errors: an older agent has no setup output, and the task stream reports any
+// other problem.
 func (p *setupPrinter) accompany(ctx context.Context) (stop func()) {
 	if o := p.options; o.JSON || o.attempt > 0 || o.Stream != "both" {
 		return func() {}
@@ -160,7 +163,8 @@ func (p *setupPrinter) printLocked(log tasks.SetupLog) {
 		return
 	}
 
-	// An incomplete line waits while it grows. It may be a prompt, so it does not wait for ever.
+	// Hold back an incomplete line while it is still growing. Print it once it stops, because it
+	// may be a prompt.
 	seen := log.End()
 	log.Skip(before.printed)
 	if p.options.follow && log.State == tasks.SetupStateRunning && seen > before.seen {

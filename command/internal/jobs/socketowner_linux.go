@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The types of this file are those of sock_diag(7).
+// The types in this file mirror the structs described in sock_diag(7).
 
 // socketID is struct inet_diag_sockid. Ports and addresses are big-endian.
 type socketID struct {
@@ -43,8 +43,8 @@ type socketReport struct {
 
 var errSocketClosed = errors.New("its socket is closed")
 
-// socketOwner returns the user who has made the TCP socket of this host with these IPv4 addresses. A listener has the
-// zero value for remote.
+// socketOwner returns the ID of the user who created the local TCP socket with these IPv4
+// addresses. For a listening socket, pass the zero value as remote.
 func socketOwner(local, remote netip.AddrPort) (uid int, err error) {
 	id := socketID{Cookie: anyCookie}
 	binary.BigEndian.PutUint16(id.LocalPort[:], local.Port())
@@ -78,7 +78,7 @@ func querySocket(id socketID) (*socketReport, error) {
 		return nil, os.NewSyscallError("sendto", err)
 	}
 
-	// The kernel has answered during the send.
+	// The kernel answers during the send, so there is no need to wait.
 	var report socketReport
 	answer := make([]byte, binary.Size(report))
 	if _, _, err := unix.Recvfrom(fd, answer, unix.MSG_DONTWAIT); err != nil {

@@ -7,5 +7,6 @@ import (
 	"net/netip"
 )
 
-// socketOwner fails, because only Linux names the user of a TCP socket.
+// socketOwner always fails, because looking up the owner of a TCP socket is only supported on
+// Linux.
 func socketOwner(_, _ netip.AddrPort) (uid int, err error) { return 0, errors.ErrUnsupported }

@@ -11,11 +11,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// stallPauses separate the requests of explainStall.
+// stallPauses is the backoff between explainStall's requests.
 var stallPauses = backoff.Pauses{First: WaitUnsaid, Max: 30 * time.Second}
 
-// explainStall says each of some reasons once, if a job waits for it. It asks the agent
-// from time to time, since the stream of results has no notices.
+// explainStall polls the agent, and calls say when the job is waiting for one of the reasons in
+// unsaid. It reports each reason only once, and removes it from unsaid. It has to poll because the
+// result stream doesn't say why a job waits.
 func explainStall(ctx context.Context, cl *client.Client, id tasks.ID, unsaid map[tasks.WaitCode]bool, say func(why string)) {
 	for pause := stallPauses.First; len(unsaid) > 0; pause = stallPauses.Next(pause) {
 		if elapsed := wake.Wait(ctx, time.After(pause)); !elapsed {
@@ -52,7 +53,7 @@ func (a *attachment) explainFullDisk(ctx context.Context) {
 const (
 	// WaitSlice is how long one request waits for workers.
 	WaitSlice = 500 * time.Millisecond
-	// WaitUnsaid is how long the command waits for workers before it says so.
+	// WaitUnsaid is how long a command waits for workers in silence before it prints a message.
 	WaitUnsaid = 2 * time.Second
 	// MaxWaitSeconds is the longest wait for workers, about 30 years.
 	MaxWaitSeconds = 1e9

@@ -83,10 +83,12 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 // messageFields are the fields that contain scagent's own messages.
 var messageFields = []string{"Ended with", "Cancelled", "Notice", "Note", "Hint", "Waits", "Missing", "Left out", "Not saved", "Failed run"}
 
-// terminalLabels has clearer labels for a terminal. Pipes get the released ones, which scripts may look for.
+// terminalLabels replaces some labels with clearer ones on a terminal. Piped output keeps the
+// original labels, because scripts may look for them.
 var terminalLabels = map[string]string{"Waits": "Waiting", "Peak": "Peak memory", "Not saved": "Save error", "Left out": "Excluded"}
 
-// jobLabel returns the label of a job's id. The width is 0 for files and pipes, where released scripts look for "Run".
+// jobLabel returns the label for a job's ID: "Job" on a terminal, and "Run" in piped output (width
+// 0), where existing scripts look for that word.
 func jobLabel(width int) string {
 	if width == 0 {
 		return "Run"
@@ -115,7 +117,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
 		b.Add("Ended with", endText(t, width))
-		b.Add("Last line", t.LastLine) // of standard error
+		b.Add("Last line", t.LastLine) // the last line of standard error
 		b.Add("Directory", outcome.KeptText(t, now))
 	}
 
@@ -126,7 +128,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, 
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
 	onlyMoved := width > 0 && t.Attempt > 1 && !hasRunBefore(t)
-	if run.Schedule == nil && !onlyMoved { // only the runs of a schedule have attempts
+	if run.Schedule == nil && !onlyMoved { // a schedule has no attempts; only its runs do
 		b.Add("Attempt", attemptText(t))
 	}
 	b.Add("Queued", render.Time(t.QueuedAt))
@@ -213,11 +215,12 @@ func formatAttempts(t *api.TaskStatus, now time.Time) render.Table {
 	return list
 }
 
-// maxShown limits the tasks in the status of a run. If a run has more, only running tasks are listed.
+// maxShown is the most tasks that a job's status lists. If the job has more, only running tasks are
+// listed.
 const maxShown = 20
 
-// formatRun returns the progress of a run with several tasks, the reasons of failures, and the tasks. saved has
-// the tasks with checkpoints.
+// formatRun formats the status of a job with several tasks: its progress, the reasons for failures,
+// and a table of tasks. saved contains the tasks that have checkpoints.
 func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add(jobLabel(width), r.Run.String())
@@ -288,8 +291,8 @@ func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus
 	return text
 }
 
-// attemptText returns the number of the attempt of t. It is empty if t has only had attempts that do not count, which
-// have a table of their own.
+// attemptText formats the number of t's current attempt. It returns "" if t has only had discarded
+// attempts, which are listed in a table of their own.
 func attemptText(t *api.TaskStatus) string {
 	switch {
 	case t.Attempt > 0:
@@ -300,7 +303,8 @@ func attemptText(t *api.TaskStatus) string {
 	return "not started yet"
 }
 
-// endText says how a task failed. For a pipe it keeps the first words, such as "refused", which scripts may look for.
+// endText says how a task failed. In piped output (width 0) it keeps the leading word, such as
+// "refused", because scripts may look for it.
 func endText(t *api.TaskStatus, width int) string {
 	if width > 0 || t.Reason == tasks.Timeout {
 		return outcome.FailureText(t)

@@ -18,7 +18,7 @@ func addFiles(b *render.Fields, t *api.TaskStatus) {
 			continue
 		}
 
-		// A large tree is not in the result, and a status is no reason to download it.
+		// A large tree isn't included in the result, and isn't worth downloading just to list it.
 		files, err := filesInTree(out.ContentBase64)
 		if err != nil {
 			b.Add("Files", fmt.Sprintf("an archive of %d bytes. Download it with: scagent fetch %s", out.Size, t.ID))
@@ -41,7 +41,8 @@ func addFiles(b *render.Fields, t *api.TaskStatus) {
 	}
 }
 
-// filesInTree describes the files and links in a tree. It omits files that are outputs of their own.
+// filesInTree returns a description of each file and link in a packed directory tree. It omits
+// files that the task returned as separate outputs.
 func filesInTree(packed []byte) (files []string, err error) {
 	r := tree.NewReader(bytes.NewReader(packed))
 	for {

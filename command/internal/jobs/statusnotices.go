@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 )
 
-// addHints adds the notices of some tasks, apart from those that the fields Notice and Reuse show.
+// addHints adds a Hint or Note field for each notice about the tasks in list, except for notices
+// that the Notice and Reuse fields already show.
 func addHints(b *render.Fields, width int, list ...api.TaskStatus) {
 	var current *api.TaskStatus
 	printer := notice.Printer{Write: func(n notice.Notice) {

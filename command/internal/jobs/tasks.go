@@ -28,13 +28,13 @@ const maxListed = 10_000
 // tasksOptions are the parsed arguments of tasks.
 type tasksOptions struct {
 	cmdutil.Common
-	states []string // empty: all, see pick
+	states []string // the values of -state; empty means all
 	limit  int
 	mine   bool
 	here   bool
 	pool   bool
 	filter listFilter
-	after  string // an id, or the end of one; empty: list the newest tasks
+	after  string // an ID or the end of one; if empty, the newest tasks are listed
 }
 
 func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
@@ -68,7 +68,7 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	}
 }
 
-// states are in the order in which a task goes through them.
+// states lists the task states in the order in which a task goes through them.
 var states = []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 
 // listCut says that a list is not complete, and listCutHint how to see more.
@@ -137,7 +137,8 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	return cmdutil.ExitOK, e.WriteTable(t.String())
 }
 
-// noteKeepersOfList is noteKeepers for a list of jobs. It also says if this host must not list those of the keepers.
+// noteKeepersOfList prints the state of the keepers below a list of jobs. It warns if the list
+// omits the keepers' jobs because this host has only a worker token.
 func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	k, err := cl.Keepers(ctx)
 	switch {
@@ -148,7 +149,8 @@ func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	}
 }
 
-// request returns how many tasks or runs the agent is asked for. One more than the limit shows that the list is cut.
+// request returns how many tasks or jobs to ask the agent for. Without a filter, that is one more
+// than -limit, so that we can tell whether the list is cut short.
 func (o *tasksOptions) request() int {
 	if o.filter.isSet() {
 		return maxListed
@@ -156,8 +158,8 @@ func (o *tasksOptions) request() int {
 	return min(o.limit+1, maxListed)
 }
 
-// explainTasks prints messages: that the list is empty, and that the agent has queued tasks on disk that it
-// does not run, and thus does not list.
+// explainTasks prints a message if the list is empty. It also warns if the agent has queued tasks
+// on disk that it doesn't run, and therefore doesn't list.
 func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty bool, o *tasksOptions) {
 	info, err := cl.Info(ctx)
 	if err != nil {
@@ -176,8 +178,8 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	}
 }
 
-// runs returns the runs to list. known is false if the options ask for tasks, or if the agent is too
-// old to list runs.
+// runs returns the jobs to list. known is false if tasks must be listed instead, because the
+// options ask for tasks or the agent is too old to list jobs.
 func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.RunSummary, known bool, err error) {
 	if o.JSON || len(o.states) > 0 || o.after != "" {
 		return nil, false, nil

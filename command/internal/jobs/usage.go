@@ -9,7 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// measure returns the usage of the running tasks of run, which is the overview for id.
+// measure asks the agent for the CPU and memory use of a job's running tasks. run is the overview
+// for id.
 func measure(ctx context.Context, cl *client.Client, id tasks.ID, run *api.RunOverview) render.Usages {
 	if run.Running == 0 {
 		return nil
@@ -19,7 +20,8 @@ func measure(ctx context.Context, cl *client.Client, id tasks.ID, run *api.RunOv
 	return render.UsagesOf(list)
 }
 
-// addUsage adds the figures of a running task, or why it has none. u may be nil.
+// addUsage adds the CPU and memory use of a running task, or the reason why it wasn't measured. u
+// may be nil.
 func addUsage(b *render.Fields, u *api.TaskUsage) {
 	if u == nil {
 		return
@@ -34,7 +36,8 @@ func addUsage(b *render.Fields, u *api.TaskUsage) {
 	b.Add("Memory", memory+" now")
 }
 
-// addNoMemoryLimit names the first worker on which the -need memory of one of the tasks is no limit.
+// addNoMemoryLimit adds a field if a worker doesn't enforce a task's -need memory as a limit. It
+// reports only the first such task.
 func addNoMemoryLimit(b *render.Fields, list []api.TaskStatus, usages render.Usages) {
 	for i := range list {
 		t := &list[i]

@@ -22,14 +22,14 @@ import (
 // WaitCommand is "scagent wait".
 var WaitCommand = cmdutil.WithAgentOfJob(waitFlags, runWait)
 
-// maxWaits is how many runs the command waits for at once, each on its own connection.
-// It waits for further runs when earlier ones have ended.
+// maxWaits is how many jobs the command waits for at once, each on its own connection. It moves on
+// to further jobs as earlier ones end.
 const maxWaits = 64
 
 // waitOptions are the parsed arguments of wait.
 type waitOptions struct {
 	cmdutil.Common
-	timeout time.Duration // 0: none
+	timeout time.Duration // 0 means no limit
 }
 
 func waitFlags(o *waitOptions, f *cmdflag.Set) {
@@ -93,20 +93,21 @@ type waiter struct {
 	mu      sync.Mutex
 	out     *follow.Streams
 	seen    map[tasks.ID]seenResult // by task
-	found   map[tasks.ID]bool       // searches that have had their successes; their results do not count
+	found   map[tasks.ID]bool       // jobs that halted after enough successes; their results are ignored
 	endings outcome.Endings
-	pass    int  // from 1, see awaitAll
-	recount bool // the endings have a result that does not count
+	pass    int  // the current pass of awaitAll, from 1
+	recount bool // endings includes an obsolete result, so another pass is needed
 }
 
-// seenResult says which result of a task the waiter has seen last.
+// seenResult identifies the last result that the waiter has seen for a task.
 type seenResult struct {
-	retry tasks.ID // see api.TaskStatus
+	retry tasks.ID // the retry that produced it, as in api.TaskStatus.Retry
 	pass  int
 }
 
-// awaitAll waits for all ids, and returns the errors. A failure does not count if a retry has replaced it meanwhile, or if
-// its job was a successful search. It then reads the results in a further pass.
+// awaitAll waits for all of w.ids, and returns the errors. A failure doesn't count if a retry has
+// replaced it in the meantime, or if its job has halted after enough successes. In those cases,
+// awaitAll counts the results again in another pass.
 func (w *waiter) awaitAll(ctx context.Context) []error {
 	for {
 		w.pass++
@@ -175,13 +176,16 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	return w.checkWholeJob(ctx, ids[i], &seen)
 }
 
-// hasAllInputs reports whether a list is known to be whole. Its agent may then remove it as soon as it ends.
+// hasAllInputs reports whether a map job is known to have received all its inputs. If so, the
+// caller need not ask about it again, which matters because the agent may remove the job as soon as
+// it ends.
 func (w *waiter) hasAllInputs(ctx context.Context, id tasks.ID) bool {
 	run, err := w.client.Run(ctx, id)
 	return err == nil && !run.Growing && !run.Interrupted && run.Unsent == 0
 }
 
-// checkWholeJob asks for what the results do not say: whether a search has succeeded, and whether a list lacks inputs.
+// checkWholeJob asks the agent for two facts that the results don't reveal: whether the job halted
+// after enough successes, and whether a map job is missing inputs.
 func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID, seen *outcome.Tally) error {
 	run, err := finalOverview(ctx, w.client, follow.NewResumer(w.env, id, follow.RestartPatience), id)
 	switch {
@@ -192,7 +196,7 @@ func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID, seen *outcome.T
 	case run.Found:
 		w.setFound(id)
 		return nil
-	case seen.Bad > 0: // the exit status is that of these results
+	case seen.Bad > 0: // these failures determine the exit status
 		return nil
 	}
 	return CheckNoInputIsLeft(id, &run.RunSummary)
@@ -211,8 +215,9 @@ func (w *waiter) setFound(id tasks.ID) {
 	w.recount = true
 }
 
-// countResultLocked counts the result of a task, once. order is the position of its message among those about
-// failed tasks.
+// countResultLocked adds a task's result to w.endings, unless it has already been counted in this
+// pass. order is the position of its message among the messages about failed tasks. The caller must
+// hold w.mu.
 func (w *waiter) countResultLocked(label string, order int, t *api.TaskStatus) {
 	before := w.seen[t.ID]
 	now := seenResult{retry: t.Retry, pass: w.pass}

@@ -16,20 +16,22 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Watch follows a stored job as the command that submitted it does. It serves attach and retry -wait. The files stay with
-// the agent too, because later jobs may take them.
+// Watch follows a stored job in the same way as the command that submitted it, for attach and retry
+// -wait. It downloads the result files but also leaves them with the agent, because later jobs may
+// use them.
 type Watch struct {
 	follow.Job
 	Submitted api.Submitted
 	Receiver  *delivery.Receiver
-	Resumer   *jobstream.Resumer // of the receiver
-	IsList    bool               // the job is one of map
+	Resumer   *jobstream.Resumer // used by Receiver
+	IsList    bool               // the job was submitted by map
 	Several   bool
 
 	values *logFilter
 }
 
-// NewWatch opens the events of a run or a task. It completes the configuration of the receiver. The caller must call Run.
+// NewWatch opens the event stream of a job or task. files configures the downloads, and NewWatch
+// fills in the rest of it. The caller must call Run.
 func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID, files delivery.Config) (*Watch, error) {
 	cl = cl.WithView(schema.ViewInputs)
 	stream, err := cl.FollowRun(ctx, id)
@@ -69,7 +71,8 @@ func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	return w, nil
 }
 
-// Run is follow.Job.Run, and also fails if the events end early. The files are on the disk when it returns.
+// Run follows the job with follow.Job.Run, and also returns an error if the event stream ends
+// early. The downloaded files have been synced to disk when it returns.
 func (w *Watch) Run(ctx context.Context) error {
 	err := w.Job.Run(ctx)
 	if err := cmp.Or(err, w.Receiver.Sync()); err != nil {

@@ -61,7 +61,7 @@ func Split(level Level, text string) (lines []Line) {
 	}
 }
 
-// Summary returns a message without its hints and notes, for places that have room for only one line.
+// Summary returns a message without its hints and notes, for places where only one line fits.
 func Summary(text string) string { return Split(Status, text)[0].Text }
 
 // WithoutRepeats returns a message without the hints and notes that an earlier message had too.

@@ -56,13 +56,15 @@ func isDiscarded(w io.Writer) bool {
 	return err == nil && nullErr == nil && os.SameFile(info, null)
 }
 
-// OpenPoolIsNew is IsNew for the condition that an agent's pool has no secret. Several commands report it, each in its
-// own words. It is new again on another network, because Info.Trust lists the subnets.
+// OpenPoolIsNew reports whether the agent's pool has no secret and the user hasn't been told yet,
+// and records that they now are. Several commands report this, each in its own words. The user is
+// told again on another network, because Info.Trust lists the subnets.
 func OpenPoolIsNew(e *cmdutil.Env, info *api.Info) bool {
 	return info.Posture != "secured" && IsNew(e, "no secret", info.Cluster, info.Trust)
 }
 
-// MarkOpenPool is called by an agent that has just printed Info.Trust. Text in a log file doesn't count as told.
+// MarkOpenPool records that the user knows that the pool has no secret. An agent calls it after
+// printing Info.Trust. It only has an effect on a terminal, because a log file may go unread.
 func MarkOpenPool(e *cmdutil.Env, info *api.Info) {
 	if e.ErrTerminal {
 		OpenPoolIsNew(e, info)

@@ -13,9 +13,10 @@ import (
 
 func shownProgram(name string) string { return printable.Text(tasks.Shorten(name, 80)) }
 
-// Builds compares the builds of the programs that the tasks of a job have run. The zero value is ready for use.
+// Builds detects when the tasks of a job ran different builds of the same program on different
+// workers. The zero value is ready for use.
 type Builds struct {
-	programs []string                       // in the order of the command
+	programs []string                       // in the order in which the command uses them
 	workers  map[string]map[string][]string // by program and build
 }
 
@@ -41,7 +42,8 @@ func (b *Builds) of(program string) map[string][]string {
 	return b.workers[program]
 }
 
-// Line names the programs with several builds, and the workers of each build. It is "" if there are none.
+// Line returns a message that lists each program that had several builds, with the workers that ran
+// each build. It returns "" if there is no such program.
 func (b *Builds) Line(needsGPU bool) string {
 	var mixed []string
 	for _, program := range b.programs {

@@ -14,21 +14,22 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Endings collects the ends of the tasks of a target, for the last messages and the exit status.
+// Endings collects the results of a job's tasks, to produce the closing messages and the exit
+// status.
 type Endings struct {
-	Several bool // the target can be several workers
+	Several bool // the job may run on several workers
 	Tally   Tally
 	Last    *api.TaskStatus // the task that ended last; nil before the first
-	label   string          // of last
-	lines   []ending        // about the failed tasks
-	losses  []string        // about files that have not arrived; with -q they replace the other messages
-	Causes  *Summary        // instead of lines, for a run of map, which can have thousands of failures
+	label   string          // the label of Last
+	lines   []ending        // the messages about failed tasks
+	losses  []string        // the messages about files that weren't delivered, printed with -q
+	Causes  *Summary        // replaces lines for a map job, which can have thousands of failures
 
-	reported error // the last error of Add that is among the lines
+	reported error // the last error passed to Add that is included in lines
 }
 
-// Add adds the result of a task. Lines are printed in the order of index. err is an error that
-// occurred while the files of the task were written.
+// Add records the result of a task. Report prints the messages in the order of index. err is the
+// error from writing the task's files, if any.
 func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	n.Last = t
 	n.label = label
@@ -39,7 +40,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 
 	if dropped := DroppedFiles(t); dropped != "" {
 		n.losses = append(n.losses, label+": "+dropped)
-	} else if err != nil && n.Several { // for one target, the command fails with err
+	} else if err != nil && n.Several { // with a single task, the command itself fails with err
 		n.losses = append(n.losses, label+": "+printable.Text(err.Error()))
 	}
 
@@ -60,8 +61,8 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	}
 }
 
-// Report prints the failed tasks and the reasons. For one target it prints only what the exit status
-// does not show. Lost files are reported even if p is quiet.
+// Report prints which tasks failed and why. For a single task, it prints only what the exit status
+// doesn't already tell. Lost files are reported even if p is quiet.
 func (n *Endings) Report(p message.Printer) {
 	if p.Quiet {
 		for _, line := range n.losses {
@@ -89,7 +90,7 @@ func (n *Endings) Report(p message.Printer) {
 	}
 }
 
-// ending is a message about the task with an index.
+// ending is a message about one task, with the index that it is sorted by.
 type ending struct {
 	index int
 	message.Line
@@ -130,10 +131,12 @@ func printEach(p message.Printer, messages []message.Line) {
 // HasReported reports whether Report prints err, an error that was passed to Add.
 func (n *Endings) HasReported(err error) bool { return err != nil && errors.Is(err, n.reported) }
 
-// longPath matches a PATH in the error about a missing program that would bury the rest of the message.
+// longPath matches a long PATH in the error about a missing program. Such a PATH would bury the
+// rest of the message.
 var longPath = text.MustCompile(`(in the PATH of the task), "(?:[^"\\]|\\.){40,}"`)
 
-// endingText returns the message about a failed task. It leaves a long PATH to scagent status.
+// endingText returns the message about a failed task. It omits a long PATH, which "scagent status"
+// still shows.
 func endingText(label, failure string, t *api.TaskStatus) string {
 	failure = withAdvice(longPath.ReplaceAllString(failure, "$1"), t)
 	if _, namesWorkers := oldtext.NoWorkerLeft(t.Error); namesWorkers {
@@ -142,7 +145,8 @@ func endingText(label, failure string, t *api.TaskStatus) string {
 	return label + ": " + failure
 }
 
-// withAdvice adds advice to the text of a failure, which has only the status of a program that has exited.
+// withAdvice adds a hint about the image's entrypoint to the text of a failure, if the task exited
+// because a program wasn't found in its image. The text would otherwise give only the exit status.
 func withAdvice(text string, t *api.TaskStatus) string {
 	if t.Reason == tasks.Exit && t.Cause.OrZero().WithoutEntrypoint {
 		return text + ": " + entrypointLine
@@ -166,7 +170,7 @@ func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	return !quiet || status == cmdutil.ExitOwn
 }
 
-// ExitStatus returns the exit status of submit for the target.
+// ExitStatus returns the command's exit status for the results that have been added.
 func (n *Endings) ExitStatus() int {
 	if n.Causes != nil {
 		return n.Tally.MapExitStatus()

@@ -11,7 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// KeptText says what -keep-failed has done with the directory of a task. It is "" without that option, and after its time.
+// KeptText says whether -keep-failed kept a task's work directory, and for how long. It returns ""
+// if that option wasn't used, or if the time has run out.
 func KeptText(t *api.TaskStatus, now time.Time) string {
 	text, hint := describeKept(t, now)
 	return text + render.If(hint != "", " ("+hint+")")
@@ -39,19 +40,20 @@ func describeKept(t *api.TaskStatus, now time.Time) (text, hint string) {
 	return fmt.Sprintf("kept on %s for up to %s", worker, render.Duration(left)), "inspect it with: scagent exec " + cmp.Or(t.Retry, t.ID).Short()
 }
 
-// keptLine is KeptText as a message about the task with the given name.
+// keptLine returns the same information as KeptText, as a message about the task called name.
 func keptLine(name string, t *api.TaskStatus) string {
 	text, hint := describeKept(t, time.Now())
 	return render.Prefixed("the directory of "+name+" is ", text) + render.Prefixed("; hint: ", hint)
 }
 
-// keptExample has the line about one directory among those of several failures.
+// keptExample picks one kept work directory to mention for a group of failed tasks.
 type keptExample struct {
 	line   string
 	isKept bool
 }
 
-// add prefers the latest kept directory, because workers remove the oldest first. name describes the task.
+// add considers t's work directory as the example. It prefers the latest one that was kept, because
+// workers remove the oldest first. name describes the task.
 func (e *keptExample) add(name string, t *api.TaskStatus) {
 	text := keptLine(name, t)
 	isKept := t.Cause.OrZero().KeptSeconds > 0

@@ -13,19 +13,20 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// maxMissingHosts is how many hosts the line about a missing program names.
+// maxMissingHosts is how many hosts are listed in the message about a missing program.
 const maxMissingHosts = 10
 
-// missingProgram collects the hosts on which tasks ended with 126 or 127.
+// missingProgram collects the hosts on which tasks exited with 126 or 127 because a program was
+// missing.
 type missingProgram struct {
 	hosts []string // sorted
-	name  string   // of the first program that a task has named
-	image string   // in which the tasks ran; empty: on the hosts
+	name  string   // the first missing program that a task reported
+	image string   // the image that the tasks ran in, if any
 
-	withoutEntrypoint bool // see tasks.Cause
+	withoutEntrypoint bool // a program wasn't found in an image, whose entrypoint may help
 }
 
-// add counts the end of a task on a host.
+// add records host if t failed there because a program was missing.
 func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	status := ExitStatus(t)
 	isMissing := status == cmdutil.ExitNotFound || status == cmdutil.ExitNotExecutable
@@ -42,10 +43,10 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 		return // the worker has given another reason
 	}
 	if strings.Contains(name, "/") && !strings.HasPrefix(name, "/") {
-		return // a file of the work directory is missing on all hosts alike
+		return // a file in the work directory would be missing on every host
 	}
 	if strings.HasSuffix(name, `\r`) || strings.Contains(t.LastLine, " ': ") {
-		return // a #! line ends with CRLF; env has escaped the CR, or LastLine has a space for it
+		return // the #! line ends with CRLF, and the CR shows as \r or a space
 	}
 
 	m.name = cmp.Or(m.name, name)
@@ -55,10 +56,12 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	}
 }
 
-// entrypointLine is the line for tasks.Cause.WithoutEntrypoint.
+// entrypointLine is the message for a program that wasn't found in an image, when the image's
+// entrypoint may help.
 const entrypointLine = "a program wasn't found; hint: " + tasks.EntrypointAdvice
 
-// line returns the hosts and the remedy, or "" if no program was missing.
+// line returns a message that says where the program is missing and what to do, or "" if no program
+// was missing.
 func (m *missingProgram) line() string {
 	if len(m.hosts) == 0 {
 		return ""

@@ -5,13 +5,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// SuggestRetry prints the commands that show and rerun the failed tasks of a list. The agent must still have the job.
+// SuggestRetry prints hints with the commands that show and rerun the failed tasks of a map job.
+// The agent must still have the job.
 func (n *Tally) SuggestRetry(p message.Printer, job tasks.ID) {
 	n.SuggestNextSteps(p, job, "with: scagent retry -wait "+job.Short())
 }
 
-// SuggestNextSteps is SuggestRetry with another way to rerun the tasks, or with none if howToRerun is empty.
-// It prints nothing if no task has failed, and cancelled tasks don't count.
+// SuggestNextSteps prints a hint on how to see a job's failures. Unless howToRerun is empty, a
+// second hint says how to rerun them. It prints nothing if no task has failed, not counting
+// cancelled tasks.
 func (n *Tally) SuggestNextSteps(p message.Printer, job tasks.ID, howToRerun string) {
 	failed := n.Bad - n.Cancelled
 	if failed == 0 {

@@ -15,8 +15,9 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// reasons has the exit status and the text for a task that ended neither with a status of its own nor by a
-// signal. The default status is ExitOwn, and the default text that of tasks.Code.
+// reasons gives the exit status and the description for a task that ended without its own exit
+// status or a signal. The status defaults to ExitOwn, and the description to the name of the
+// tasks.Code.
 var reasons = map[tasks.Code]struct {
 	status int
 	words  string
@@ -39,7 +40,7 @@ var reasons = map[tasks.Code]struct {
 	tasks.Poison:        {words: "lost while running"},
 }
 
-// ExitStatus returns the exit status of submit for one target.
+// ExitStatus returns the exit status of submit for a job with the single task t.
 func ExitStatus(t *api.TaskStatus) int {
 	switch {
 	case Cancelled(t):
@@ -60,18 +61,19 @@ func Cancelled(t *api.TaskStatus) bool {
 	return t.State == tasks.StateCancelled || t.Reason == tasks.Cancelled
 }
 
-// CancelledByAgent reports whether the agent has cancelled a task by the options of its run.
+// CancelledByAgent reports whether the agent, rather than a user, cancelled t because of one of its
+// job's options, such as -halt.
 func CancelledByAgent(t *api.TaskStatus) bool {
 	return Cancelled(t) && (t.Cause.Is(tasks.CauseHalted) || t.Cause.Is(tasks.CauseNotStarted))
 }
 
-// Halted reports whether the agent has cancelled a task for -halt.
+// Halted reports whether the agent cancelled t because of -halt.
 func Halted(t *api.TaskStatus) bool {
 	return Cancelled(t) && t.Cause.Is(tasks.CauseHalted)
 }
 
-// WhyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
-// files of a cancelled task were dropped.
+// WhyCancelled returns the reason if the agent cancelled t because of its job's options. Otherwise
+// it returns DroppedFiles(t), which is usually empty.
 func WhyCancelled(t *api.TaskStatus) string {
 	if CancelledByAgent(t) {
 		return printable.Text(t.Error)
@@ -79,15 +81,16 @@ func WhyCancelled(t *api.TaskStatus) string {
 	return DroppedFiles(t)
 }
 
-// Tally counts the failed tasks of a run with several targets.
+// Tally counts the successful, failed and cancelled tasks of a job with several tasks. Bad includes
+// Cancelled.
 type Tally struct {
 	Good, Bad, Cancelled int
 
-	notSetUp int // those of Bad whose setup failed
+	notSetUp int // the tasks in Bad whose setup failed
 }
 
 func (n *Tally) Add(t *api.TaskStatus) {
-	if Halted(t) { // the failures that halted the run count
+	if Halted(t) { // count only the failures that caused the halt
 		return
 	}
 
@@ -112,7 +115,8 @@ func (n *Tally) MapExitStatus() int {
 	return n.ExitStatus()
 }
 
-// ExitStatus returns the exit status of submit for several targets.
+// ExitStatus returns the exit status of submit for a job with several tasks. It is the number of
+// failed tasks, capped at ExitSeveralMore, or ExitCancelled if any task was cancelled.
 func (n *Tally) ExitStatus() int {
 	switch {
 	case n.Cancelled > 0:
@@ -139,8 +143,9 @@ func FailureText(t *api.TaskStatus) string {
 	return text
 }
 
-// TargetText is FailureText for one of several targets, and for output that programs read. Scripts look for the words that it begins
-// with: exit N, signal, timeout, refused, never reached, or lost while running.
+// TargetText says how a task failed, in the form used for one of several workers and for output
+// that programs read. Unlike FailureText, it keeps the leading words that scripts look for: exit N,
+// signal, timeout, refused, never reached, or lost while running.
 func TargetText(t *api.TaskStatus) string {
 	words := cmp.Or(reasons[t.Reason].words, t.Reason.String())
 	switch {
@@ -164,8 +169,9 @@ func TargetText(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", words, errorText(t))
 }
 
-// errorText returns the error of a task, safe to print. If no worker is left, the error ends with the
-// workers that have failed, because older commands look for them there. They move to where they read well.
+// errorText returns a task's error, escaped for printing. When a task has run out of workers to
+// try, the agent lists those workers at the end of the error, where older commands expect them.
+// errorText moves that list to where it reads better.
 func errorText(t *api.TaskStatus) string {
 	text := printable.Text(t.Error)
 	barred, found := oldtext.NoWorkerLeft(text)
@@ -182,7 +188,8 @@ func errorText(t *api.TaskStatus) string {
 	return summary + " (on " + barred.Workers + ")" + rest
 }
 
-// errorWithoutWarning returns the error of a task without the warning about its setup, which a run shows once.
+// errorWithoutWarning returns a task's error without the warning about its setup, which is printed
+// only once per job.
 func errorWithoutWarning(t *api.TaskStatus) string {
 	rest := strings.TrimSuffix(t.Error, t.Cause.OrZero().SetupWarning)
 	return strings.TrimSuffix(rest, "; ")
@@ -216,7 +223,8 @@ func SignalNumber(name string) int {
 	return 127
 }
 
-// DroppedFiles returns the agent's statement that it had no room for the files of a cancelled task, or "".
+// DroppedFiles returns a message if the agent dropped a cancelled task's files for lack of disk
+// space, and "" otherwise.
 func DroppedFiles(t *api.TaskStatus) string {
 	host := t.Cause.OrZero().FilesDroppedOn
 	if host == "" {

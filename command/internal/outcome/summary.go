@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Limits of a summary.
+// A Summary lists at most this many causes, and this many workers and failures for each cause.
 const (
 	maxCauses       = 10
 	maxCauseWorkers = 3
@@ -26,10 +26,10 @@ const (
 
 // Summary groups failures by their cause.
 type Summary struct {
-	Of      string // the noun for a failure; empty: input
+	Of      string // the noun for what failed, such as "task"; the default is "input"
 	causes  []*cause
-	More    int // failures with other causes
-	Total   int // tasks of the job, failed or not; 0: unknown
+	More    int // the number of failures whose causes aren't listed
+	Total   int // the number of tasks in the job, or 0 if unknown
 	missing missingProgram
 }
 
@@ -39,7 +39,7 @@ type failure struct {
 	name string
 }
 
-// FailedInput returns the failure of an input of map.
+// FailedInput identifies a failed map input, for Summary.Add.
 func FailedInput(in *replacement.Input) failure {
 	if in.Text == "" { // such as a block of -pipe
 		return failure{in.Seq, fmt.Sprint("#", in.Seq)}
@@ -47,7 +47,7 @@ func FailedInput(in *replacement.Input) failure {
 	return failure{in.Seq, strconv.Quote(tasks.Shorten(in.Text, 40))}
 }
 
-// FailedTask returns the failure of a task.
+// FailedTask identifies a failed task, for Summary.Add.
 func FailedTask(t *api.TaskStatus) failure {
 	name := t.ID.Short()
 	if t.Input != "" {
@@ -56,7 +56,8 @@ func FailedTask(t *api.TaskStatus) failure {
 	return failure{t.Index, name}
 }
 
-// failureOf is FailedTask for a command that follows a list. Like map, it names a task by its input, if it has one.
+// failureOf identifies a failed task for a command that follows a map job. Like map itself, it uses
+// the task's input if there is one, and otherwise falls back to FailedTask.
 func (s *Summary) failureOf(t *api.TaskStatus) failure {
 	if t.Input == "" {
 		return FailedTask(t)
@@ -66,17 +67,17 @@ func (s *Summary) failureOf(t *api.TaskStatus) failure {
 	return failure{t.Index, strconv.Quote(tasks.Shorten(t.Input, 40))}
 }
 
-// cause is a reason with the failures that have it.
+// cause is a group of failures that have the same reason.
 type cause struct {
 	text    string
-	varies  bool // the texts of other failures have other numbers
+	varies  bool // the failures' texts differ, but only in their numbers
 	count   int
-	workers []string  // the first few; one more than maxCauseWorkers is shown as "and others"
+	workers []string  // the first few, plus one to trigger "and others"
 	failed  []failure // the first few
 	kept    keptExample
 }
 
-// CauseOf is FailureText with a shorter text for a missing program.
+// CauseOf says how a task failed, like FailureText, but with a shorter text for a missing program.
 func CauseOf(t *api.TaskStatus) string {
 	if c := t.Cause; c.Is(tasks.CauseNoProgram) {
 		return strconv.Quote(printable.Text(c.Program)) + " not found" + render.Prefixed(" in the image ", printable.Text(c.Image))
@@ -96,12 +97,14 @@ func CauseAndLine(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", summary, printable.Text(t.LastLine)) + hints
 }
 
-// SetImage names the image of all tasks, for results that do not name it. It may be empty.
+// SetImage sets the image that all tasks run in, for results that don't include it. name may be
+// empty.
 func (s *Summary) SetImage(name string) { s.missing.image = name }
 
-// AddTask is Add for a task that has ended.
+// AddTask adds the failure of task t, like Add. It also records a kept work directory or a missing
+// program, for the advice.
 func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
-	if t.Cause.Is(tasks.CauseNoWorkerLeft) { // the cause names the workers
+	if t.Cause.Is(tasks.CauseNoWorkerLeft) { // why already lists the workers
 		worker = ""
 	}
 
@@ -114,7 +117,8 @@ func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
 // Add adds a failure with its cause.
 func (s *Summary) Add(f failure, worker, why string) { s.add(f, worker, why) }
 
-// add returns the cause, or nil if the summary has too many.
+// add records a failure under its cause, and returns that cause. If the cause is new and there are
+// already maxCauses, it only counts the failure in More and returns nil.
 func (s *Summary) add(f failure, worker, why string) *cause {
 	alike := numbers.ReplaceAllString(why, "0")
 	i := slices.IndexFunc(s.causes, func(c *cause) bool {

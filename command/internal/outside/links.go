@@ -10,12 +10,13 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// maxLinks ends a loop of symbolic links.
+// maxLinks is the most symbolic links that are followed for one path, so that a loop ends.
 const maxLinks = 40
 
 const separator = string(filepath.Separator)
 
-// targets returns the real paths that a path can mean. After a link, ".." leads elsewhere if the path is cleaned first.
+// targets returns the real paths that file can refer to. There can be two, because ".." after a
+// symbolic link leads elsewhere if the path is cleaned first.
 func (p *Paths) targets(file string) []string {
 	targets := []string{p.target(file)}
 	if clean := filepath.Clean(file); clean != file {
@@ -26,7 +27,8 @@ func (p *Paths) targets(file string) []string {
 
 func (p *Paths) target(file string) string { return resolve(join(p.here, file)) }
 
-// join returns a path that starts at dir, unless it is absolute. It keeps each "..".
+// join returns file relative to dir, or unchanged if it is absolute. Unlike filepath.Join, it
+// doesn't clean away "..".
 func join(dir, file string) string {
 	if filepath.IsAbs(file) {
 		return file
@@ -37,10 +39,11 @@ func join(dir, file string) string {
 	return dir + separator + file
 }
 
-// resolve is filepath.EvalSymlinks for a file that need not exist. It follows a link to a missing file, as a write does.
+// resolve follows the symbolic links in a path, like filepath.EvalSymlinks, but the file need not
+// exist. It also follows a link to a missing file, as a write would.
 func resolve(file string) string { return new(resolver).resolve(file) }
 
-// resolver counts the links of one path.
+// resolver counts the links followed while resolving one path.
 type resolver struct{ links int }
 
 func (r *resolver) resolve(file string) string {
@@ -63,7 +66,8 @@ func (r *resolver) resolve(file string) string {
 	return r.resolve(join(dir, target))
 }
 
-// AddLinks adds the symbolic links at any depth in a directory. skips gets the slash-separated path of each entry from dir.
+// AddLinks adds the symbolic links anywhere below dir. It leaves out entries for which skips
+// returns true. skips is called with the entry's slash-separated path relative to dir.
 func (p *Paths) AddLinks(dir string, skips func(below string) bool) {
 	visited := map[string]bool{}
 
@@ -75,7 +79,7 @@ func (p *Paths) AddLinks(dir string, skips func(below string) bool) {
 		}
 		visited[target] = true
 
-		entries, _ := os.ReadDir(target) // a file has none
+		entries, _ := os.ReadDir(target) // fails if target isn't a directory
 		for _, entry := range entries {
 			below := path.Join(sub, entry.Name())
 			if entry.Type().IsRegular() || skips(below) {
@@ -89,13 +93,14 @@ func (p *Paths) AddLinks(dir string, skips func(below string) bool) {
 	visit(".")
 }
 
-// addLink adds a link, and reports whether it stays inside.
+// addLink adds a link, and reports whether its target is inside the current directory.
 func (p *Paths) addLink(link string) (staysInside bool) {
 	p.Add(link)
 	return p.isInside(p.target(link))
 }
 
-// AddResult adds the place of a result, which may be a directory with links to others.
+// AddResult adds a path to which a result will be written. If it is a directory, AddResult also
+// adds the links in it that lead to other directories.
 func (p *Paths) AddResult(file string) {
 	p.Add(file)
 	if isDir(file) {
@@ -103,7 +108,8 @@ func (p *Paths) AddResult(file string) {
 	}
 }
 
-// AddResults adds the links through which results that match a pattern would leave dir.
+// AddResults adds the symbolic links in dir through which a result that matches pattern could be
+// written outside.
 func (p *Paths) AddResults(dir, pattern string) {
 	followed := map[string]bool{} // by target
 
@@ -134,7 +140,7 @@ func (p *Paths) AddResults(dir, pattern string) {
 			return nil
 		},
 	}
-	glob.Match(pattern) // an invalid pattern brings no results
+	glob.Match(pattern) // an invalid pattern matches nothing
 }
 
 func isDir(file string) bool {

@@ -9,19 +9,21 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// namesPerLevel is how many paths Add names before it goes one directory up.
+// namesPerLevel is how many paths Add reports before it switches to reporting the directories one
+// level up.
 const namesPerLevel = 10
 
 // Paths collects paths outside the current directory. Only one goroutine may use it.
 type Paths struct {
 	here    string
-	covered map[string]bool // the real paths of here and of all that was named
-	names   []string        // that Take has not returned
+	covered map[string]bool // the real paths of here and of everything reported
+	names   []string        // the descriptions that Take hasn't returned yet
 
-	// A pattern or a list can give any number of paths. None may go unmentioned, so later ones are named by the
-	// directories above them.
+	// levelsUp is how many directories above a path Add reports it. A pattern or a list can yield
+	// any number of paths, and none may go unmentioned, so later ones are summarized by their
+	// parent directories.
 	levelsUp int
-	atLevel  int // the number of names with these levelsUp
+	atLevel  int // the number of paths reported at the current levelsUp
 }
 
 // NewPaths returns an empty collection.
@@ -31,7 +33,8 @@ func NewPaths() *Paths {
 	return &Paths{here: here, covered: map[string]bool{here: true}}
 }
 
-// Name adds a path that an option names. text is the path, or a pattern for files below it.
+// Name adds a path that an option gives directly, which is never summarized by its parent
+// directory. text is what to show the user: the path, or a pattern for files below it.
 func (p *Paths) Name(path, text string) {
 	for _, target := range p.targets(path) {
 		name := p.describe(path, text, target)
@@ -41,7 +44,9 @@ func (p *Paths) Name(path, text string) {
 	}
 }
 
-// Add adds one of many paths.
+// Add adds a path that may be one of many, such as a match of a pattern. It ignores paths that are
+// inside the current directory or already reported. After every namesPerLevel paths, it reports
+// directories one level higher.
 func (p *Paths) Add(path string) {
 	for _, target := range p.targets(path) {
 		if p.isCovered(target) {
@@ -62,9 +67,9 @@ func (p *Paths) Add(path string) {
 	}
 }
 
-// Take returns the paths that were added since the last call, as a list for people.
+// Take returns the paths added since the last call, as a comma-separated list for a message.
 func (p *Paths) Take() string {
-	if p.atLevel > 0 { // the next ones need a further message
+	if p.atLevel > 0 { // later paths need another message, so summarize them more
 		p.goUp()
 	}
 
@@ -99,7 +104,7 @@ func (p *Paths) isCovered(target string) bool {
 	return true
 }
 
-// describe returns the text for a path, with its target if a link leads there.
+// describe formats text for the message, followed by "-> TARGET" if a symbolic link redirects path.
 func (p *Paths) describe(path, text, target string) string {
 	if filepath.Clean(join(p.here, path)) == target {
 		return tasks.QuoteWord(text)

@@ -19,7 +19,7 @@ var stateColors = map[string]string{
 // would otherwise count toward the width of a column.
 func ColorStates(text string) string {
 	var b strings.Builder
-	column := -1 // of the states in the current table
+	column := -1 // where the state column of the current table starts
 
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)

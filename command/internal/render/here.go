@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 )
 
-// Usage returns the cells for the processor and the memory of a task. Both are "-" if it was not measured.
+// Usage formats a task's CPU and memory use for a table. Both are "-" if the task was not measured.
 func Usage(t *api.HostTask) (cpu, memory string) {
 	if t.CPUPercent == nil || t.MemoryBytes == nil {
 		return "-", "-"

@@ -12,10 +12,11 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// PoolJobOwner returns the owner of a job. A job of an older release has only its host.
+// PoolJobOwner returns the owner of a job. Older releases don't record one, so it then returns "?@"
+// and the agent's name.
 func PoolJobOwner(j *schema.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
 
-// waitNotes mark jobs that do not wait for slots.
+// waitNotes are appended to the names of jobs that are waiting for something other than free slots.
 var waitNotes = map[tasks.WaitCode]string{
 	tasks.WaitSchedule: " (schedule)",
 	tasks.WaitTime:     " (starts later)",
@@ -23,10 +24,12 @@ var waitNotes = map[tasks.WaitCode]string{
 	tasks.WaitLimit:    " (at its limit)",
 }
 
-// PoolJobName returns the name of a job, with a note if it does not wait for slots.
+// PoolJobName returns the name of a job, with a note if it is waiting for something other than free
+// slots.
 func PoolJobName(j *schema.PoolJob) string { return cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait] }
 
-// SlotsByOwner says how many slots the owners hold, the largest first.
+// SlotsByOwner says how many slots each owner's jobs use, starting with the owner who uses the
+// most.
 func SlotsByOwner(jobs []schema.PoolJob) string {
 	slots := map[string]int{}
 	for _, j := range jobs {
@@ -40,7 +43,8 @@ func SlotsByOwner(jobs []schema.PoolJob) string {
 	return firstNames(owners)
 }
 
-// UnlistedAgents returns a line for each reason for which a list lacks the jobs of agents.
+// UnlistedAgents returns warnings about the agents whose jobs are missing from the list, because
+// they didn't respond or are too old.
 func UnlistedAgents(all *schema.PoolJobs) (lines []string) {
 	if len(all.Silent) > 0 {
 		lines = append(lines, "the list omits jobs on agents that didn't respond: "+firstNames(all.Silent))

@@ -19,14 +19,16 @@ type Table [][]string
 // leastWidth is the smallest width to which tables are shortened.
 const leastWidth = 100
 
-// leastColumn has the headings of the columns that may be shortened, with their smallest widths.
+// leastColumn gives the minimum width of each column that may be shortened, by heading.
 var leastColumn = map[string]int{"NAME": 24, "WORKER": 16, "COMMAND": 16, "INPUT": 10, "DETAILS": 30, "DATA": 20}
 
-// String aligns the columns and cleans the cells.
+// String formats the table with aligned columns and no width limit. It escapes control characters
+// in the cells.
 func (t Table) String() string { return t.Within(0) }
 
-// Within is String for a terminal with a number of columns; 0: no limit. It shortens the widest columns until the lines
-// fit. A cell that is cut ends with "…".
+// Within formats the table for a terminal with the given number of columns, or without a limit if
+// columns is 0. It shortens the widest columns until the rows fit. A cell that is cut ends with
+// "…".
 func (t Table) Within(columns int) string {
 	if len(t) == 0 {
 		return ""
@@ -92,10 +94,10 @@ func (t Table) shrink(widths []int, limit int) {
 	}
 }
 
-// Fields are lines of a name and a value.
+// Fields builds a list of "Name: value" lines with aligned values.
 type Fields struct{ Table }
 
-// Rename replaces each name that is a key of names.
+// Rename replaces the names of fields, using a map from old to new names.
 func (f *Fields) Rename(names map[string]string) {
 	for _, row := range f.Table {
 		if name, found := names[strings.TrimSuffix(row[0], ":")]; found {
@@ -111,8 +113,9 @@ func (f *Fields) Add(name, value string) {
 	}
 }
 
-// SplitHints gives the hints and notes in the named fields lines of their own. These fields must contain
-// scagent's own messages, because a user's text could contain the markers by chance.
+// SplitHints moves each hint and note in the named fields to a line of its own. Use it only for
+// fields that contain scagent's own messages, because a user's text could contain the markers by
+// chance.
 func (f *Fields) SplitHints(names ...string) {
 	labels := map[message.Level]string{message.Hint: "Hint:", message.Note: "Note:"}
 

@@ -12,7 +12,7 @@ func Duration(d time.Duration) string { return lastZeros.ReplaceAllString(d.Stri
 
 var lastZeros = text.MustCompile(`([hm])(0m)?0s$`)
 
-// Time formats a time; nil is empty.
+// Time formats t as RFC 3339 in UTC. It returns "" if t is nil or zero.
 func Time(t *api.Time) string {
 	if t == nil || t.IsZero() {
 		return ""

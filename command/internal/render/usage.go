@@ -10,10 +10,10 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Usages has the usage of running tasks by their ids.
+// Usages contains the CPU and memory use of running tasks, by task ID.
 type Usages map[tasks.ID]*api.TaskUsage
 
-// UsagesOf indexes the answer of an agent.
+// UsagesOf indexes a list of task usages by task ID.
 func UsagesOf(list []api.TaskUsage) Usages {
 	usages := Usages{}
 	for i := range list {
@@ -22,7 +22,8 @@ func UsagesOf(list []api.TaskUsage) Usages {
 	return usages
 }
 
-// Figures returns the texts for the figures of a task. All are empty if u is nil or has no figures.
+// Figures formats a task's CPU time, current CPU percentage and memory use. All are empty if u is
+// nil or the task wasn't measured.
 func Figures(u *api.TaskUsage) (cpuTime, percent, memory string) {
 	if u == nil || u.Unmeasured != "" {
 		return "", "", ""
@@ -36,7 +37,8 @@ func Figures(u *api.TaskUsage) (cpuTime, percent, memory string) {
 	return cpuTime, fmt.Sprintf("%.0f%%", u.CPUPercent), humanize.IBytes(uint64(u.MemoryBytes))
 }
 
-// UsageLine returns the figures of a task in one line, or why it has none. It is empty for nil.
+// UsageLine formats a task's CPU and memory use on one line, or says why it wasn't measured. It
+// returns "" if u is nil.
 func UsageLine(u *api.TaskUsage) string {
 	switch {
 	case u == nil:
@@ -49,7 +51,7 @@ func UsageLine(u *api.TaskUsage) string {
 	return fmt.Sprintf("CPU %s (%s), %s", cpuTime, percent, memory)
 }
 
-// NotMeasured says why a task has no figures.
+// NotMeasured says why a task's CPU and memory use wasn't measured.
 func NotMeasured(why api.Unmeasured) string {
 	switch why {
 	case api.UnmeasuredNoAnswer:

@@ -1,4 +1,5 @@
-// Package scenarios tests whole command lines, mostly against simulated pools. It has no code of its own.
+// Package scenarios tests whole command lines, mostly against simulated pools. It has no code of
+// its own.
 //
 // The tests need the build tag integration:
 //
@@ -6,21 +7,22 @@
 //
 // Files are named TOPIC_SUBJECT_test.go, with these topics:
 //
-//	fixture      helpers of all tests
+//	fixture      helpers for all tests
 //	agent        one agent: its start, configuration and disk
 //	pool         the commands about members
-//	keepers      jobs that the pool keeps
+//	fleet        selecting hosts, and changing other hosts with -on
+//	keepers      jobs that the keepers store
 //	submit, map  these commands
 //	table        the tables of map
-//	input        files on their way to a task
+//	input        files that are uploaded for a task
 //	environment  setups and images
 //	project      -project
 //	checkpoint   -checkpoint
-//	delivery     results on their way into a directory
+//	delivery     result files that are downloaded into a directory
 //	fetch, retry these commands
 //	job          listing, awaiting, changing and cancelling jobs
-//	output       the printed text of tasks
-//	message      hints and notices
+//	output       how the output of tasks is printed
+//	message      hints, notes and warnings
 //	session      exec and forward
 //	compat       older agents, and the requests that they rely on
 //	model        random commands, compared with a model of jobs

@@ -6,11 +6,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// Text that a shell would reject, such as a single quote without a second one, is part of a word.
+// These patterns are lenient: text that a shell would reject, such as an unmatched quote, becomes
+// part of a word.
 var (
 	shellWord  = text.MustCompile(`(?s)(?:[^ \t\n'"\\]+|\\.|'[^']*'|"(?:[^"\\]|\\.)*"|['"\\])+`)
 	quotedPart = text.MustCompile(`(?s)\\.|'[^']*'|"(?:[^"\\]|\\.)*"`)
-	escapedIn  = text.MustCompile("(?s)\\\\([$`\"\\\\\n])") // double quotes
+	escapedIn  = text.MustCompile("(?s)\\\\([$`\"\\\\\n])") // the escapes inside double quotes
 )
 
 // Split splits a line as a shell does, without expansions.

@@ -13,15 +13,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxDigits bounds the text of a numberPrompt, so that the number fits 32 bits.
+// maxDigits is the most digits that a numberPrompt accepts, so that the number fits in 32 bits.
 const maxDigits = 9
 
-// numberPrompt asks for the new priority or the new limit of a run.
+// numberPrompt asks the user for a job's new priority or -j limit.
 type numberPrompt struct {
 	label   string
 	typed   string
 	run     tasks.ID
-	what    string // the job, as notices name it
+	what    string // how messages refer to the job
 	isLimit bool
 }
 
@@ -65,7 +65,8 @@ func ChangeText(c tasks.Change, job *api.RunSummary) string {
 	return text
 }
 
-// settings returns the hold, the priority and the limit of the run, without those that have their defaults.
+// settings describes whether the job is held, and its priority and -j limit. It omits default
+// values.
 func (r *run) settings() string {
 	return render.JoinNonEmpty(", ",
 		render.If(r.Held, "held"),
@@ -113,7 +114,8 @@ func (m *model) typeNumber(k string) {
 	}
 }
 
-// submitNumber asks for the change that was typed. The agent checks the range.
+// submitNumber queues a request for the change that the user typed. The agent checks the number's
+// range.
 func (m *model) submitNumber(p *numberPrompt) {
 	n, err := strconv.Atoi(p.typed)
 	switch {
@@ -131,7 +133,7 @@ func (m *model) wishChange(run tasks.ID, what string, c tasks.Change) {
 	m.wishes = append(m.wishes, wish{id: run, what: what, change: &c})
 }
 
-// sendChange sends a wish with a change to the agent, and returns a notice about the outcome.
+// sendChange asks the agent to apply k.change, and returns a message about the outcome.
 func (k wish) sendChange(ctx context.Context, c *client.Client) string {
 	job, err := c.Change(ctx, k.id, *k.change)
 	if err != nil {

@@ -1,15 +1,15 @@
-// Package top is the live view of a pool in a terminal.
+// Package top draws the live view of a pool that "scagent top" shows in a terminal.
 //
-// Watch runs one loop, which owns the model. The model does no I/O:
+// Watch runs a single loop, which owns the model. The model itself does no I/O:
 //
-//   - handleKey handles a key.
-//   - nextRequest returns a request for the visible parts that may have changed, and storeAnswer
-//     stores the answer.
-//   - draw draws everything on the screen.
+//   - handleKey handles a key press.
+//   - nextRequest returns a request for the visible data that may have changed, and storeAnswer
+//     stores the agent's answer.
+//   - draw redraws the whole screen.
 //
-// Other goroutines send the requests, one at a time, and read the output of a task into
-// a tail, which keeps the last lines. So the view reacts to keys while the agent is slow,
-// and a slow terminal never delays a task.
+// Other goroutines send the requests, one at a time, and read a task's output into a tail, which
+// keeps the last lines. As a result, the view responds to keys even while the agent is slow, and a
+// slow terminal never delays a task.
 //
-// canvas.put writes all text, and escapes characters that could control the terminal.
+// All text is written through canvas.put, which escapes characters that could control the terminal.
 package top

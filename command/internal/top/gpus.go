@@ -7,10 +7,11 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 )
 
-// gpuColumn is the position of the GPUs in the members' pane, after the slots.
+// gpuColumn is the index of the GPUS column in the members pane, after SLOTS.
 const gpuColumn = 3
 
-// addGPUs adds a column with the GPUs in use to the cells of the visible members, if any member has GPUs.
+// addGPUs inserts a GPUS column into columns and cells if any member has GPUs, and returns the new
+// columns. window contains the visible rows.
 func (l *list) addGPUs(columns []column, window []row, cells [][]string) []column {
 	if !slices.ContainsFunc(l.unfiltered, func(r row) bool { return gpusOf(r) != "" }) {
 		return columns

@@ -15,14 +15,15 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Above the panes is a list of the tasks that run on the agent's host, for any user. They have no ids, so the list
-// never has the focus.
+// Above the panes, top lists the tasks of all users that are running on the agent's host. The agent
+// doesn't report their IDs, so this list can't get the focus.
 
-// hereEvery is how often these tasks are requested. The agent reads all processes for each answer.
+// hereEvery is how often top asks for the tasks running on this host. The agent has to scan all
+// processes for each answer.
 const hereEvery = 2 * time.Second
 
-// requestHere requests the tasks of the host if that is due. The request is separate, because the agent takes time to
-// measure them.
+// requestHere asks for the tasks running on this host, if it is time to do so. It is a separate
+// request because the agent needs time to measure them.
 func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
 	m := w.model
 	if !slices.Contains(m.info.Roles, "worker") {
@@ -37,7 +38,7 @@ func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
 	w.start(ctx, func() func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		list, _ := c.TasksHere(ctx) // an older agent lacks the route, and the other requests show other errors
+		list, _ := c.TasksHere(ctx) // an older agent lacks this route, and other requests report any other error
 		return func() {
 			m.here = list
 			w.hereDue = time.Now().Add(hereEvery)
@@ -45,8 +46,8 @@ func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
 	})
 }
 
-// drawHere draws the oldest tasks of the host from row y on, and returns the number of rows that it has used. It leaves
-// the panes their least height.
+// drawHere draws the oldest tasks running on this host, starting at row y, and returns the number
+// of rows used. It always leaves the panes their minimum height.
 func (m *model) drawHere(g *canvas, now time.Time, y int) int {
 	spare := g.height - leastHeight - y
 	shown := m.here[:max(0, min(len(m.here), g.height/6, spare))]

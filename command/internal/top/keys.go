@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// keyOf returns the character that a key types, or its name in package tcell. It is empty if the key has no
-// meaning here.
+// keyOf returns the character that a key types, or tcell's name for a special key. It returns ""
+// for a key that top doesn't use.
 func keyOf(e *tcell.EventKey) string {
 	switch {
 	case e.Key() != tcell.KeyRune:
@@ -113,7 +113,7 @@ func (m *model) pressPane(k string, now time.Time) {
 	}
 }
 
-// chooseTab limits the tasks' pane to the tasks in a state.
+// chooseTab switches the tasks pane to tabs[i], so that it lists only the tasks in that state.
 func (m *model) chooseTab(i int, now time.Time) {
 	m.tab = i % len(tabs)
 	m.focus = paneTasks
@@ -186,7 +186,8 @@ func (m *model) askCancel() {
 	}
 }
 
-// askRetry asks whether to run the selected task, or what did not succeed in the selected run, once more.
+// askRetry asks the user whether to retry the selected task, or the unsuccessful tasks of the
+// selected job.
 func (m *model) askRetry() {
 	t := m.task()
 	r := m.run()
@@ -244,7 +245,8 @@ func (m *model) answerQuestion(k string) {
 	m.ask = nil
 }
 
-// fulfilled stores the outcome of a wish.
+// fulfilled shows the outcome of a cancel, retry or change request, and has the jobs and tasks
+// reloaded.
 func (m *model) fulfilled(notice string, now time.Time) {
 	m.notice = notice
 	m.noticeAt = now

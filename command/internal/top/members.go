@@ -21,11 +21,11 @@ type member struct {
 	cpus  int
 	load  float64
 	rank  int
-	note  string // why it gets no work, or is slow
+	note  string // what it is doing, or why it gets no work
 	color tcell.Style
 }
 
-// The ranks of members, which order them.
+// Members are sorted by these ranks, so that those in trouble come first.
 const (
 	rankTrouble = iota
 	rankUsual
@@ -33,12 +33,12 @@ const (
 	rankGone
 )
 
-// overload is how many processes for each CPU make a worker slow.
+// overload is the load average per CPU above which a worker is marked as slow.
 const overload = 1.5
 
 const suspectNote = "suspect: it did not answer just now"
 
-// membersOf returns the rows for members. The first ones need attention.
+// membersOf returns the rows for the members pane, starting with the members that need attention.
 func membersOf(ms []api.Member) []row {
 	rows := make([]row, len(ms))
 	for i := range ms {
@@ -64,7 +64,7 @@ func memberOf(m *api.Member) *member {
 		k.load = facts.Load
 	}
 	k.Data = nil
-	k.Facts = nil // large pools have many of them
+	k.Facts = nil // not needed any more, and they add up in a large pool
 
 	mark := func(rank int, style tcell.Style, note string) {
 		k.rank = rank
@@ -108,7 +108,8 @@ func memberOf(m *api.Member) *member {
 	return k
 }
 
-// slots returns the busy and all slots of the workers that get work, and how many workers get none.
+// slots counts the busy and total slots of the workers that accept tasks. without is the number of
+// workers that accept none.
 func (m *model) slots() (busy, all, without int) {
 	for _, r := range m.lists[paneMembers].unfiltered {
 		switch k := r.(*member); {

@@ -13,56 +13,56 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// model has everything that the screen shows. Only one goroutine uses it.
+// model contains everything that the screen shows. Only Watch's goroutine uses it.
 type model struct {
-	explain func(*api.TaskStatus) string // see Config.Explain
+	explain func(*api.TaskStatus) string // says what a task waits for, or how it failed
 
 	info             api.Info
-	known            bool      // info is from the agent that answers now
-	unreachable      string    // why the agent does not answer; empty: it does
-	unreachableSince time.Time // since when
+	known            bool      // info came from the agent that is answering now
+	unreachable      string    // why the agent doesn't answer; empty if it does
+	unreachableSince time.Time // when it stopped answering
 
-	kept    bool        // some member belongs to the keepers
-	keepers api.Keepers // their last answer
+	kept    bool        // the pool has keepers
+	keepers api.Keepers // the keepers' last known state
 
-	here []api.HostTask // that run on the agent's host
+	here []api.HostTask // the tasks running on the agent's host
 	pool poolJobs
 
 	lists    [numPanes]list
 	answered [numPanes]lastAnswer
 	focus    pane
-	moreRuns bool // the agent has more runs than it returned
+	moreRuns bool // the agent may have more jobs than it returned
 	pace     map[tasks.ID]*pace
-	tab      int              // index in tabs of the state of the visible tasks
-	tasksOf  tasks.ID         // run of the visible tasks
-	overview *api.RunOverview // of that run; nil: not received yet, or forgotten
-	usages   render.Usages    // of its running tasks
+	tab      int              // the index in tabs of the tasks pane's state filter
+	tasksOf  tasks.ID         // the job whose tasks are shown
+	overview *api.RunOverview // that job's overview; nil if not received yet, or if the job is gone
+	usages   render.Usages    // the CPU and memory use of its running tasks
 
-	output *output // nil: no output is visible
+	output *output // the output view, or nil if it isn't open
 	help   bool
-	typing bool // the filter of the focused pane
+	typing bool // the user is typing a filter for the focused pane
 	ask    *wish
 	prompt *numberPrompt
 	quit   bool
-	wishes []wish // that Watch has not started yet
+	wishes []wish // the actions that Watch hasn't sent to the agent yet
 
-	notice   string // consequence of the last key, visible for noticeFor
+	notice   string // feedback on the last key, shown for noticeFor
 	noticeAt time.Time
 }
 
 // noticeFor is how long a notice replaces the list of keys.
 const noticeFor = 5 * time.Second
 
-// lastAnswer records the last request for a pane.
+// lastAnswer records when a pane's data was last received, and how long the request took.
 type lastAnswer struct {
 	at   time.Time
-	cost time.Duration // time that the agent and this process took
+	cost time.Duration // including the time spent in this process
 }
 
-// wish names a task or a run to be cancelled or, with again set, to be run once more. With change set,
-// it names a run to be changed.
+// wish is an action that the user wants the agent to take on a task or job. It is a cancellation by
+// default, a retry if again is set, and a change to a job if change is set.
 type wish struct {
-	text   string // the question with which the user confirms it
+	text   string // the question that asks the user to confirm it
 	id     tasks.ID
 	what   string
 	again  bool
@@ -80,7 +80,7 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 	for p, requested := range a.request.panes() {
 		if requested {
 			m.answered[p] = lastAnswer{now, a.cost[p]}
-			if m.kept { // the wait for a lost leader is no load
+			if m.kept { // time spent waiting for a new leader isn't load on the agent
 				m.answered[p].cost = min(a.cost[p], maxKeptCost)
 			}
 		}
@@ -134,7 +134,7 @@ func (m *model) updateOutput() {
 	m.output.task = t
 }
 
-// noAnswer stores why the agent does not answer.
+// noAnswer records that the agent didn't answer, and why.
 func (m *model) noAnswer(err error, now time.Time) {
 	if m.unreachable == "" {
 		m.unreachableSince = now
@@ -143,10 +143,11 @@ func (m *model) noAnswer(err error, now time.Time) {
 	m.known = false // another agent may answer next
 }
 
-// showsPanes reports whether no other view replaces the panes.
+// showsPanes reports whether the panes are visible, rather than the help, a task's output or the
+// pool's jobs.
 func (m *model) showsPanes() bool { return !m.help && m.output == nil && !m.pool.open }
 
-// focusedList returns the list that gets the keys.
+// focusedList returns the list that key presses apply to.
 func (m *model) focusedList() *list {
 	if m.pool.open {
 		return &m.pool.list
@@ -154,7 +155,7 @@ func (m *model) focusedList() *list {
 	return &m.lists[m.focus]
 }
 
-// run returns the selected run, or nil.
+// run returns the selected job, or nil.
 func (m *model) run() *run {
 	r, _ := m.lists[paneRuns].current().(*run)
 	return r
@@ -166,8 +167,8 @@ func (m *model) task() *task {
 	return t
 }
 
-// applyFilters applies the filters. Until the user chooses a run, the selected one stays selected until
-// it has ended.
+// applyFilters refreshes the rows of all lists from their filters. As long as the user hasn't moved
+// the selection, the selected job stays selected until it ends.
 func (m *model) applyFilters(now time.Time) {
 	m.pool.applyFilter()
 	m.lists[paneMembers].applyFilter()
@@ -182,21 +183,24 @@ func (m *model) applyFilters(now time.Time) {
 }
 
 const (
-	// askEvery is how often a pane is requested.
+	// askEvery is the shortest interval between two refreshes of a pane.
 	askEvery = time.Second
-	// askShare bounds the load: the next request for a pane waits this many times as long as
-	// the last answer took.
+	// askShare limits the load on the agent: before refreshing a pane, top waits this many times as
+	// long as the last request took.
 	askShare = 30
-	// maxKeptCost is the longest time of an answer that counts in a pool with keepers.
+	// maxKeptCost caps the request time that askShare multiplies, in a pool with keepers.
 	maxKeptCost = 100 * time.Millisecond
-	// leastRuns and filteredRuns are how many runs are requested, without and with a filter.
+	// leastRuns is the minimum number of jobs to request. filteredRuns is the number requested
+	// while a filter is set, and also the maximum.
 	leastRuns    = 20
 	filteredRuns = 1000
-	// addedRuns bounds the tasks whose runs are added when they are not among the newest.
+	// addedRuns is how many running tasks, and how many failed ones, fetchRuns looks up to find
+	// active jobs that aren't among the newest.
 	addedRuns = 10
-	// wholeRun is the number of tasks up to which the overview of a run has all of them.
+	// wholeRun is the number of tasks up to which a job's overview includes all of them.
 	wholeRun = 1000
-	// listedTasks is how many tasks of a larger run are requested in one state.
+	// listedTasks is how many queued or done tasks addTasks requests for a job larger than
+	// wholeRun.
 	listedTasks = 200
 )
 
@@ -204,9 +208,9 @@ const (
 type request struct {
 	info    bool
 	members bool
-	runs    int           // at most this many; 0: none
-	run     tasks.ID      // whose tasks; zero: none
-	states  []tasks.State // of the tasks to add to the overview of a run above wholeRun
+	runs    int           // how many jobs to list; 0 for none
+	run     tasks.ID      // the job whose tasks to fetch; zero for none
+	states  []tasks.State // for a job larger than wholeRun, also fetch tasks in these states
 }
 
 // panes returns the panes that the request is for.
@@ -222,7 +226,7 @@ type answer struct {
 	info     api.Info
 	members  []api.Member
 	runs     []api.RunSummary
-	overview *api.RunOverview // nil: the agent has forgotten the run
+	overview *api.RunOverview // nil if the agent no longer has the job
 	cost     [numPanes]time.Duration
 	err      error
 }
@@ -240,7 +244,7 @@ func (m *model) nextRequest(now time.Time) request {
 	}
 
 	req.members = m.output == nil && due(paneMembers)
-	if m.pool.open { // only the first line needs the members
+	if m.pool.open { // here, only the header line needs the members
 		req.info = req.members && !m.known
 		return req
 	}
@@ -298,8 +302,9 @@ func (a *answer) fetchMembers(ctx context.Context, c *client.Client) (err error)
 	return err
 }
 
-// fetchRuns requests runs. The agent lists the newest that have not ended, which may all be
-// queued. Then fetchRuns adds those with the tasks that started or failed last.
+// fetchRuns requests the list of jobs. The agent prefers the newest unfinished jobs, which may all
+// be queued. So if the list is full of unfinished jobs, fetchRuns adds the jobs with the newest
+// running or failed tasks.
 func (a *answer) fetchRuns(ctx context.Context, c *client.Client) (err error) {
 	a.runs, err = c.Runs(ctx, a.request.runs)
 	if err != nil || len(a.runs) < a.request.runs || slices.ContainsFunc(a.runs, func(r api.RunSummary) bool { return r.FinishedAt != nil }) {
@@ -320,7 +325,7 @@ func (a *answer) fetchRuns(ctx context.Context, c *client.Client) (err error) {
 			o, err := c.Run(ctx, id)
 			if err == nil {
 				a.runs = append(a.runs, o.RunSummary)
-			} else if !errors.Is(err, tasks.ErrUnknown) { // else the agent has forgotten it
+			} else if !errors.Is(err, tasks.ErrUnknown) { // ErrUnknown means that the job is gone
 				return err
 			}
 		}
@@ -328,8 +333,9 @@ func (a *answer) fetchRuns(ctx context.Context, c *client.Client) (err error) {
 	return nil
 }
 
-// fetchTasks requests the tasks of a run. The overview of a large run lacks the tasks that are
-// queued or done. fetchTasks adds some if the user wants to see them, or if there are no others.
+// fetchTasks requests the overview of a job, with its tasks. The overview of a large job omits
+// queued and done tasks, so fetchTasks adds some of these if the user wants to see them, or if
+// there are no others.
 func (a *answer) fetchTasks(ctx context.Context, c *client.Client) error {
 	o, err := c.Run(ctx, a.request.run)
 	if errors.Is(err, tasks.ErrUnknown) { // the agent has forgotten it
@@ -350,12 +356,12 @@ func (a *answer) fetchTasks(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// addTasks adds tasks that are queued or done to the overview of a job, from each of its runs. A retry repeats no such
-// task, so each is the newest at its place.
+// addTasks adds queued or done tasks to a job's overview, from the original submission and from
+// each retry. A retry never repeats a queued or done task, so none of them has been superseded.
 func addTasks(ctx context.Context, c *client.Client, o *api.RunOverview, states []tasks.State) error {
 	runs := append([]tasks.ID{o.Run}, retriesOf(&o.RunSummary)...)
 	for _, run := range runs {
-		// The ids of a run's tasks follow the id of the run.
+		// A run's task IDs sort directly after the run's own ID.
 		list, err := c.Tasks(ctx, client.Filter{States: states, After: run, Limit: listedTasks})
 		if err != nil {
 			return err

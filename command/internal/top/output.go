@@ -24,15 +24,16 @@ import (
 
 // output is the view of the output of one task.
 type output struct {
-	task   *task // as it was last
+	task   *task // its last known state
 	tail   *tail
 	top    int  // number of the first visible line
-	follow bool // the last lines are visible, also when more are written
+	follow bool // keep showing the last lines as more are written
 
-	width, height int // of the text, as drawn last
+	width, height int // the size of the text area when it was last drawn
 }
 
-// scroll moves by lines, or with a large number to the first or the last one.
+// scroll moves the view by a number of lines, stopping at the first or last line. Scrolling down to
+// the bottom resumes following the output.
 func (o *output) scroll(by int) {
 	_, first, end := o.tail.read(0, 0)
 	o.top = max(first, min(o.top+by, end-1))
@@ -53,7 +54,7 @@ func (o *output) bottom() int {
 	return min(top, end-1) // the last line may be larger than the screen
 }
 
-// draw draws a title in row y, and below it the output, in as many rows as height.
+// draw draws a title in row y, and the output in the height rows below it.
 func (o *output) draw(g *canvas, now time.Time, current *task, y, height int) {
 	if current != nil && current.ID == o.task.ID {
 		o.task = current
@@ -106,17 +107,17 @@ func (o *output) draw(g *canvas, now time.Time, current *task, y, height int) {
 }
 
 const (
-	// maxLines is how many lines of a task's output are kept, the last ones.
+	// maxLines is how many of the last lines of a task's output are always kept.
 	maxLines = 5000
-	// maxLineBytes is where longer lines are broken.
+	// maxLineBytes is the length at which longer lines are split.
 	maxLineBytes = 2000
 )
 
 // tail keeps the last lines that a task has written. write never waits for a reader.
 type tail struct {
 	mu      sync.Mutex
-	lines   []line // complete ones
-	first   int    // number of lines[0], counted since reset
+	lines   []line // the complete lines
+	first   int    // the line number of lines[0], counted since reset
 	streams [2]partial
 }
 
@@ -159,7 +160,7 @@ func (t *tail) write(stderr bool, data []byte) {
 
 	for line := range bytes.Lines(data) {
 		p.text = append(p.text, line...)
-		if len(p.text) > maxLineBytes { // it may be the progress of hours
+		if len(p.text) > maxLineBytes { // it may be hours of progress updates, separated by \r
 			p.text = p.text[lastReturn(p.text):]
 		}
 		for len(p.text) > maxLineBytes {
@@ -176,7 +177,8 @@ func (t *tail) write(stderr bool, data []byte) {
 // escapes matches escape sequences (ECMA-48). A string that has no end lasts until the end of the line.
 var escapes = text.MustCompile(`\x1b([\]P^_X][^\a\x1b]*(\a|\x1b\\)?|\[[0-?]*[ -/]*[@-~]?|[ -/]*[0-~]?)`)
 
-// lastReturn returns the beginning of the text that no carriage return overwrites.
+// lastReturn returns the index just after the last carriage return in text, where the visible part
+// of the line starts. It ignores carriage returns at the very end.
 func lastReturn(text []byte) int {
 	return bytes.LastIndexByte(bytes.TrimRight(text, "\r\n"), '\r') + 1
 }
@@ -206,7 +208,7 @@ func (t *tail) appendLine(l line) {
 	t.lines = append(t.lines, l)
 }
 
-// addRemark adds a line that is not from the task.
+// addRemark adds a faint line with a message from top itself.
 func (t *tail) addRemark(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -262,7 +264,7 @@ func follow(ctx context.Context, connect func() (*client.Client, error), id task
 	}
 }
 
-// copyOutput returns nil when the task has ended.
+// copyOutput streams a task's output into a tail. It returns nil once the task has ended.
 func copyOutput(ctx context.Context, connect func() (*client.Client, error), id tasks.ID, to *tail) error {
 	c, err := connect()
 	if err != nil {
@@ -303,8 +305,9 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 	}
 }
 
-// beginAttempt prepares a tail for the output of another attempt. The output of a failed one stays, because it shows the
-// cause. That of a lost or moved one would mostly be there twice.
+// beginAttempt prepares a tail for the output of a new attempt. It keeps the output of a failed
+// attempt, which shows why it failed. It discards the output of a lost or moved attempt, which the
+// new one would mostly repeat.
 func beginAttempt(to *tail, e *api.StreamEvent) {
 	if e.Failed {
 		to.addRemark("the task restarted, so ignore the output above")

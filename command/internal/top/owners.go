@@ -2,10 +2,11 @@ package top
 
 import "slices"
 
-// ownerColumn is the place of the owners among the columns of the runs' pane.
+// ownerColumn is the index of the OWNER column in the jobs pane.
 const ownerColumn = 5
 
-// addOwners adds a column of owners to the cells of the visible runs, if the pane has several owners.
+// addOwners inserts an OWNER column into columns and cells if the jobs have several owners, and
+// returns the new columns. window contains the visible rows.
 func (l *list) addOwners(columns []column, window []row, cells [][]string, width int) []column {
 	if !hasSeveralOwners(l.unfiltered) {
 		return columns

@@ -23,27 +23,27 @@ const (
 
 // row is a member, a run or a task in its pane.
 type row interface {
-	id() string                   // identifies it in the pane
-	texts() []string              // that the filter searches
+	id() string                   // identifies the row within its pane
+	texts() []string              // the texts that the filter searches
 	cells(now time.Time) []string // one for each column
 	style() tcell.Style
-	detail(now time.Time) string // more about it than the cells have
+	detail(now time.Time) string // a longer description, shown when it is selected
 }
 
-// list is the contents of a pane. Once the user has chosen a row, the selection stays
-// with it when others come and go. Until then the first row is selected.
+// list contains the rows of a pane and the selection. Once the user has chosen a row, it stays
+// selected as other rows come and go. Until then, the first row is selected.
 type list struct {
 	unfiltered []row
-	rows       []row // those that match the filter
+	rows       []row // the rows that match the filter
 	filter     string
 
 	at      int  // index of the selected row
 	top     int  // index of the first visible row
 	visible int  // number of rows that fit, as drawn last
-	moved   bool // by the user
+	moved   bool // the user has moved the selection
 }
 
-// applyFilter applies the filter.
+// applyFilter recomputes rows from the filter, and keeps the user's selection if possible.
 func (l *list) applyFilter() {
 	was := l.current()
 	l.rows = slices.DeleteFunc(slices.Clone(l.unfiltered), func(r row) bool {
@@ -96,11 +96,11 @@ func columnsOf(p pane, width int) []column {
 	}[p]
 }
 
-// rowWords name a row of each pane.
+// rowWords gives the noun for a row in each pane.
 var rowWords = [numPanes]string{"member", "job", "task"}
 
-// fitColumns sets the width of each column to that of its cells, but not above the width that it has. A
-// column without text gets width 0.
+// fitColumns shrinks each column to the width of its widest cell, if that is less than its current
+// width. A column whose cells are all empty gets width 0.
 func fitColumns(columns []column, rows [][]string) {
 	for i := range columns {
 		c := &columns[i]
@@ -141,7 +141,7 @@ func drawCells(g *canvas, y int, columns []column, cells []string, style func(co
 	}
 }
 
-// drawTitles draws the titles of columns in row y, and at its end the title of their list.
+// drawTitles draws the column titles in row y, and the list's title at the right end of that row.
 func drawTitles(g *canvas, y int, columns []column, title string, style tcell.Style) {
 	titles := make([]string, len(columns))
 	for i, c := range columns {
@@ -191,14 +191,14 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 			}
 			return stylePlain.Reverse(reverse)
 		})
-		if selected && (p == m.focus || p == paneRuns) { // always for runs, because the tasks are from the selected one
+		if selected && (p == m.focus || p == paneRuns) { // the jobs pane always marks its selection, whose tasks are shown
 			g.put(0, y, 1, ">", styleStrong.Reverse(reverse))
 		}
 	}
 }
 
-// title says how many rows a pane has, which one is selected if not all are visible, and
-// which ones are left out.
+// title returns a pane's title: the number of rows, the position of the selection if they don't all
+// fit, and any active filters.
 func (m *model) title(p pane) string {
 	l := &m.lists[p]
 	r := m.run()

@@ -11,28 +11,30 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 )
 
-// A request for the jobs of the pool reaches every master, so a large pool gets a longer pause. The page has the same rule.
+// A request for the pool's jobs goes to every master, so the interval between requests grows with
+// the pool. The web page uses the same rule.
 const (
 	poolJobsEvery     = 10 * time.Second
 	poolJobsPerMember = 100 * time.Millisecond
 
-	// poolJobsTimeout lets the agent wait for many silent masters.
+	// poolJobsTimeout is long enough for the agent to wait for many unresponsive masters.
 	poolJobsTimeout = time.Minute
 )
 
-// poolJobs is the view of the open jobs of all agents. It replaces the panes while it is open.
+// poolJobs is the view that lists the unfinished jobs of all agents. It replaces the panes while it
+// is open.
 type poolJobs struct {
 	list
 	open bool
 
 	asking     bool      // a request is under way
-	answeredAt time.Time // zero: no request has ended yet
+	answeredAt time.Time // zero until the first request has ended
 
-	holders  string   // the slots of each owner
+	holders  string   // how many slots each owner uses
 	warnings []string // why jobs are missing
 }
 
-// poolJobsDue reports whether the view needs a new answer.
+// poolJobsDue reports whether it is time to refresh the list of the pool's jobs.
 func (m *model) poolJobsDue(now time.Time) bool {
 	if !m.pool.open || m.help || m.pool.asking {
 		return false
@@ -43,7 +45,8 @@ func (m *model) poolJobsDue(now time.Time) bool {
 	return now.Sub(m.pool.answeredAt) >= pause
 }
 
-// requestPoolJobs requests the jobs of the pool if that is due. The request is separate, because a silent master delays it.
+// requestPoolJobs asks for the pool's jobs, if it is time to do so. It is a separate request
+// because an unresponsive master delays it.
 func (w *watcher) requestPoolJobs(ctx context.Context, c *client.Client) {
 	m := w.model
 	if !m.poolJobsDue(time.Now()) {
@@ -95,7 +98,7 @@ func (m *model) pressPoolJobs(k string, now time.Time) {
 	case "o":
 		p.open = false
 	case "Esc":
-		p.open = p.filter != "" // as in the panes, the filter goes first
+		p.open = p.filter != "" // as in the panes, Esc first clears the filter
 		p.filter = ""
 		p.applyFilter()
 	case "/":
@@ -112,7 +115,8 @@ func (m *model) pressPoolJobs(k string, now time.Time) {
 	}
 }
 
-// showPoolJob shows the selected job in the panes. It uses the filter, which also finds a job that is not among the newest.
+// showPoolJob switches to the panes, with the selected job in view. It does so by setting the
+// filter, which also finds a job that isn't among the newest.
 func (m *model) showPoolJob(now time.Time) {
 	j, isSelected := m.pool.current().(*poolJob)
 	if !isSelected {

@@ -15,16 +15,16 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// run is a row of the runs' pane.
+// run is a row in the jobs pane. The API calls a job a run.
 type run struct {
 	*api.RunSummary
 	state   tasks.State
-	rate    float64 // tasks that end per second; below 0: not known
-	why     string  // why it waits; in a run of one task also why the task failed
-	failure string  // why the first of its failed tasks failed; only for the selected run, if it has several tasks
+	rate    float64 // tasks ending per second; negative if unknown
+	why     string  // why it is waiting or, for a single task, why that failed
+	failure string  // why its first failed task failed; set only for a selected multi-task job
 }
 
-// runsOf returns the rows for runs. The first ones run, and the next ones are queued.
+// runsOf returns the rows for the jobs pane: running jobs first, then queued jobs, then the rest.
 func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 	rows := make([]row, len(list))
 	old := m.pace
@@ -37,7 +37,7 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		}
 		firstTasksRun := r.Count > 1 && r.Running > 0 && r.ended() == 0
 		if firstTasksRun && r.Preparing == 0 {
-			r.why = "" // it is normal that tasks wait for others of the run
+			r.why = "" // it is normal for tasks to wait behind others of the same job
 		}
 		if r.Stopping {
 			r.why = "stopping"
@@ -45,7 +45,7 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 
 		switch {
 		case r.StartedAt == nil || r.Count < 2 || r.Held:
-		case r.FinishedAt != nil && r.Retries != nil: // its time includes the pauses between its rounds
+		case r.FinishedAt != nil && r.Retries != nil: // no rate, because its time includes the gaps between retries
 		case r.FinishedAt == nil:
 			p := old[r.Run]
 			if p == nil || p.heldSeconds != r.HeldSeconds {
@@ -98,7 +98,8 @@ func (r *run) ended() int { return r.Count - r.Queued - r.Running }
 // failed returns how many tasks have failed or were lost.
 func (r *run) failed() int { return r.Failed + r.Lost }
 
-// hasProblems reports whether the run has failures that matter. Those of a search that has succeeded do not.
+// hasProblems reports whether the job has failures that matter. They don't matter if the job has
+// halted after enough successes.
 func (r *run) hasProblems() bool { return r.failed() > 0 && !r.Found }
 
 // retriesOf returns the ids of the retries of a job.
@@ -109,20 +110,21 @@ func retriesOf(r *api.RunSummary) []tasks.ID {
 	return *r.Retries
 }
 
-// label names a run for people.
+// label returns the job's name, or else its command.
 func (r *run) label() string { return cmp.Or(r.Name, r.Command) }
 
 func (r *run) id() string { return r.Run.String() }
 
 func (r *run) texts() []string {
 	texts := []string{r.Name, r.Command, string(r.state), r.why, r.id()}
-	if t := r.singleTask(); t != nil { // lists name such a job by its task
+	if t := r.singleTask(); t != nil { // users know a single-task job by its task's ID
 		texts = append(texts, t.ID.String())
 	}
 	return texts
 }
 
-// badShare makes a run red: at least one of this many ended tasks has failed.
+// badShare is the threshold for showing a job in red: at least one in this many of its ended tasks
+// has failed.
 const badShare = 10
 
 func (r *run) style() tcell.Style {
@@ -184,17 +186,17 @@ func (r *run) counts() string {
 	return strings.Join(parts, ", ")
 }
 
-// paceWindow is the time between two samples of a run. A rate is measured since the sample before the last
-// one, so usually over one to two times paceWindow.
+// paceWindow is the time between two samples of a job's progress. The rate is measured from the
+// second-to-last sample, so it usually covers one to two paceWindows.
 const paceWindow = 5 * time.Second
 
-// leastEnded is the number of ended tasks from which on the rate of a run is shown.
+// leastEnded is how many of a job's tasks must have ended before its rate is shown.
 const leastEnded = 3
 
 // pace measures how fast the tasks of a run end.
 type pace struct {
-	from, next  sample  // beginnings of this measurement and of the next one
-	heldSeconds float64 // of the run; a further hold invalidates the samples
+	from, next  sample  // the starting points of this measurement and the next
+	heldSeconds float64 // the job's HeldSeconds; if that changes, the samples are invalid
 }
 
 type sample struct {
@@ -202,10 +204,11 @@ type sample struct {
 	ended int
 }
 
-// newPace returns the pace of a run that started at a time.
+// newPace returns a pace that measures from start, when no task had ended yet.
 func newPace(start time.Time) *pace { return &pace{from: sample{at: start}, next: sample{at: start}} }
 
-// startPace begins a measurement that includes no hold. It covers the past of the run if its pauses are known.
+// startPace starts measuring the job's rate, leaving out any time for which the job was held. If
+// that time is known, the measurement covers the job's past too. Otherwise it starts now.
 func (r *run) startPace(now time.Time) *pace {
 	current := sample{now, r.ended()}
 	p := &pace{from: current, next: current}
@@ -247,8 +250,8 @@ func rateText(rate float64) string {
 	return fmt.Sprintf("%.0f/s", rate)
 }
 
-// durationText returns a duration in one or two units, in at most six characters. It may be negative,
-// because the clocks of two hosts differ; then it returns 0.
+// durationText formats d with one or two units, in at most six characters. A negative duration,
+// which differing clocks can cause, is shown as zero.
 func durationText(d time.Duration) string {
 	d = max(0, d)
 	switch {

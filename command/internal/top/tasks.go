@@ -16,13 +16,14 @@ import (
 // task is a row of the tasks' pane.
 type task struct {
 	*api.TaskStatus
-	why  string // what it waits for, or how it ended if not with 0
-	slow bool   // it runs much longer than others of the run did
+	why  string // what it is waiting for, or how it failed
+	slow bool   // it has run much longer than the job's other tasks did
 
-	usage *api.TaskUsage // nil: unknown, or it does not run
+	usage *api.TaskUsage // nil if unknown, or if the task isn't running
 }
 
-// tabs are the states that the tasks' pane can be limited to; "" is all. lost counts as failed.
+// tabs lists the states that the tasks pane can be filtered by. "" means all states, and failed
+// includes lost.
 var tabs = []tasks.State{"", tasks.StateRunning, tasks.StateFailed, tasks.StateQueued, tasks.StateDone, tasks.StateCancelled}
 
 // A running task is slow if it has run for more than leastSlow, and for more than slowFactor times the median
@@ -44,8 +45,8 @@ func (m *model) statuses() []api.TaskStatus {
 	return m.overview.Tasks
 }
 
-// showTasks makes the rows for the tasks of the selected run: first those that failed, then those
-// that run, the longest first, then the others.
+// showTasks builds the rows for the tasks of the selected job: failed tasks first, then running
+// tasks, longest first, then the rest.
 func (m *model) showTasks(now time.Time) {
 	l := &m.lists[paneTasks]
 	r := m.run()
@@ -137,7 +138,8 @@ func (t *task) ran(now time.Time) time.Duration {
 // stateText returns the phase of a task that has one, and otherwise its state.
 func (t *task) stateText() string { return cmp.Or(string(t.Phase), string(t.State)) }
 
-// elapsed returns the time between two others; 0 without from. Without to, it lasts until now.
+// elapsed returns the time between from and to, or between from and now if to is nil. It returns 0
+// if from is nil.
 func elapsed(from, to *api.Time, now time.Time) time.Duration {
 	if from == nil {
 		return 0
@@ -145,10 +147,10 @@ func elapsed(from, to *api.Time, now time.Time) time.Duration {
 	return cmp.Or(to, &api.Time{Time: now}).Sub(from.Time)
 }
 
-// name distinguishes the tasks of a run.
+// name identifies the task within its job, by its input or else its number.
 func (t *task) name() string { return cmp.Or(t.Input, fmt.Sprintf("#%d", t.Index+1)) }
 
-// label names a task for people.
+// label describes the task in a question to the user, by its input, name, command or kind.
 func (t *task) label() string { return cmp.Or(t.Input, t.Name, t.Command, string(t.Kind)) }
 
 func (t *task) id() string { return t.ID.String() }

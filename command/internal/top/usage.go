@@ -12,12 +12,12 @@ import (
 const (
 	// usageEvery is how often the tasks of the selected run are measured.
 	usageEvery = 2 * time.Second
-	// usageColumn is the place of the figures among the columns of the tasks' pane.
+	// usageColumn is the index of the first CPU and memory column in the tasks pane.
 	usageColumn = 3
 )
 
-// requestUsage requests the usage of the selected run if that is due. The request is separate, because a silent worker
-// delays it.
+// requestUsage asks for the CPU and memory use of the selected job's tasks, if it is time to do so.
+// It is a separate request because an unresponsive worker delays it.
 func (w *watcher) requestUsage(ctx context.Context, c *client.Client) {
 	m := w.model
 	r := m.run()
@@ -34,7 +34,7 @@ func (w *watcher) requestUsage(ctx context.Context, c *client.Client) {
 	w.start(ctx, func() func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		list, _ := c.Usage(ctx, id) // an older agent lacks the route, and the other requests show other errors
+		list, _ := c.Usage(ctx, id) // an older agent lacks this route, and other requests report any other error
 		return func() {
 			m.usages = render.UsagesOf(list)
 			m.showTasks(time.Now())
@@ -43,7 +43,8 @@ func (w *watcher) requestUsage(ctx context.Context, c *client.Client) {
 	})
 }
 
-// addUsage adds columns of figures to the cells of the visible rows, if one of these is a measured task.
+// addUsage inserts the CPU and memory columns into columns and cells if any visible row in window
+// is a measured task. It returns the new columns.
 func addUsage(columns []column, window []row, cells [][]string) []column {
 	if !slices.ContainsFunc(window, hasUsage) {
 		return columns

@@ -17,13 +17,13 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// The least size in which the view can be shown.
+// The smallest terminal in which the view can be drawn.
 const (
 	leastWidth  = 40
 	leastHeight = 12
 )
 
-// detailRows is how many rows describe the selected row, above the last line.
+// detailRows is the height of the description of the selected row, just above the last line.
 const detailRows = 2
 
 //go:embed help.txt
@@ -114,8 +114,9 @@ func (m *model) drawPanes(g *canvas, now time.Time) {
 	}
 }
 
-// shareRows divides rows among the panes. First each gets a few, and then the pane with the focus as
-// many as it needs. The tasks get the rest.
+// shareRows divides the screen's rows among the panes. Each pane first gets a few. The focused pane
+// then gets as many as it needs, followed by the others, and any rows left over go to the tasks
+// pane.
 func (m *model) shareRows(rows int) (heights [numPanes]int) {
 	give := func(p pane, upTo int) {
 		need := max(1, len(m.lists[p].rows)) // an empty pane has a line that says why
@@ -160,8 +161,8 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 	}
 }
 
-// keyLine lists the keys that do something now, the most useful first. It has as many as fit,
-// and always those for help and to quit.
+// keyLine lists the keys that apply right now, the most useful first. It includes as many as fit
+// into width, and always the keys for help and quit.
 func (m *model) keyLine(width int) string {
 	keys := []string{"enter: tasks", "c: cancel", "tab: next pane", "arrows: select", "/: filter"}
 	switch {
@@ -196,7 +197,7 @@ var (
 	styleGood   = stylePlain.Foreground(color.Green)
 	styleWarn   = stylePlain.Foreground(color.Olive)
 	styleBad    = stylePlain.Foreground(color.Maroon).Bold(true)
-	styleTitle  = stylePlain.Underline(true).Dim(true) // of a pane
+	styleTitle  = stylePlain.Underline(true).Dim(true) // the title of a pane
 	styleFocus  = stylePlain.Reverse(true)             // title of the pane with the focus
 )
 
@@ -246,7 +247,7 @@ func (g *canvas) paragraph(y, rows int, text string, style tcell.Style) {
 	g.put(0, y, g.width, text, style)
 }
 
-// fill sets the style of an empty row.
+// fill clears row y, and gives it a style.
 func (g *canvas) fill(y int, style tcell.Style) { g.FillArea(0, y, g.width, 1, ' ', style) }
 
 // visible returns text with escapes in place of characters that are not printable. It omits variation
@@ -276,7 +277,7 @@ func wrap(text string, width int) (lines []string) {
 	}
 }
 
-// sentences joins the texts that are not empty.
+// sentences joins the non-empty texts with ". ".
 func sentences(texts ...string) string {
 	all := ""
 	for _, s := range texts {
@@ -296,9 +297,11 @@ func capitalized(s string) string {
 	return s
 }
 
-// Open opens the terminal of this process. Its method Fini leaves the terminal as it was.
+// Open returns a screen for this process's terminal. Call the screen's Fini method to restore the
+// terminal.
 func Open() (tcell.Screen, error) {
-	// The terminal gets no queries: a late answer would appear as input of the shell.
+	// Don't send queries to the terminal, because a late answer would show up as input to the
+	// shell.
 	options := []tcell.TerminfoScreenOption{tcell.OptNegotiation(false), tcell.OptSanitizeContent(true)}
 	s, err := tcell.NewTerminfoScreen(options...)
 	if err == nil {

@@ -22,9 +22,9 @@ type Config struct {
 	Screen tcell.Screen // from Open
 	// Connect finds the agent. It is called again when the agent does not answer.
 	Connect func() (*client.Client, error)
-	// Explain says what a task waits for, or how it ended if not with 0.
+	// Explain says what a task is waiting for, or how it failed.
 	Explain func(*api.TaskStatus) string
-	Signals <-chan os.Signal // each ends the view
+	Signals <-chan os.Signal // any signal ends the view
 }
 
 const (
@@ -41,16 +41,16 @@ var ErrTerminalGone = errors.New("the terminal was closed")
 type watcher struct {
 	cfg    Config
 	model  *model
-	client *client.Client // nil: not connected
+	client *client.Client // nil while not connected
 	tried  time.Time      // time of the last call of Connect
 
 	wg         sync.WaitGroup
-	results    chan func() // from other goroutines; the loop calls them
+	results    chan func() // callbacks from other goroutines, which the loop runs
 	asking     bool        // a request is under way
-	keepersDue time.Time   // of the next request for the keepers
-	hereDue    time.Time   // of the next request for the tasks of the host
-	usageDue   time.Time   // of the next request for the usage of the selected run
-	followed   *output     // whose task is read
+	keepersDue time.Time   // when to ask for the keepers next
+	hereDue    time.Time   // when to ask for this host's tasks next
+	usageDue   time.Time   // when to ask for the selected job's usage next
+	followed   *output     // the output view whose task is being followed
 	unfollow   context.CancelFunc
 }
 
@@ -60,7 +60,7 @@ func Watch(ctx context.Context, cfg Config) error {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &watcher{cfg: cfg, model: newModel(cfg.Explain), results: make(chan func()), unfollow: func() {}}
 	defer func() {
-		cfg.Screen.Fini() // first: requests may need a moment to end
+		cfg.Screen.Fini() // restore the terminal first, as requests may take a moment to end
 		cancel()
 		w.wg.Wait()
 		if w.client != nil {
@@ -141,7 +141,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 		})
 	}
 
-	if w.model.kept && time.Now().After(w.keepersDue) { // a request of its own, because a silent keeper delays it
+	if w.model.kept && time.Now().After(w.keepersDue) { // a separate request, because a silent keeper delays it
 		w.keepersDue = time.Now().Add(requestTimeout)
 		w.start(ctx, func() func() {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -173,7 +173,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 	w.unfollow()
 	w.followed = o
 	if o != nil {
-		id := o.task.ID // draw replaces o.task
+		id := o.task.ID // read here, because draw replaces o.task
 		var followCtx context.Context
 		followCtx, w.unfollow = context.WithCancel(ctx)
 		w.start(ctx, func() func() {
@@ -183,7 +183,8 @@ func (w *watcher) startRequests(ctx context.Context) {
 	}
 }
 
-// fulfil sends the wish to the agent, and returns a notice about the outcome.
+// fulfil asks the agent to carry out the cancellation, retry or change, and returns a message about
+// the outcome.
 func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 	if k.change != nil {
 		return k.sendChange(ctx, c)
@@ -209,8 +210,8 @@ func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 	return fmt.Sprintf("%s: cancelled %d %s", k.what, stopped, tasks.Plural(stopped, "task", "tasks"))
 }
 
-// start calls f in a goroutine, and the function that f returns in the loop. If f panics, the
-// loop panics in its place, so that Watch closes the screen first.
+// start runs f in a goroutine, and then has the main loop call the function that f returns. If f
+// panics, the panic is raised in the main loop instead, so that Watch restores the terminal first.
 func (w *watcher) start(ctx context.Context, f func() func()) {
 	w.wg.Go(func() {
 		var result func()
