@@ -94,7 +94,7 @@ func isOurInit(info *api.Info) bool {
 func descendsFrom(pid int) bool {
 	for p := os.Getpid(); p > 0; p = parentOf(p) {
 		if p == pid {
-			return p > 1 || p == os.Getpid() // process 1 also adopts unrelated orphans
+			return p > 1 || p == os.Getpid() // as a container's process 1, the agent also adopts unrelated processes
 		}
 	}
 	return false

@@ -113,7 +113,7 @@ func (i *Interrupter) endWithin() time.Duration {
 func (i *Interrupter) Submitted(run tasks.ID) {
 	i.mu.Lock()
 	i.run = run
-	earlier := i.count > 0 // signals from now on are handled by signal
+	earlier := i.count > 0 // any later signal stops the run by itself
 	i.mu.Unlock()
 
 	if earlier {

@@ -93,7 +93,7 @@ func (c *Console) MakeRaw() (err error) {
 // Restore undoes MakeRaw, and resets the modes that the program has left on. It may be called twice.
 func (c *Console) Restore() {
 	if resets := c.leaveRaw(); resets != "" {
-		c.out.WriteString(resets) // fails only if the terminal was closed
+		c.out.WriteString(resets) // an error means that the terminal was closed
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Console) leaveRaw() (resets string) {
 	defer c.mu.Unlock()
 
 	if c.saved != nil {
-		term.Restore(int(c.in.Fd()), c.saved) // fails only if the terminal was closed
+		term.Restore(int(c.in.Fd()), c.saved) // an error means that the terminal was closed
 		c.saved = nil
 	}
 	return c.modes.reset()

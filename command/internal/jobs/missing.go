@@ -12,7 +12,8 @@ import (
 )
 
 // missingResults returns a warning that says how many results of a multi-task job are missing, and
-// how to get them. It returns "" if none is missing, or if id isn't such a job.
+// how to get them. It returns "" if none is missing, if the job has halted after enough successes,
+// or if id isn't a multi-task job.
 func missingResults(id tasks.ID, job *api.RunSummary) string {
 	open := job.Queued + job.Running
 	notRun := job.Cancelled + job.Lost + job.Unsent

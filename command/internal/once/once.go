@@ -56,9 +56,9 @@ func isDiscarded(w io.Writer) bool {
 	return err == nil && nullErr == nil && os.SameFile(info, null)
 }
 
-// OpenPoolIsNew reports whether the agent's pool has no secret and the user hasn't been told yet,
-// and records that they now are. Several commands report this, each in its own words. The user is
-// told again on another network, because Info.Trust lists the subnets.
+// OpenPoolIsNew reports whether the agent's pool has no secret and the user hasn't been told yet.
+// Like IsNew, it records that the user has now been told. Several commands report this, each in its
+// own words. The user is told again on another network, because Info.Trust lists the subnets.
 func OpenPoolIsNew(e *cmdutil.Env, info *api.Info) bool {
 	return info.Posture != "secured" && IsNew(e, "no secret", info.Cluster, info.Trust)
 }

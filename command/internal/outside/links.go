@@ -27,8 +27,8 @@ func (p *Paths) targets(file string) []string {
 
 func (p *Paths) target(file string) string { return resolve(join(p.here, file)) }
 
-// join returns file relative to dir, or unchanged if it is absolute. Unlike filepath.Join, it
-// doesn't clean away "..".
+// join interprets file as a path relative to dir, and returns an absolute file unchanged. Unlike
+// filepath.Join, it doesn't clean away "..".
 func join(dir, file string) string {
 	if filepath.IsAbs(file) {
 		return file

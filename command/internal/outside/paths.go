@@ -19,9 +19,9 @@ type Paths struct {
 	covered map[string]bool // the real paths of here and of everything reported
 	names   []string        // the descriptions that Take hasn't returned yet
 
-	// levelsUp is how many directories above a path Add reports it. A pattern or a list can yield
-	// any number of paths, and none may go unmentioned, so later ones are summarized by their
-	// parent directories.
+	// levelsUp is how many directories Add goes up from a path, to report that directory instead. A
+	// pattern or a list can yield any number of paths, and none may go unmentioned, so later ones
+	// are summarized by their parent directories.
 	levelsUp int
 	atLevel  int // the number of paths reported at the current levelsUp
 }
