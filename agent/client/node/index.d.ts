@@ -2,22 +2,22 @@
 
 import { EventEmitter } from 'node:events';
 
-/** Joins the pool to send tasks. Without an option of NodeConfig or `local`, it uses this host's agent if one runs. */
+/** Joins the pool to send tasks. It uses this host's agent if one is running, unless you pass `local` or any option of NodeConfig. */
 export function createMaster(config?: MasterConfig): Master;
 /** Joins the pool to run tasks. */
 export function createWorker(config?: WorkerConfig): Worker;
-/** Starts a node at which masters and workers of different networks meet. */
+/** Starts a tracker: a node through which masters and workers on different networks find each other. */
 export function createTracker(config?: NodeConfig): PoolNode;
 
-/** Most options are those of `scagent agent`. */
+/** Most options correspond to flags of `scagent agent`. */
 export interface NodeConfig {
   /** A tracker, or any other member, to join. The default port is 44201. */
   tracker?: { addr: string; port?: number; bindTo?: string };
-  /** JSON about this node, for queries. */
+  /** JSON data that describes this node, for queries to select it by. */
   data?: unknown;
-  /** Default: 44201 for a tracker, any free port for a master; a worker prefers 44201. */
+  /** The port to listen on. Default: 44201 for a tracker, and any free port for a master. A worker prefers 44201. */
   port?: number;
-  /** Default: all addresses. */
+  /** The address to listen on. Default: all addresses. */
   bindTo?: string;
   advertise?: string;
   /** Default: the host's name with a random suffix. */
@@ -30,21 +30,21 @@ export interface NodeConfig {
 }
 
 export interface WorkerConfig extends NodeConfig {
-  /** The number of tasks at once. Default: the number of CPUs. */
+  /** How many tasks may run at once. Default: the number of CPUs. */
   slots?: number;
-  /** Keeps the identity and the installed packages for later starts. Default: a temporary directory. */
+  /** A directory that keeps the worker's identity and installed packages across restarts. Default: a temporary directory. */
   stateDir?: string;
 }
 
-/** The options for tasks are those of `scagent submit`. Times are in milliseconds. */
+/** The task options correspond to flags of `scagent submit`. Times are in milliseconds. */
 export interface MasterConfig extends NodeConfig {
   /** The API of the agent to use, `unix:///PATH` or `http://127.0.0.1:PORT`. */
   addr?: string;
   /** Runs all tasks on a private agent of this host. */
   local?: boolean;
-  /** Files and directories for the work directory of functions and files, as `PATH[:NAME]`. */
+  /** Files and directories to upload to the work directory of function and file tasks, as `PATH[:NAME]`. */
   inputs?: string[];
-  /** A shell line that prepares each worker once, or false. Default: npm installs the project's dependencies. */
+  /** A shell command that each worker runs once, or false for none. Default: npm installs the project's dependencies. */
   setup?: string | false;
   setupInputs?: string[];
   image?: string;
@@ -55,8 +55,8 @@ export interface MasterConfig extends NodeConfig {
   /** How long a task waits for a matching worker to join. Default: 10,000. */
   waitWorkers?: number;
   /**
-   * Further options of `scagent map`, such as `['-priority', '5']`; `scagent calls -h` lists them.
-   * Some, such as `-hedge`, suit only functions for one worker or for any. Other tasks then fail with a TypeError.
+   * Extra flags of `scagent map`, such as `['-priority', '5']`; `scagent calls -h` lists them. Some, such as `-hedge`, only work
+   * for a function that is sent to a single worker, named or not. Other tasks then fail with a TypeError.
    */
   flags?: string[];
 }
@@ -74,12 +74,12 @@ export interface Member {
   facts: Record<string, unknown>;
 }
 
-/** A member, or only its id and name if this node does not list it. */
+/** Another member of the pool. Only its id and name are set if it isn't in this node's member list. */
 export type Peer = Pick<Member, 'id' | 'name'> & Partial<Member>;
 
-/** A list of members, names or ids; or a test of each worker's data. */
+/** Selects several workers: a list of members, names or ids, or a predicate on each worker's data. */
 export type Several = (Peer | string)[] | ((data: any, worker: Member) => unknown);
-/** A string is a name, an id, or an expression of `scagent help query`. */
+/** Where to send a task or a message. A string is a name, an id or a query (see `scagent help query`). */
 export type Target = Peer | string | Several;
 
 export interface Command {
@@ -100,7 +100,10 @@ export interface RepositoryTask {
   git_base?: string;
   cmds: { pre?: Command[]; cmd: Command; post?: Command[] };
 }
-/** Only the source of a function travels. Its arguments and its value are JSON, and may contain Buffers, ArrayBuffers and their views. */
+/**
+ * A function to run on a worker. Only its source is sent. Its arguments and return value must be JSON, but may contain Buffers,
+ * ArrayBuffers and their views.
+ */
 export type TaskFunction = (...args: any[]) => unknown;
 export interface FunctionTask {
   type: 'function';
@@ -109,7 +112,7 @@ export interface FunctionTask {
 }
 export type Task = TaskFunction | FunctionTask | FileTask | RepositoryTask;
 
-/** The end of a task on one worker. */
+/** The outcome of a task on one worker. */
 export interface Result {
   /** The name of the worker. */
   worker: string;
@@ -117,16 +120,16 @@ export interface Result {
   stderr: string;
   /** The exit code of a file or a command. */
   code?: number;
-  /** The value of a function. */
+  /** The return value of a function. */
   result?: unknown;
   error?: TaskError;
 }
 
-/** A ScagentError, or the exception of a function with its name, its stack and its JSON properties. */
+/** A ScagentError, or an exception that a function threw, with its name, stack and JSON properties. */
 export interface TaskError extends Error {
   code?: unknown;
   worker?: string;
-  /** The result on each worker that had the task. */
+  /** The result from each worker that the task was sent to. */
   results?: Result[];
 }
 
@@ -140,7 +143,7 @@ export class ScagentError extends Error {
 export type Callback<T> = (error: TaskError | null, value: T) => void;
 export type Args<T> = T extends (...args: infer A) => unknown ? A : unknown[];
 export type Value<T> = T extends (...args: any[]) => infer R ? Awaited<R> : T extends FunctionTask ? unknown : Result;
-/** One worker gives a value. A list or a query gives an array. */
+/** What a task resolves to: one value for a single worker, or an array for a list or a query. */
 export type Answer<To, T> = To extends Several ? Value<T>[] : To extends string ? Value<T> | Value<T>[] : Value<T>;
 
 export interface SendTask {
@@ -149,7 +152,7 @@ export interface SendTask {
   <To extends Target | undefined, T extends Task>(to: To, task: T, args: Args<T>, callback: Callback<Answer<To, T>>): void;
 }
 
-/** Sends a message, and gives the number of receivers. */
+/** Sends a message. The result is the number of receivers. */
 export interface SendMessage<To extends unknown[] = []> {
   (...args: [...to: To, event: string, callback: Callback<number>]): void;
   (...args: [...to: To, event: string, data: unknown, callback: Callback<number>]): void;
@@ -169,22 +172,22 @@ export interface Events {
   masterUnavailable: [name: string, master: Member];
   workerTaskComplete: [worker: Peer, result: Result & { task: Task }];
   taskReceived: [master: Peer, task: { id: string; kind: string; attempt: number }];
-  /** A remark, such as a worker that is left out. Without a listener it goes to standard error. */
+  /** A warning or a note, such as that a worker was skipped. Without a listener, it is printed to standard error. */
   notice: [text: string];
   /** Events arrived faster than this process read them, so messages may be lost. */
   missed: [];
-  /** The node has failed and is closed. Without a listener it is thrown, unless a pending call reports it. */
+  /** The node has failed and is closed. Without a listener, the error is thrown, unless a pending call is rejected with it. */
   error: [error: ScagentError];
 }
 
-/** Every name that is not in Events is a message. */
+/** A listener for event E. Any name that isn't in Events is a message from another member. */
 export type Listener<E> = (...args: E extends keyof Events ? Events[E] : [data: any, from: Peer]) => void;
 
 export interface PoolNode extends EventEmitter {
   on<E extends string | symbol>(event: E, listener: Listener<E>): this;
   once<E extends string | symbol>(event: E, listener: Listener<E>): this;
 
-  /** Gives this node's member when it is up. All other methods wait for that by themselves. */
+  /** Resolves to this node's member once it is up. You needn't call it first, as all other methods wait too. */
   ready: Method<Member>;
   /** Lists the available workers. */
   workers: Method<Member[]>;
@@ -193,7 +196,7 @@ export interface PoolNode extends EventEmitter {
 }
 
 export interface Master extends PoolNode {
-  /** Runs a task on each worker of the target, or on any one for `undefined`. */
+  /** Runs a task on each worker that the target selects, or on any one worker if the target is `undefined`. */
   sendTaskTo: SendTask;
 
   sendTaskToAll<T extends Task>(task: T, args?: Args<T>): Promise<Value<T>[]>;
@@ -205,7 +208,7 @@ export interface Master extends PoolNode {
   taskWorker<T extends Task>(worker: Peer, task: T, callback: BodyCallback<Value<T>>): void;
   taskWorker<T extends Task>(worker: Peer, task: T, args: Args<T>, callback: BodyCallback<Value<T>>): void;
 
-  /** sendTaskTo for a task, and msgTo for the name of an event. */
+  /** Acts as sendTaskTo if it is given a task, and as msgTo if it is given an event name. */
   sendTo: SendTask & SendMessage<[to: Target]>;
   msgTo: SendMessage<[to: Target]>;
   /** Sends a message to all workers. */

@@ -1,4 +1,4 @@
-// Cancelling and repeating runs and tasks. Each action first says what it will do.
+// Cancels and retries jobs and tasks, after asking for confirmation.
 
 import { call, get } from './api.js';
 import { ask, el, say } from './dom.js';
@@ -33,7 +33,7 @@ const notDone = (r) => r.count - r.done || r.count;
 
 export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('Can’t run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
 
-// whyNoRetry returns a sentence if the agent cannot repeat a run or a task as it was, otherwise an empty text.
+// whyNoRetry returns why a run or a task can't be retried, or '' if it can.
 export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `Can’t run again: ${e.message}` : ''));
 
 // retry submits a task again, or the tasks of a job that are not done. If all are done, they run as a new job.

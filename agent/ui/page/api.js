@@ -1,6 +1,6 @@
-// Requests to the agent. Only the storage of this tab and the Authorization header have the token.
-// With job=1 in a query, the first ids of a job stand for its retries too, and each task has its newest result.
-// Paths are relative, because another program can serve the page below a prefix, and without a token.
+// Requests to the agent. The token is only kept in this tab's storage and sent in the Authorization header. With job=1
+// in a query, a job's original ids also cover its retries, and each task has its newest result. Paths are relative,
+// because another program can serve the page below a prefix, and without a token.
 
 import { lines } from './format.js';
 import { unknownParameter } from './oldtext.js';
@@ -30,20 +30,20 @@ export async function request(method, path, body, signal, headers = {}) {
 	if (body !== undefined) headers['Content-Type'] = 'application/json';
 	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
 	if (r.ok) return r;
-	const e = (await r.json().catch(() => null))?.error; // without JSON, no agent has sent it
+	const e = (await r.json().catch(() => null))?.error; // a body that isn't JSON isn't from an agent
 	if (unknownParameter(e) === 'job') return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
 	throw Object.assign(new Error(lines(e?.message) ?? `HTTP status ${r.status}`), { status: r.status, code: e?.code });
 }
 
 export const call = async (method, path, body, signal) => (await request(method, path, body, signal)).json();
 
-// get reads JSON that the agent answers at once, and fails after a timeout in milliseconds.
+// get fetches JSON, and fails after timeout milliseconds.
 export function get(path, signal, timeout = 20000) {
 	const late = AbortSignal.timeout(timeout);
 	return call('GET', path, undefined, signal ? AbortSignal.any([signal, late]) : late);
 }
 
-// tasksOf yields the tasks of a job, many at a time. Their ids follow the id of its first run.
+// tasksOf yields a job's tasks in pages. Their ids sort after the id of its first run.
 export async function* tasksOf(run, filter = '') {
 	const limit = 5000;
 	for (let after = run; after;) {
@@ -81,5 +81,5 @@ async function* objects(answer) {
 	}
 }
 
-// stream returns the objects of a path.
+// stream requests a path, and returns an iterator over batches of its JSON values.
 export const stream = async (path, signal) => objects(await request('GET', path, undefined, signal, { 'Scagent-View': 'abridged' }));

@@ -10,7 +10,7 @@ export const changeButtons = (r) => [
 	el('button.act', { key: 'change', onclick: () => openChange(r) }, 'Change…'),
 ];
 
-// settings describes the hold, the priority and the limit of a job, without those that have their defaults.
+// settings describes a job's hold, priority and limit, omitting defaults.
 export const settings = (r) => [r.held && 'held', r.priority && `priority ${r.priority}`, r.at_once && `at most ${r.at_once} at once`].filter(Boolean).join(', ');
 
 async function send(r, change) {

@@ -1,13 +1,12 @@
-// Only this module creates elements. Text of users and other nodes always becomes a text node, never
-// markup.
+// Only this module creates elements. Text from users and other hosts always becomes a text node, never markup.
 
 // visible replaces the characters that change the direction of text by escapes such as \u202e.
 export const visible = (text) => String(text).replace(/[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 const nodes = (children) => children.flat(Infinity).filter((c) => c || c === 0).map((c) => (c instanceof Node ? c : new Text(visible(c))));
 
-// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null). The properties are
-// optional. For key see fill.
+// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null). The properties are optional. fill
+// matches elements by the key property.
 export function el(kind, ...children) {
 	const props = children[0]?.constructor === Object ? children.shift() : {};
 	const [tag, ...classes] = kind.split('.');
@@ -31,7 +30,7 @@ export const byId = (id) => document.getElementById(id);
 export function fill(e, ...children) {
 	const focus = document.activeElement;
 	patch(e, nodes(children));
-	if (focus !== document.activeElement && e.contains(focus)) focus.focus({ preventScroll: true }); // it was moved
+	if (focus !== document.activeElement && e.contains(focus)) focus.focus({ preventScroll: true }); // moving it lost the focus
 }
 
 function patch(e, wanted) {
@@ -72,7 +71,7 @@ export function dialog(kind, ...children) {
 
 export const closeButton = () => el('button', { key: 'close', type: 'button', onclick: (e) => e.target.closest('dialog').close() }, 'Close');
 
-// ask shows a dialog, and resolves to whether the user chose the button with the label yes.
+// ask shows a dialog, and resolves to true if the user confirms. yes is that button's label.
 export function ask(title, text, yes, danger) {
 	const d = dialog('ask', el('h2', title), el('p', text), el('div.buttons', closeButton(),
 		yes && el(danger ? 'button.danger' : 'button.main', { autofocus: true, onclick: () => d.close('yes') }, yes)));
@@ -81,8 +80,8 @@ export function ask(title, text, yes, danger) {
 
 export const download = (name, href) => el('a', { href, download: visible(name) }).click();
 
-// save downloads bytes that the page has. Their address ends with the click, and their type keeps a
-// browser from running them.
+// save downloads bytes from memory. Their URL is revoked after the click, and their type keeps a browser from running
+// them.
 export function save(name, parts) {
 	const href = URL.createObjectURL(new Blob(parts, { type: 'application/octet-stream' }));
 	download(name, href);

@@ -1,4 +1,4 @@
-// The view of events: those of the bus, and changes of members and tasks.
+// The Events view: user events, and changes to members and tasks.
 
 import { byId, closeButton, dialog, el, fill } from './dom.js';
 import { clock, count, json, plural } from './format.js';
@@ -62,7 +62,6 @@ const render = (e) => [
 	el('span.mono.text', { title: about(e) }, about(e)),
 ];
 
-// openEvent shows all fields of an event.
 function openEvent(e) {
 	dialog('event', el('h2', e.event), fields([['Time', clock(e.time)], ['From', e.from]]),
 		el('pre', e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', closeButton()));

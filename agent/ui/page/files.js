@@ -1,19 +1,19 @@
-// The files that tasks have made: their downloads, and their places on the host of the submitter.
+// Lists and downloads the output files of tasks.
 
 import { call, decode, request, stream } from './api.js';
 import { ask, download, el, fill, save } from './dom.js';
 import { bytes, count, shortID } from './format.js';
 import { unpack } from './tree.js';
 
-const maxTreeBytes = 64 << 20; // of all trees of a view, which the page holds in memory
-const step = 100; // tasks that are read, and files that are shown, before the user asks for more
+const maxTreeBytes = 64 << 20; // total for a view, as the page keeps trees in memory
+const step = 100; // how many tasks to read and files to show at first
 
 const read = (t, f, headers) => request('GET', `v1/tasks/${t.id}/files/${f.blob}`, undefined, undefined, headers);
 
 // check throws an error if the agent no longer has a file.
 const check = async (t, f) => (await read(t, f, { Range: 'bytes=0-0' })).body.cancel();
 
-// placeOf returns the path that map and fetch give to a file, or an empty text if the agent knows none.
+// placeOf returns the path where map and fetch save a file, or '' if it is unknown.
 function placeOf(t, name) {
 	const places = t.origin?.places ?? {};
 	const own = Object.keys(places).find((p) => p && (name === p || name.startsWith(`${p}/`)));
@@ -22,7 +22,7 @@ function placeOf(t, name) {
 	return places[''] ? `${places['']}/${name}` : '';
 }
 
-// get downloads a file. A large one goes from the agent to the disk, by an address that is valid once.
+// get downloads a file. A large one goes straight from the agent to disk, through a one-time URL.
 async function get(f) {
 	const name = f.name.split('/').pop();
 	if (f.parts) return save(name, f.parts);
@@ -48,7 +48,7 @@ export class Files {
 		this.draw();
 	}
 
-	// ofRun shows the files of the first tasks of a run that have ended.
+	// ofRun shows the files of a run's first finished tasks.
 	async ofRun(r, most = step) {
 		this.clear();
 		const { list, stop } = this;
@@ -72,7 +72,7 @@ export class Files {
 		}
 	}
 
-	// add adds the files of a task to a list. The agent removes them together, when a command has delivered them.
+	// add appends a task's files to list. The agent removes them all at once after a command has downloaded them.
 	async add(task, list) {
 		const outputs = (task.outputs ?? []).filter((f) => !f.type || f.type === 'tree');
 		const stored = outputs.find((f) => f.blob);

@@ -13,10 +13,9 @@ export const shortID = (id) => id.slice(-8);
 // byName sorts names, with the numbers in them by value: n2 before n10.
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-// firstOf joins texts, of a long list only the first ones.
+// firstOf joins up to 12 texts, and counts the rest.
 export const firstOf = (list) => list.slice(0, 12).join(', ') + (list.length > 12 ? ` and ${list.length - 12} more` : '');
 
-// names returns the names of workers.
 export const names = (list) => firstOf(list.map((w) => w.name));
 
 // took formats a number of seconds with at most two units: 310 ms, 12 s, 3 min 5 s, 2 h 10 min, 3 d 4 h.

@@ -1,4 +1,4 @@
-// The card about the tasks that run on the agent's host, for any user, with the button that sends them away.
+// The card that lists all users' tasks on the agent's host, with a button to stop them.
 
 import { call, get } from './api.js';
 import { ask, el, say } from './dom.js';

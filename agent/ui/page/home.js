@@ -1,4 +1,4 @@
-// The answers of the first view: what is wrong, what runs, and what has ended.
+// The cards of the first view: problems, running jobs and finished jobs.
 
 import { retryButton } from './actions.js';
 import { get } from './api.js';
@@ -15,7 +15,7 @@ const day = 86400e3;
 const shown = { ill: 3, failed: 3, open: 4, ended: 4 }; // how many items each list has at most
 const answers = new Map(); // by run: { version, groups }
 
-// causesOf returns the causes of the failures of a run, as far as the agent has answered.
+// causesOf returns the cached causes of a run's failures, and refreshes them in the background.
 function causesOf(r) {
 	if (r.task) return causes([r.task]);
 	const version = r.finished_at ?? Math.floor(Date.now() / 10000); // an open run is read every 10 s
@@ -25,7 +25,7 @@ function causesOf(r) {
 		get(`v1/runs/${r.run}?job=1`).then((o) => {
 			a.groups = causes(o.tasks).map((g) => ({ ...g, tasks: { length: g.tasks.length } }));
 			changed('runs');
-		}, () => {}); // the item is complete without it
+		}, () => {}); // the causes are optional
 	}
 	return a.groups;
 }
@@ -54,15 +54,15 @@ function failedRun(r) {
 const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), el('p.note', runWords(r)),
 	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), (r.preparing > 0 || !r.running && r.queued > 0) && el(isOnTime(r) ? 'p.note' : 'p.warn', waitText(r))];
 
-// fullPool leads to the jobs of the pool if no worker has a free slot.
+// fullPool links to the queue if no worker has a free slot.
 function fullPool() {
 	const workers = [...members.values()].filter(takesTasks);
 	const isFull = workers.length > 0 && workers.every((m) => m.busy >= m.slots);
 	return isFull && el('p', { key: 'full' }, 'All slots are busy. ', el('a', { href: '#/queue' }, 'See who is using them'));
 }
 
-// needsAttention tells whether the failures of a run still matter. They do not once the same job has run again. Nor does a
-// line without a name that failed at once, after another line of its owner has succeeded.
+// needsAttention reports whether a run's failures still matter. They don't once the same job has run again, or if an
+// unnamed job failed at once and a later job of its owner succeeded.
 function needsAttention(r, all) {
 	if (!hasProblems(r) || !r.finished_at) return hasProblems(r);
 

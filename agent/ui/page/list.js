@@ -42,7 +42,7 @@ export class List {
 		const top = this.box.scrollTop;
 		const from = Math.max(0, Math.floor(top / high) - spare);
 		const to = Math.min(n, Math.ceil((top + view) / high) + spare);
-		const rows = new Set(n ? [this.active] : []); // the active row always exists, because the Tab key leads to it
+		const rows = new Set(n ? [this.active] : []); // always draw the active row, so that Tab can reach it
 		for (let i = from; i < to; i++) rows.add(i);
 		fill(this.space, [...rows].sort((a, b) => a - b).map((i) => this.row(i, high)));
 		if (focused && !this.space.contains(document.activeElement)) this.focus();

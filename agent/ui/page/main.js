@@ -1,5 +1,4 @@
-// The start of the page: it signs in, switches between the views, and shows when the agent does not
-// answer.
+// The entry point. It signs in, switches views, and shows when the agent is unreachable.
 
 import { signIn } from './api.js';
 import { byId, fill, say, visible } from './dom.js';
@@ -18,7 +17,7 @@ const views = {
 };
 const made = {};
 const focused = new Map(); // the element that had the focus last, by address
-let address; // that is shown
+let address; // the one being shown
 let unresolved = false; // the agent did not answer when the page looked up the address
 
 // show shows a view, or one of the sections "locked" and "missing".
@@ -51,7 +50,7 @@ async function navigate() {
 }
 
 function locked(why = '') {
-	sessionStorage.setItem('wanted', location.hash); // the next code leads back to this address
+	sessionStorage.setItem('wanted', location.hash); // return here after the next sign-in
 	fill(byId('why'), why);
 	byId('link').hidden = true;
 	document.body.classList.add('out');

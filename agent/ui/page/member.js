@@ -51,7 +51,7 @@ export async function openMember(id) {
 	if (!m) return;
 	const content = () => about(m = members.get(id) ?? m, queued);
 	const d = dialog('member', content());
-	d.addEventListener('click', (e) => e.target.closest('a, button') && d.close(), true); // before a button opens its own dialog
+	d.addEventListener('click', (e) => e.target.closest('a, button') && d.close(), true); // close before a button opens its own dialog
 	while (d.open) {
 		queued = await get('v1/tasks?job=1&state=queued&limit=1000').catch(() => queued);
 		fill(d, content());

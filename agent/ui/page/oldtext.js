@@ -1,7 +1,7 @@
-// Agents up to release 4 give some facts only in sentences, and this agent passes their answers on. No other file of
-// the page parses those sentences. The texts are copies of what those releases wrote, as in the Go package oldtext.
+// Agents up to release 4 give some facts only in sentences, which this agent passes on. Only this file parses them. The
+// texts are copies of what those releases wrote, as in the Go package oldtext.
 
-// waitOf returns the field wait of a task or a run. It is empty if nothing is known.
+// waitOf returns a task's or run's wait field, or {} if it is unknown.
 export function waitOf({ wait, waits = '' }) {
 	if (wait && wait.code !== 'other') return wait;
 	if (waits.startsWith('it starts at ')) return { code: 'time' };
@@ -11,7 +11,7 @@ export function waitOf({ wait, waits = '' }) {
 	return {};
 }
 
-// causeOf returns the field cause of a task or an attempt. It is empty if the reason says all.
+// causeOf returns a task's or attempt's cause field, or {} if there are no details.
 export function causeOf({ cause, reason, error = '' }) {
 	if (cause) return cause;
 	if (error.startsWith('killed for lack of memory: ')) return { code: 'out_of_memory' };

@@ -6,9 +6,9 @@ import { bytes, count } from './format.js';
 import { styled } from './terminal.js';
 
 const blockChars = 2048; // a block ends with the first line end after this many characters
-const guessedHigh = 600; // of a block that was never drawn
+const guessedHigh = 600; // assumed height of a block until it is drawn
 const maxLineChars = 20000; // longer lines are broken
-const floodChars = 32 << 10; // in a tenth of a second
+const floodChars = 32 << 10; // more than this in 100 ms slows the redraws
 const maxBytes = 16 << 20; // the page drops older output
 const headBytes = 64 << 10; // the agent sends this much of a stream before a gap
 
@@ -29,7 +29,7 @@ export class Output {
 	}
 
 	clear() {
-		// A block has pieces, each of one stream. raw has the bytes as they came, for Save.
+		// A block is a list of pieces, each from one stream. raw keeps the original bytes, for Save.
 		Object.assign(this, { blocks: [], made: 0, drawn: new Set(), streams: {}, raw: [], size: 0, unseen: 0, dropped: 0, match: 0, pattern: null, sought: '' });
 		this.box.replaceChildren();
 		this.box.hidden = this.follow.checked = true;
@@ -43,7 +43,7 @@ export class Output {
 		this.draw();
 	}
 
-	// write adds bytes of a stream. cut is the size of a gap in them.
+	// write adds a stream's bytes. cut is how many the agent left out.
 	write(kind, data, cut) {
 		const s = this.streams[kind] ??= { decoder: new TextDecoder(), written: 0 };
 		if (cut) {
@@ -65,7 +65,7 @@ export class Output {
 		}
 	}
 
-	// add appends text to the line that its stream has left open, or else to the last block.
+	// add appends text to its stream's unfinished line, or else to the last block.
 	add(kind, text, stream = {}) {
 		let piece = stream.open;
 		if (!piece) {
@@ -119,8 +119,8 @@ export class Output {
 		this.streams = {};
 	}
 
-	// soon draws the first screen at once, and later output ten times a second. Nobody can read a flood, so
-	// that is drawn twice a second.
+	// soon schedules a draw: at once for the first screen, then ten times a second, or twice a second if output comes too
+	// fast to read.
 	soon() {
 		this.timer ||= setTimeout(() => {
 			this.timer = this.unseen > floodChars && this.drawn.size && setTimeout(() => this.draw(), 400);
@@ -128,7 +128,7 @@ export class Output {
 		}, this.drawn?.size ? 100 : 0);
 	}
 
-	// resized notes where the browser has scrolled to, so that Follow stays as it is.
+	// resized records the scroll position after a resize, so that Follow isn't toggled.
 	resized() {
 		this.high = this.box.clientHeight;
 		this.top = this.box.scrollTop;
@@ -138,15 +138,15 @@ export class Output {
 	// scrolled turns Follow on at the end of the output, and off after a move up.
 	scrolled() {
 		const { box } = this;
-		if (box.scrollTop === this.top) return; // draw has scrolled
-		if (box.clientHeight !== this.high) return; // resized follows
+		if (box.scrollTop === this.top) return; // caused by draw
+		if (box.clientHeight !== this.high) return; // resized will handle it
 		const stays = this.follow.checked && box.scrollTop > this.top - 20;
 		this.follow.checked = stays || box.scrollHeight - box.scrollTop - box.clientHeight < 20;
 		this.draw();
 	}
 
-	// draw makes elements for the blocks around the screen, or around the block with the index wanted. Margins
-	// stand for the others. Their heights may be guessed, so draw keeps the first visible block in its place.
+	// draw renders the blocks near the screen, or near the block with index wanted. Margins stand in for the others. Their
+	// heights may be guesses, so draw keeps the first visible block in place.
 	draw(wanted) {
 		const { box, blocks } = this;
 		clearTimeout(this.timer);
@@ -172,7 +172,7 @@ export class Output {
 			b.node = null;
 			this.drawn.delete(b);
 		}
-		let top = 0, bottom = 0; // of the last drawn block
+		let top = 0, bottom = 0; // bottom is the end of the last drawn block
 		for (const b of blocks) {
 			b.top = top;
 			top += b.high;

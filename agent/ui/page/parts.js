@@ -20,7 +20,7 @@ export const runWords = (r) => [
 	r.started_at && ` · ${took(seconds(r.started_at, r.finished_at))}`,
 ];
 
-// timeLeft returns when a run will end, or an empty text without an estimate or if the run is blocked.
+// timeLeft describes when a run will end, or returns '' if there is no estimate or the run is blocked.
 export function timeLeft(r) {
 	const left = secondsLeft(r);
 	return left > 0 && runWord(r) !== 'stopping' && (r.running || !r.waits) ? `about ${took(Math.ceil(left))} left, until ${clock(Date.now() + left * 1000).slice(0, -3)}` : '';

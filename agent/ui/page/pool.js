@@ -1,4 +1,4 @@
-// The first view: the answers of home.js, beside the members with their state and tasks.
+// The first view: the cards from home.js, beside the list of members.
 
 import { debounce, el, fill } from './dom.js';
 import { byName, bytes, count, json, plural } from './format.js';
@@ -11,8 +11,8 @@ import { jobOf, members, now, on, running, runs } from './store.js';
 import { dryRun, openSubmit } from './submit.js';
 
 let list, home, summary, keepers, explanation, search, action;
-let found = null; // result of the query for each worker, by id; null: there is no query
-let word = ''; // text that members must contain; empty: all
+let found = null; // the query's result by worker id, or null without a query
+let word = ''; // text that members must contain, if any
 const chosen = new Set(); // ids of the members whose checkbox is set
 
 export function make(view) {
@@ -68,7 +68,7 @@ function drawFigures(all) {
 	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, ${k.lacks ? `missing ${k.lacks}` : 'up to date'}`)));
 }
 
-// work names the runs that have tasks on a member.
+// work lists the jobs that have tasks on a member.
 function work(m) {
 	const own = [...Map.groupBy(m.tasks, (t) => t.run)].map(([id, tasks]) => `${tasks.length > 1 ? `${tasks.length} × ` : ''}${jobOf(id) ? label(jobOf(id)) : 'a task'}`);
 	return own.join(', ') || (m.busy && m.status === 'alive' ? 'from other hosts' : '');
@@ -102,7 +102,6 @@ function render(m) {
 	];
 }
 
-// explain shows a text about the search.
 function explain(text, bad = false) {
 	explanation.classList.toggle('bad', bad);
 	fill(explanation, text);

@@ -1,4 +1,4 @@
-// The view of the open jobs of all agents, which shows who holds the slots.
+// The Queue view: all agents' unfinished jobs, and who uses the slots.
 
 import { get } from './api.js';
 import { ask, el, fill } from './dom.js';
@@ -18,7 +18,7 @@ const refusals = {
 const waitNotes = { schedule: ' (schedule)', time: ' (starts later)', held: ' (held)' };
 
 let list, about;
-let answer = { jobs: [] }; // with its time in at, or an error
+let answer = { jobs: [] }; // also has at (its time) or error
 let due = 0; // time of the next request
 
 export function make(view) {
@@ -99,7 +99,7 @@ function render(j) {
 	];
 }
 
-// open asks for the run of a job, because the list names a job of one task by that task.
+// open shows a job. It looks up the run first, because a one-task job is listed by its task's id.
 async function open(j) {
 	if (!j.id) return;
 	try {

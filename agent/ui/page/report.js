@@ -11,13 +11,13 @@ const maxSlowest = 3; // tasks and hosts
 const retryAfter = 10000;
 
 export class Report {
-	// several says that the box describes a whole job, and not one task.
+	// several is true for a whole job, and false for one task.
 	constructor(box, several) {
 		this.box = box;
 		this.several = several;
 	}
 
-	// show shows the report of a job or a task. It reads the report only if the state, which may be null, implies a new one.
+	// show shows a job's or task's report. It refetches only if state, which may be null, implies a new one.
 	show(id, state) {
 		const hasReport = state && (state.finished_at || failedRuns(state) > 0);
 		const version = hasReport ? [id, state.finished_at, retries(state), failedRuns(state)].join() : '';
@@ -45,7 +45,7 @@ export class Report {
 const slowest = (list = []) => list.slice(0, maxSlowest);
 const time = (seconds) => (seconds > 0 ? took(seconds) : '0 s');
 
-// addressesOf returns the addresses of the named tasks by id. A report lacks their places in the job.
+// addressesOf maps the ids of a report's tasks to page addresses. The report lacks their indexes.
 async function addressesOf(report) {
 	const named = [...slowest(report.slowest), report.largest].filter(Boolean);
 	const ids = [...new Set(named.map((t) => t.id))];

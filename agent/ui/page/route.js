@@ -1,10 +1,10 @@
-// The addresses of the page, which are all in the fragment. An address never has the id of a run or a
-// task, because the id is the right to read and cancel it, and browsers store addresses.
+// The page's addresses, all in the URL fragment. They never contain a run or task id, because anyone with the id can
+// read and cancel it, and browsers store addresses.
 
 import { get, tasksOf } from './api.js';
 import { visible } from './dom.js';
 
-const ids = new Map(); // of runs and tasks, by address
+const ids = new Map(); // run and task ids, by address
 
 // numberOf returns the number of a run: seven digits of the FNV-1a hash of its id.
 function numberOf(run) {

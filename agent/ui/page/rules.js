@@ -1,11 +1,11 @@
-// The rules by which the page judges members, runs and tasks. They are those of the commands top, tasks
-// and status. ../testdata/rules.json has cases that top and the page must both pass.
+// The rules for judging members, runs and tasks, the same as in the commands top, tasks and status.
+// ../testdata/rules.json has cases that top and the page must both pass.
 
 import { count, lines, seconds } from './format.js';
 import { causeOf, waitOf } from './oldtext.js';
 
-const overload = 1.5; // processes for each CPU above which a worker is slow
-const badShare = 10; // a run is red if at least one of this many ended tasks has failed
+const overload = 1.5; // load per CPU above which a worker is slow
+const badShare = 10; // a run is red if at least 1 in this many ended tasks failed
 
 export const isWorker = (m) => m.roles.includes('worker');
 export const takesTasks = (m) => isWorker(m) && m.available && !m.reason && ['alive', 'suspect'].includes(m.status);
@@ -14,8 +14,8 @@ export const loadText = (load) => Number(load).toFixed(load < 10 ? 1 : 0);
 // duty describes a member that is not a worker.
 const duty = (m) => (m.roles.includes('master') ? 'submits tasks' : 'helps members join');
 
-// health returns the state of a member in words, its level (bad, warn or empty), and its rank in lists.
-// Ill members have rank 0.
+// health returns a member's state in words, its level (bad, warn or empty) and its sort rank, which is 0 if it is
+// unhealthy.
 export function health(m) {
 	const is = (rank, level, note) => ({ rank, level, note });
 	const suspect = is(0, 'warn', 'suspect: it did not answer just now');
@@ -32,14 +32,14 @@ export function health(m) {
 	return is(1, '', m.busy >= m.slots ? 'all slots busy' : m.busy ? 'working' : 'free');
 }
 
-// withTasks returns a member with its health and its tasks of this node, which are newer than what gossip says
-// about busy slots.
+// withTasks returns a member with its health and this agent's tasks on it, which are more current than its gossiped
+// busy count.
 export function withTasks(member, tasks = []) {
 	const m = { ...member, tasks, busy: Math.min(member.slots, Math.max(member.busy, tasks.length)) };
 	return Object.assign(m, health(m));
 }
 
-// poolJobsPause returns the milliseconds between two requests for the jobs of a pool. Each reaches every master.
+// poolJobsPause returns the milliseconds between requests for the pool's jobs, as each one reaches every master.
 export const poolJobsPause = (members) => Math.max(10000, 100 * members);
 
 export const ended = (r) => r.count - r.queued - r.running;
@@ -54,7 +54,7 @@ export function runState(r) {
 	return failures(r) ? 'failed' : r.cancelled || r.interrupted ? 'cancelled' : 'done';
 }
 
-// isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
+// isOnTime reports whether an -at or -every job is just waiting for its start time.
 export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code) && !waitOf(x).detail;
 
 // failedRuns returns how many runs of a schedule have failed. It is 0 for other jobs.
@@ -80,19 +80,19 @@ export function totals(r) {
 	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
 }
 
-// activeSeconds returns the time of a run without its holds; 0: it is held, or its pauses are unknown.
+// activeSeconds returns a run's duration minus holds, or 0 if it is held or its pauses are unknown.
 export function activeSeconds(r) {
 	if (!r.started_at || r.held || r.held_seconds < 0 || r.retries) return 0;
 	return seconds(r.started_at, r.finished_at) - (r.held_seconds ?? 0);
 }
 
-// secondsLeft estimates the rest of a run from its pace; 0: no estimate.
+// secondsLeft estimates a run's remaining time, or returns 0 if it can't.
 export function secondsLeft(r) {
 	const ran = r.done + failures(r);
 	return ran && !r.growing ? activeSeconds(r) / ran * (r.queued + r.running) : 0;
 }
 
-// isSlow compares the time of a task with the median of its run, both in milliseconds.
+// isSlow reports whether a task took far longer than its run's median (both in ms).
 export const isSlow = (time, median) => time > Math.max(3 * median, 2000);
 
 export const isOpen = (t) => t.state === 'queued' || t.state === 'running';

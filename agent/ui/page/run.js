@@ -54,7 +54,7 @@ export class Detail {
 		this.draw();
 	}
 
-	// only shows one task, or all tasks if task is undefined.
+	// only shows a single task, or the whole job if task is undefined.
 	only(task) {
 		const hadFocus = this.all.contains(document.activeElement);
 		this.one.hidden = !task;
@@ -91,18 +91,18 @@ export class Detail {
 			if (run) this.useSummary(lists[0]);
 			else this.tasks.summary(null);
 		} catch (e) {
-			this.error = e.code && e.message; // without a code, the store shows that the agent does not answer
+			this.error = e.code && e.message; // without a code, the agent is unreachable, which the page shows elsewhere
 		}
 		this.draw();
 	}
 
-	// isOutdated reports whether an answer is older than the summary.
+	// isOutdated reports whether the fetched run r is older than the summary already shown.
 	isOutdated(r) {
 		const newer = retries(r) - retries(this.summary);
 		return newer < 0 || newer === 0 && this.summary?.finished_at && !r.finished_at;
 	}
 
-	// noteRetries has the tasks read again when a retry begins or ends, because the page misses some of its events.
+	// noteRetries marks the tasks stale when a retry begins or ends, because the page misses some of its events.
 	noteRetries(r) {
 		const was = this.summary;
 		if (!was || !r.retries) return;
@@ -120,7 +120,7 @@ export class Detail {
 		if (this.filled === phase) return;
 		this.filled = phase;
 		this.made.ofRun(r);
-		if (r.count > r.tasks.length) this.loadMore(r).catch(() => {}); // the timeline says how many tasks it has
+		if (r.count > r.tasks.length) this.loadMore(r).catch(() => {}); // the timeline says if tasks are missing
 		if (r.finished_at) whyNoRetry(r.run).then((why) => { if (r.run === this.run) this.whyNot = why; this.draw(); });
 	}
 
@@ -139,7 +139,7 @@ export class Detail {
 		this.draw();
 	}
 
-	// renew drops the known tasks after events were missed, and adds the running ones again.
+	// renew drops the known tasks if they are stale, and adds the running ones again.
 	renew() {
 		if (!this.stale) return;
 		Object.assign(this, { stale: false, filled: '' });
@@ -148,7 +148,7 @@ export class Detail {
 		for (const t of running.values()) if (this.includes(t)) hear(this.known, t);
 	}
 
-	// took handles a change of a task.
+	// took handles an event about a task.
 	took(t) {
 		const { known } = this;
 		if (!known || !this.includes(t)) return;

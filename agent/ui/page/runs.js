@@ -1,4 +1,4 @@
-// The view of tasks: the list of runs, beside the details of the chosen run or of all recent tasks.
+// The Tasks view: the list of jobs, beside the details of one job or of all recent tasks.
 
 import { el } from './dom.js';
 import { plural } from './format.js';

@@ -1,14 +1,15 @@
-// Members, runs and running tasks, which one stream of events keeps current.
+// Members, runs and running tasks, kept current by one stream of events. A run is a job's first submission or one of
+// its retries.
 
 import { get, signOut, stream } from './api.js';
 import { sleep, throttle } from './dom.js';
 import { hasProblems, label, retries, runState } from './rules.js';
 
 export const members = new Map(); // by id
-export const running = new Map(); // tasks submitted here that run, by id
-export let runs = null; // the recent jobs by the id of their first run: running ones, queued ones, then the others, each the newest first
-export let rounds = new Map(); // the same jobs by the ids of their retries, which events have
-export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled, which causes no event
+export const running = new Map(); // the running tasks submitted here, by id
+export let runs = null; // recent jobs by their first run's id: running, queued, then the rest, each newest first
+export let rounds = new Map(); // the same jobs by their retries' ids, which events use
+export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled, as no event reports that
 export const events = []; // the last events that are not about tasks
 export const taskEvents = []; // the last events about tasks
 export const now = { info: null, link: 'connecting', why: '', keepers: null };
@@ -16,8 +17,8 @@ export const now = { info: null, link: 'connecting', why: '', keepers: null };
 const maxEvents = 2000;
 const listeners = {};
 
-// on calls f after changes of what: members, tasks, runs, events, link (the connection), fresh (everything was
-// read again), retried (a job), keepers, second (the clock), or task, for which f gets each changed task.
+// on calls f when what changes: members, tasks, runs, events, link (the connection), fresh (everything was reloaded),
+// retried (a job), keepers, second (the clock), or task, for which f gets each changed task.
 export function on(what, f) {
 	(listeners[what] ??= []).push(f);
 }
@@ -27,7 +28,7 @@ const tell = (what, value) => listeners[what]?.forEach((f) => f(value));
 const waiting = new Set();
 let timer = 0, told = 0;
 
-// changed calls each listener once for many changes: at most every 100 ms, after the first view.
+// changed notifies the listeners of what, in batches: at most every 100 ms once the first view has loaded.
 export function changed(what) {
 	waiting.add(what);
 	timer ||= setTimeout(() => {
@@ -113,7 +114,7 @@ export function taskLabel(t) {
 
 const maxRuns = 500, maxOlder = 20;
 let lookedBack = false;
-const endedIn = new Set(); // the runs whose tasks have ended since the last request for the list
+const endedIn = new Set(); // runs in which a task has ended since the list was last read
 
 // readRuns reads the newest runs, and keeps some older ones that have failed.
 const readRuns = throttle(async () => {
@@ -166,7 +167,7 @@ async function readTasks(signal) {
 	readRuns();
 	const tasks = await get('v1/tasks?state=running&limit=5000', signal);
 	running.clear();
-	for (const t of tasks) running.set(t.id, { ...t, phase: undefined }); // no event would end the phase
+	for (const t of tasks) running.set(t.id, { ...t, phase: undefined }); // drop the phase, as no event would clear it
 	changed('tasks');
 }
 
@@ -216,7 +217,7 @@ document.addEventListener('visibilitychange', () => document.hidden && setTimeou
 
 addEventListener('pagehide', () => leave.abort()); // the browser may keep the page for its back button
 
-// start keeps the copy current. It returns only when the agent rejects the token.
+// start keeps the store current. It returns only when the agent rejects the token.
 export async function start() {
 	setInterval(tick, 1000);
 	whileKept(readKeepers);

@@ -5,11 +5,11 @@ import { closeButton, debounce, dialog, el, fill } from './dom.js';
 import { lines, names, plural } from './format.js';
 import { go, runAddress } from './route.js';
 
-// dryRun returns for each worker whether it would get a task, and why not.
+// dryRun returns whether each worker would get a task, and if not, why.
 export const dryRun = (target, task = { kind: 'command', argv: ['true'] }) =>
 	call('POST', 'v1/tasks?dry_run=1', { task, target, options: { wait_workers_seconds: 0 } });
 
-// openSubmit opens the dialog. If the user has chosen hosts, they are the first target.
+// openSubmit opens the dialog. Any given hosts are the default target.
 export function openSubmit(hosts) {
 	const targets = [['any', 'Any one worker'], ['all', 'Every worker'], ['where', 'Every worker that matches']];
 	if (hosts) targets.unshift(['on', `On ${names(hosts)}`]);

@@ -30,7 +30,7 @@ export class TaskView {
 		document.addEventListener('visibilitychange', () => this.id && !this.whole && this.follow()); // a task waits for slow readers, so a hidden page stops reading
 	}
 
-	// show shows a task, or nothing without an id. back has the address and the name of the way back.
+	// show shows a task, or nothing without an id. back is the back link's [address, label].
 	show(id, back) {
 		this.back = back;
 		if (id !== this.id) {
@@ -41,7 +41,7 @@ export class TaskView {
 		if (id) this.draw();
 	}
 
-	// restart replaces the files and the output by those of the newest result.
+	// restart resets the files and the output, for a new task or retry.
 	restart() {
 		this.whyNot = undefined;
 		this.files.clear();
@@ -59,7 +59,7 @@ export class TaskView {
 		try {
 			const t = await get(`v1/tasks/${id}?job=1`);
 			const all = t.retry ? (await get(`v1/runs/${id}?job=1`)).retries : [];
-			t.retries = all.slice(0, all.indexOf(t.retry) + 1); // another may have begun between the requests
+			t.retries = all.slice(0, all.indexOf(t.retry) + 1); // a newer retry may have begun between the requests
 			const was = this.task;
 			if (id !== this.id) return;
 			this.jobRetries = jobRetries;

@@ -9,9 +9,9 @@ import { details, failures, hasFailed, isWorker } from './rules.js';
 import { members, running, taskLabel } from './store.js';
 import { usageText } from './usage.js';
 
-const places = new Map(); // of the open tasks of retries in their jobs, by their own ids
+const places = new Map(); // maps the id of a retry's unfinished task to its original ids
 
-// learn puts a task from a request into a map, unless events have brought a newer state.
+// learn stores a fetched task in map, unless an event gave a newer state.
 export function learn(map, t) {
 	const { id, run, index, retry } = t;
 	if (retry && !t.finished_at) places.set(retry, { id, run, index, retry });
@@ -22,11 +22,11 @@ export function learn(map, t) {
 	if (isCurrent || retry && retry !== old?.retry) map.set(id, t);
 }
 
-// inJob gives a task from an event the ids that it has in its job, if learn has seen them.
+// inJob gives a retry's task its original ids, if learn has seen them.
 export const inJob = (t) => (places.has(t.id) ? { ...t, ...places.get(t.id) } : t);
 
-// hear puts a task from an event into a map. Only the last event of a task has the command and input, so
-// hear keeps those that the map has.
+// hear stores a task from an event in map. Only a task's last event has its command and input, so hear keeps the known
+// ones.
 export function hear(map, t) {
 	const { command, input } = map.get(t.id) ?? {};
 	map.set(t.id, t.command ? t : { ...t, command, input });
@@ -64,7 +64,7 @@ export class TaskTable {
 		this.filter();
 	}
 
-	// drawHosts fills the choice of hosts. A large pool has many, so all are there only when the user opens it.
+	// drawHosts fills the host menu. A pool may be large, so all hosts are added only once the user opens it.
 	drawHosts(all) {
 		const names = all ? [...[...members.values()].filter(isWorker).map((m) => m.name), ...this.known.map((t) => t.worker)] : [];
 		fill(this.hosts, [...new Set(['', this.host, ...names])].sort(byName).map((name) => el('option', { key: name, value: name }, name || 'Any host')));
@@ -86,7 +86,7 @@ export class TaskTable {
 		return (!this.host || t.worker === this.host) && (!this.text || [t.name, t.command, t.input, t.worker, details(t)].join('\n').toLowerCase().includes(this.text));
 	}
 
-	// summary handles the overview of the run. For a large run it has only some of the tasks.
+	// summary stores the run's overview, which for a large run lists only some tasks.
 	summary(r) {
 		Object.assign(this, { r, fresh: true, large: !r || r.count > r.tasks.length });
 	}
@@ -142,7 +142,7 @@ export class TaskTable {
 	}
 }
 
-// order returns a key that sorts ids by age, without the name of the node: in ids the digits 2 to 7 come after z.
+// order returns a key that sorts ids by age. It skips the node prefix, and puts the digits 2 to 7 after z.
 const order = (t) => (t.order ??= t.id.slice(8).replace(/\d/g, (d) => String.fromCharCode(0x7b + Number(d))));
 const rank = (t) => ({ running: 0, queued: 2 })[t.state] ?? 1; // waiting tasks come last
 

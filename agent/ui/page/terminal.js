@@ -1,7 +1,7 @@
 // Output of a program as a terminal shows it: with colours, and with lines that the program
 // overwrites. Other escape sequences are ignored.
 
-const maxColumns = 20000; // to which the cursor can move
+const maxColumns = 20000; // the furthest that the cursor can move
 const looks = { 1: 'bold', 2: 'dim', 3: 'italic', 4: 'under', 7: 'turned' };
 const names = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'];
 
@@ -62,8 +62,7 @@ class Terminal {
 		else if (c === 'D') this.at = Math.max(0, this.at - n);
 	}
 
-	// color converts colour codes to CSS classes such as "fg-red bold". Other colours than the basic ones
-	// become the nearest of these.
+	// color converts colour codes to CSS classes such as "fg-red bold", using the nearest basic colour.
 	color(codes) {
 		const set = new Map(this.style.split(' ').filter(Boolean).map((s) => [s.split('-')[0], s]));
 		for (let i = 0; i < codes.length; i++) {
@@ -91,7 +90,7 @@ function of256(n) {
 	return [Math.floor((n - 16) / 36), Math.floor((n - 16) / 6) % 6, (n - 16) % 6].map((v) => v * 51);
 }
 
-// nearest returns the name of the basic colour that is nearest to one.
+// nearest returns the name of the basic colour closest to rgb.
 function nearest(rgb) {
 	const high = Math.max(...rgb);
 	return names[rgb.reduce((n, v, i) => n | (v > high * 0.6 && high > 60 ? 1 << i : 0), 0)];

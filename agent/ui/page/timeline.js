@@ -8,7 +8,7 @@ import { isSlow, isWorker } from './rules.js';
 import { members, taskLabel } from './store.js';
 
 const rowHigh = 13, gap = 7, foot = 20;
-const denseHigh = 28; // of the row of a worker
+const denseHigh = 28; // height of a worker's row in the dense view
 const leastBar = 4; // pixels that a slot needs for each of its bars
 const maxHigh = 330;
 
@@ -29,7 +29,7 @@ export class Timeline {
 		new ResizeObserver(() => this.paint()).observe(this.scroll);
 	}
 
-	// draw shows the attempts at these tasks. ended is the number of ended tasks in their run.
+	// draw shows the tasks' attempts. ended is how many tasks of their run have ended.
 	draw(tasks, ended) {
 		const t1 = Date.now();
 		const bars = [];
@@ -48,7 +48,7 @@ export class Timeline {
 			bars.push({ task: t, worker: t.worker, from, to: Math.max(to, from), kind: { done: 'done', running: 'run', cancelled: 'off' }[t.state] ?? 'bad' });
 		}
 		const median = medians(times, 3);
-		this.slow = new Map(); // median on each slow worker, and in the whole run
+		this.slow = new Map(); // by slow worker: [its median, the run's median]
 		for (const [key, mine] of medians(workers, 2)) {
 			const [run, worker] = key.split(/ (.*)/s);
 			if (isSlow(mine, median.get(run))) this.slow.set(worker, [mine, median.get(run)]);
@@ -58,7 +58,7 @@ export class Timeline {
 			b.open = b.kind === 'run';
 			if (isSlow(b.to - b.from, median.get(b.task.run))) b.kind = 'slow'; // much longer than others of its run
 		}
-		// Of a large run the page has all failures, but only a part of the other tasks. The axis spans that part.
+		// For a large run, the page has all failures but only some other tasks. The axis spans those others.
 		this.lacks = ended > 1000 && tasks.filter((t) => t.finished_at).length < ended * 0.98 ? ended : 0;
 		const part = this.lacks ? bars.filter((b) => b.task.state === 'done') : [];
 		const first = (part.length ? part : bars).reduce((m, b) => Math.min(m, b.from), t1);
@@ -181,7 +181,7 @@ export class Timeline {
 		}
 	}
 
-	// paintDensity stacks for each pixel the share of the slots that attempts of each kind have used.
+	// paintDensity draws each pixel column as a stack of the share of slots used by each kind of attempt.
 	paintDensity(g, color, w, top, left, room) {
 		g.fillRect(left, top, room, w.high);
 		const kinds = ['done', 'run', 'off', 'slow', 'again', 'bad'];
@@ -198,7 +198,7 @@ export class Timeline {
 				g.fillRect(left + x, y -= high, 1, high);
 			}
 		}
-		g.fillStyle = color.bad; // the share of one failure is too small to see
+		g.fillStyle = color.bad; // mark each failure, as its share is too small to see
 		for (const b of w.bars) if (b.kind === 'bad') g.fillRect(this.x(b.to) - 1, top - 3, 3, 7);
 	}
 

@@ -1,7 +1,7 @@
-// A reader of trees, the form in which tasks return their small files. See package tasks/store/tree.
+// Reads trees, the archives in which tasks return small files. See package tasks/store/tree.
 
-// unpack returns the files of a tree as { name, size, parts }, and its notes as { note }. It omits
-// directories, symbolic links, and the large files that travel apart from the tree. Sparse files have no parts.
+// unpack returns the files of a tree as { name, size, parts }, and its notes as { note }. It omits directories,
+// symbolic links, and large files, which are sent separately. Sparse files have no parts.
 export function unpack(data) {
 	const text = new TextDecoder();
 	let at = 0;
@@ -13,7 +13,7 @@ export function unpack(data) {
 	const varint = () => { const b = number(1); return b < 128 ? b : b - 128 + 128 * varint(); };
 	const array = (n) => Array.from({ length: n }, value);
 
-	// value reads msgpack of the types that a head has. Only times can be negative, and the page ignores them.
+	// value reads the msgpack types used in entry headers. Only times can be negative, and the page ignores them.
 	function value() {
 		const b = number(1);
 		if (b < 0x80 || b >= 0xe0) return b;

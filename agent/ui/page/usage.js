@@ -5,11 +5,11 @@ import { bytes, took } from './format.js';
 import { changed } from './store.js';
 
 const reasons = { no_answer: 'no answer from the worker', old_worker: "the worker's scagent is too old", platform: 'the worker does not run Linux' };
-const maxAge = 30 * 60000; // of a sample
-let shown = { list: [] }; // the run or task of the view
+const maxAge = 30 * 60000; // older samples are dropped
+let shown = { list: [] }; // the run or task being viewed
 
-// measure reads the usage of a run or a task, at most every 2 s. An older agent lacks the route.
-// started is the start of a task's attempt, because each attempt has its own samples.
+// measure reads a run's or task's usage, at most every 2 s. An older agent lacks the route. started is when the task's
+// attempt began, as each attempt has its own samples.
 export async function measure(id, started) {
 	if (id !== shown.id || started !== shown.started) shown = { id, started, list: [], samples: [], due: 0 };
 	const mine = shown;

@@ -1,11 +1,11 @@
-// The charts of the processor and the memory of a running task over time.
+// Charts of a running task's CPU and memory use over time.
 
 import { el } from './dom.js';
 import { bytes, clock, count } from './format.js';
 
-const leastSpan = 60000; // of the time axis, in milliseconds
+const leastSpan = 60000; // shortest time axis, in milliseconds
 const sampleSpan = 2000; // the width of a sample without a successor
-const maxPause = 10000; // a longer one between two samples is a gap, as while the tab was hidden
+const maxPause = 10000; // a longer pause between samples is a gap, as when the tab was hidden
 const leastHeight = 2; // in percent, so that a value of 0 differs from a gap
 
 const kinds = [
@@ -13,7 +13,7 @@ const kinds = [
 	{ name: 'Memory', field: 'memory_bytes', leastTop: 1, format: bytes },
 ];
 
-// usageCharts draws samples, the oldest first. Each is an answer about usage with its time in at.
+// usageCharts draws samples, oldest first. Each is a usage record whose at field is its time.
 export const usageCharts = (samples) => samples.length > 0 && el('div.usage', { key: 'usage' }, kinds.map((kind) => chart(kind, samples)));
 
 function chart({ name, field, leastTop, format }, samples) {
@@ -31,7 +31,7 @@ function chart({ name, field, leastTop, format }, samples) {
 		el('p.note', el('span', clock(from)), el('span', clock(to))));
 }
 
-// outline returns a polygon of CSS with a step for each sample.
+// outline returns a CSS polygon with a step for each sample.
 function outline(samples, x, y) {
 	const point = (time, top) => `${x(time).toFixed(2)}% ${top.toFixed(1)}%`;
 	const steps = samples.map((s, i) => {

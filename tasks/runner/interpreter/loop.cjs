@@ -1,7 +1,7 @@
 // Serves the calls of a scagent worker. doc.go describes the protocol.
 'use strict';
 
-// The names of a script from the standard input would be global without this block.
+// This block keeps the names below from becoming globals, as they would in a script read from standard input.
 {
   const fs = require('node:fs');
   const net = require('node:net');
@@ -22,10 +22,10 @@
   const MAX_VALUE_BYTES = 256 << 20;
   const MAX_TEXT_BYTES = 4096;
 
-  // Linux begins with the peak of the agent, so only a higher one is known.
+  // On Linux, a process inherits its peak memory figure from the agent, so its own peak is known only if it is higher.
   const INHERITED_PEAK = process.resourceUsage().maxRSS;
 
-  /** A failure that needs no stack. */
+  /** A failure that is reported without a stack trace. */
   class Failure extends Error {
     /** @param {string} text */
     constructor(text, code = FAILED) {
@@ -34,13 +34,13 @@
     }
   }
 
-  /** The loaded file. */
+  /** The user's file, loaded once, whose functions the calls run. */
   class Callee {
     file = '';
     directory = '';
     /** @type {any} */
     exports;
-    /** @type {string[]} the names of those of the last call */
+    /** @type {string[]} the names of the environment variables set for the last call */
     variables = [];
 
     /** @param {string[]} fields */
@@ -116,7 +116,7 @@
   }
 
   /**
-   * Returns the parts of a result.
+   * Returns the body of the result frame for a return value, as a list of buffers.
    * @param {unknown} value
    */
   function success(value) {
@@ -138,7 +138,7 @@
   }
 
   /**
-   * Prints the stack of the task's own code, and returns the parts of a result.
+   * Prints the stack of the task's own code, and returns the body of the result frame for an error.
    * @param {unknown} error
    */
   function failure(error, uncaught = false) {
@@ -195,7 +195,7 @@
     return process.platform === 'win32' ? fs.openSync(name, 'r+') : Number(name);
   }
 
-  /** The process's end of the pipes. The agent sends the next call only after a result. */
+  /** Reads calls from the agent's pipe and writes their results. The agent sends the next call only after it has the last result. */
   class Server {
     calls = new net.Socket({ fd: openPipe(process.argv.at(-2)), readable: true, writable: false });
     answers = openPipe(process.argv.at(-1));
@@ -240,7 +240,7 @@
         result = failure(error);
       }
 
-      // Node.js first reports the rejections that this call has left without a handler.
+      // Answer on the next turn, so that Node.js first reports any rejections that this call left unhandled.
       setImmediate(() => this.answer(result));
     }
 
@@ -263,12 +263,12 @@
     }
   }
 
-  // The output of a call must be in the pipes before its result. Node.js has no public way to ask for that.
+  // Make writes blocking, because a call's output must be in the pipes before its result. Node.js has no public API for that.
   for (const stream of [process.stdout, process.stderr]) {
     Reflect.get(stream, '_handle')?.setBlocking?.(true);
   }
 
-  // Modules test these names to learn their kind.
+  // Remove these globals, because modules test for them to tell whether they are CommonJS or ES modules.
   for (const name of ['require', 'module', 'exports', '__filename', '__dirname']) {
     Reflect.deleteProperty(globalThis, name);
   }

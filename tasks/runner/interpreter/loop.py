@@ -15,7 +15,8 @@ from typing import Any, BinaryIO, Callable
 if sys.platform != "win32":
     import resource
 
-    # Linux begins with the peak of the agent, so only a higher one is known.
+    # On Linux, a process inherits its peak memory figure from the agent, so
+    # its own peak is known only if it is higher.
     INHERITED_PEAK = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 
 READY = b"scagent: this process serves calls\n"
@@ -23,7 +24,7 @@ HEAD = struct.Struct(">BI")
 USAGE = struct.Struct(">qqq")
 RESULT_FRAME = 5
 USAGE_FRAME = 6
-ENCODING_OFFSET = 1  # in a result
+ENCODING_OFFSET = 1  # byte offsets in the body of a result frame
 SPENT_OFFSET = 3
 
 # Values of tasks.Code and tasks.Encoding, and tasks.MaxCalleeValueBytes.
@@ -95,21 +96,24 @@ def import_file(path: str) -> ModuleType:
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
 
-    # Like a script, the file leaves no __pycache__ among the outputs.
+    # Execute the source directly, so that it leaves no __pycache__ among the
+    # outputs.
     exec(loader.source_to_code(loader.get_data(path), path), vars(module))
     return module
 
 
 class Callee:
-    """The loaded file."""
+    """The user's file, loaded once, whose functions the calls run."""
 
     def __init__(self) -> None:
         self.file = ""
         self.directory = ""
         self.module: ModuleType | None = None
         self.event_loop: Any = None
-        self.variables: dict[str, str] = {}  # of the last call
-        self.environment: object = None  # as that call has found it
+        self.variables: dict[str, str] = {}  # those set for the last call
+        # The variables of that call as received, and os.environ after setting
+        # them.
+        self.environment: object = None
 
     def load(self, fields: list[bytes]) -> None:
         path, self.file, wanted = map(os.fsdecode, fields)
@@ -135,7 +139,8 @@ class Callee:
         return result
 
     def set_variables(self, text: bytes) -> None:
-        # The calls of a group have the same variables.
+        # Skip the work if nothing has changed, as between the calls of a
+        # group.
         raw = getattr(os.environ, "_data", os.environ)
         if (text, raw) == self.environment:
             return
@@ -146,7 +151,7 @@ class Callee:
             os.environ.pop(name, None)
 
         for name, value in variables.items():
-            if os.environ.get(name) != value:  # that is faster than a write
+            if os.environ.get(name) != value:  # reading is faster than writing
                 os.environ[name] = value
         self.variables = variables
         self.environment = text, dict(raw)
@@ -161,9 +166,14 @@ class Callee:
         return found
 
     def wait_for(self, coroutine: Any) -> Any:
-        """Runs all coroutines in one loop, as cached connections need."""
+        """Runs a coroutine to completion.
+
+        All calls share one event loop, so that cached connections keep
+        working.
+        """
         if self.event_loop is None:
-            import asyncio  # takes longer than the rest of the start
+            # Imported late, as it takes longer than the rest of the startup.
+            import asyncio
 
             self.event_loop = asyncio.new_event_loop()
             asyncio.set_event_loop(self.event_loop)
@@ -171,7 +181,7 @@ class Callee:
 
 
 def report(error: BaseException) -> str:
-    """Prints the traceback of the task's own code, and returns one line."""
+    """Prints the traceback of the task's own code, and returns a summary."""
     trace = error.__traceback__
     while trace and is_machinery(trace.tb_frame.f_code.co_filename):
         trace = trace.tb_next
@@ -195,7 +205,11 @@ def head_with_text(code: int, line: str) -> bytearray:
 
 
 def head_for(value: Any) -> bytearray:
-    """The package scagent may describe an exception, or a kept value."""
+    """Returns the header of the result frame for a function's value.
+
+    The scagent package marks a value with an attribute if it describes an
+    exception, or a result that is kept in the process.
+    """
     if hasattr(type(value), "scagent_failure"):
         text, has_started = value.scagent_failure
         head = head_with_text(FAILED if has_started else NOT_FOUND, text)
@@ -249,7 +263,7 @@ def flush_output() -> bool:
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
-        except AttributeError:  # the task has replaced it
+        except AttributeError:  # the task replaced the stream
             pass
         except (OSError, ValueError):
             usable = False
@@ -279,12 +293,14 @@ def serve(calls: BinaryIO, answers: BinaryIO) -> None:
 
         can_print = flush_output()
 
-        # A new directory is removed with the files of this call.
+        # If this call made multiprocessing create its directory, the agent
+        # will remove that with the call's files, so the process can't be
+        # reused.
         loses_directory = multiprocessing_directory() != before
         if loaded and (loses_directory or not can_print):
             result[SPENT_OFFSET] = 1
 
-        if os.getpid() != pid:  # a forked child has returned
+        if os.getpid() != pid:  # the call forked, and this is the child
             break
 
         answers.write(HEAD.pack(USAGE_FRAME, USAGE.size) + usage())

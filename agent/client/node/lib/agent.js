@@ -14,7 +14,8 @@ const { Child, flags, run } = require('./program');
 /** @import { Config, Role } from './config' */
 /** @typedef {{api: Api, id: string, child?: Child}} Agent */
 
-// A master leaves the usual port to others. A tracker fails without it, because nobody would find it.
+// A master takes any free port, leaving the standard one to other agents. A tracker must have the standard port, or nobody would
+// find it.
 const DEFAULT_PORTS = { master: 0, worker: undefined, tracker: 44201 };
 
 /**
@@ -75,7 +76,7 @@ function agentFlags(role, config, cleanup) {
 
   return flags({
     role,
-    config: cleanup.write('{}'), // the host's file has the port and the directory of the host's agent
+    config: cleanup.write('{}'), // an empty file, as the host's config has the port and the directory of the host's own agent
     name: config.name ?? `${os.hostname().split('.')[0].slice(0, 50)}-${randomBytes(3).toString('hex')}`,
     cluster: config.cluster,
     data: data === undefined ? undefined : `@${cleanup.write(toJSON(data, 'the "data" option'))}`,
@@ -91,7 +92,7 @@ function agentFlags(role, config, cleanup) {
 }
 
 /**
- * Starts an agent that is a pool by itself. Its secret keeps the other users of the host out.
+ * Starts an agent that forms a pool of its own. A new secret keeps the host's other users out.
  * @param {Cleanup} cleanup
  */
 async function startPrivate(cleanup) {
@@ -108,7 +109,7 @@ async function startPrivate(cleanup) {
  * @returns {Promise<Agent>}
  */
 async function start(args, env = process.env) {
-  // A service manager must not mistake the agent for this program.
+  // Unset NOTIFY_SOCKET, so that a service manager doesn't mistake the agent for this program.
   const child = new Child(['agent', '-child', ...args], { env: { SCAGENT_LOG_LEVEL: 'WARN', ...env, NOTIFY_SOCKET: undefined } });
 
   const { value: info } = await child.values().next();

@@ -21,11 +21,11 @@ class Api {
 
   /**
    * @param {string} addr unix:///PATH or http://HOST:PORT
-   * @param {string} [tokenFile] for the second form
+   * @param {string} [tokenFile] the file with the token, for an http address
    */
   constructor(addr, tokenFile) {
     this.addr = addr;
-    /** The variables that make a command use this agent. */
+    /** The environment variables that make a scagent command use this agent. */
     this.env = { SCAGENT_ADDR: addr, SCAGENT_TOKEN_FILE: tokenFile };
 
     if (tokenFile) {
@@ -47,7 +47,7 @@ class Api {
   }
 
   /**
-   * Moves the only output of a task from the agent to a file.
+   * Downloads a task's only output to a file, and deletes the agent's copy.
    * @param {string} id
    * @param {string} file
    */
@@ -56,11 +56,12 @@ class Api {
     if (output.blob) await pipeline(await this.#open('GET', `/v1/blobs/${output.blob}`), fs.createWriteStream(file));
     else fs.writeFileSync(file, output.content_base64, 'base64');
 
-    await this.request('DELETE', `/v1/tasks/${id}/outputs`).catch(() => {}); // after an error, it expires with the job
+    await this.request('DELETE', `/v1/tasks/${id}/outputs`).catch(() => {}); // if this fails, the output expires with the job
   }
 
   /**
-   * Sends an event, and returns the number of receivers. Only a named member must receive it.
+   * Sends an event, and returns the number of receivers. A failed delivery is an error only if the target lists members, not if
+   * it is a query.
    * @param {import('./target').ApiTarget} target
    * @param {string} event
    * @param {unknown} data
@@ -79,7 +80,7 @@ class Api {
     throw new ScagentError('not_delivered', `Can't deliver the event "${event}" to ${reasons}`);
   }
 
-  /** Subscribes to all events. They end when the agent stops. */
+  /** Subscribes to all events, and returns an iterator that ends when the agent stops. */
   async events() {
     const answer = await this.#open('GET', '/v1/events?event=**');
     answer.setTimeout(0);
@@ -105,7 +106,7 @@ class Api {
         if (line.startsWith('data: ')) yield JSON.parse(line.slice('data: '.length));
       }
     } catch {
-      // A stream that breaks off has ended too.
+      // Treat a broken stream like one that has ended.
     }
   }
 

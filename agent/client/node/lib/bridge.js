@@ -1,11 +1,11 @@
-// Speaks with `scagent calls`, which runs any number of calls as one job.
+// Talks to the bridge: a `scagent calls` child process, which runs any number of calls as one job.
 'use strict';
 
 const { ScagentError } = require('./errors');
 
 /** @import { Answer } from './task' */
 
-/** An idle bridge ends its job. The processes on the workers stay warm for the next one. */
+/** A bridge ends its job after being idle for this long. The processes on the workers keep running, for the next job to reuse. */
 const IDLE_MS = 5000;
 
 class Bridge {
@@ -20,7 +20,7 @@ class Bridge {
 
   /**
    * @param {import('./program').Child} child
-   * @param {string[]} ownFlags those of the child that come from this package, as -NAME=VALUE
+   * @param {string[]} ownFlags the child's flags that come from this package and not the user, as -NAME=VALUE
    * @param {(text: string) => void} onNotice
    */
   constructor(child, ownFlags, onNotice) {
@@ -44,7 +44,7 @@ class Bridge {
     return answer;
   }
 
-  /** Lets the open calls finish. */
+  /** Stops accepting calls. The child exits once the pending calls have finished. */
   end() {
     if (this.acceptsCalls) this.#write({ end: true });
     this.acceptsCalls = false;
@@ -72,7 +72,7 @@ class Bridge {
   }
 
   /**
-   * Explains a fatal line. An unknown flag is a mistake of the user only if the user has given it.
+   * Converts a fatal message to an error. If an unknown flag came from this package and not the user, the binary is too old.
    * @param {{reason: string, message: string}} fatal
    */
   #errorOf({ reason, message }) {

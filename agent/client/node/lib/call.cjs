@@ -1,4 +1,4 @@
-// Travels to the workers, where it calls functions by their source. It can require no other file of this package.
+// Runs a function from its source on a worker. This file is uploaded by itself, so it can't require other files of this package.
 'use strict';
 
 const { randomUUID } = require('node:crypto');
@@ -8,22 +8,25 @@ const { isArrayBuffer } = require('node:util/types');
 
 /**
  * @typedef {object} Binary Describes the binary values of a call or a result. In the JSON, each is `{[mark]: index}`.
- * @property {string} mark is random, so the user's data cannot collide with it
- * @property {{type: string, size: number, base64?: string}[]} parts without base64, they follow one another in a file
+ * @property {string} mark a random key, so that the user's data cannot collide with it
+ * @property {{type: string, size: number, base64?: string}[]} parts if base64 is unset, their bytes are concatenated in a file
  */
 
-/** Precedes an exception as JSON in standard error. The task itself must fail, so that it is retried and listed as failed. */
+/**
+ * Precedes an exception, as JSON, on standard error. It isn't returned as a value, because the task must fail to be retried and
+ * listed as failed.
+ */
 const EXCEPTION_MARK = 'scagent-exception: ';
-/** Contains a call that is too large for the arguments of a task. */
+/** The input file for a call that is too large to pass as a task's arguments. */
 const CALL_FILE = 'scagent-call.json';
-/** Contains the bytes of large arguments. The prefix tells the worker that the call only reads it. */
+/** The input file for large binary arguments. Its prefix tells the worker that the call only reads it. */
 const BYTES_FILE = '.scagent-part-arguments';
 
-/** Up to this size, base64 saves the round trips of a file. */
+/** Binary data up to this size is sent as base64, which saves the round trips for a file. */
 const MAX_INLINE_BINARY_BYTES = 16 << 10;
-/** A worker without result files accepts 256 MiB of JSON. */
+/** The limit on binary results for an old worker without result files. As base64, this fits its limit of 256 MiB of JSON. */
 const MAX_OLD_WORKER_BYTES = 190 << 20;
-/** Node.js rejects a read or a write of 2 GiB. */
+/** The most to read or write at once, because Node.js rejects 2 GiB. */
 const MAX_IO_BYTES = 1 << 30;
 
 const VIEW_TYPES = /^(DataView|Uint8ClampedArray|(Big)?(Int|Uint|Float)\d+Array)$/;
@@ -32,7 +35,7 @@ const VIEW_TYPES = /^(DataView|Uint8ClampedArray|(Big)?(Int|Uint|Float)\d+Array)
 const typeOf = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
 /**
- * Names a value that JSON would lose silently.
+ * Describes a value that JSON would silently lose, such as "a function". Returns undefined if the value is safe.
  * @param {unknown} value
  */
 function lossyPart(value) {
@@ -53,7 +56,7 @@ function toJSON(value, subject, replace = (part) => part) {
   try {
     return JSON.stringify(value, function (key, original) {
       const part = replace(original);
-      const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // toJSON has already converted part
+      const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // check the original, as a Buffer's toJSON has already run
       if (lossy) throw new TypeError(`found ${lossy}`);
       return part;
     });
@@ -77,7 +80,7 @@ function split(message, subject) {
   /** @type {Map<object, object>} one copy of each object, so that JSON.stringify still detects a cycle */
   const copies = new Map();
 
-  // The toJSON of a Buffer would build an array of all its bytes before the replacer sees it.
+  // Hide each Buffer's own toJSON, which would build an array of all its bytes before the replacer sees it.
   const shield = (/** @type {unknown} */ value) => (Buffer.isBuffer(value) ? { toJSON: () => value } : value);
 
   const json = toJSON(message, subject, (part) => {
@@ -102,7 +105,8 @@ function split(message, subject) {
 }
 
 /**
- * Encodes a message. It returns chunks only if they exceed inlineBytes, and so belong in a file.
+ * Encodes a message. Binary values are inlined as base64 up to a total of inlineBytes. Beyond that they are returned as chunks,
+ * to be written to a file.
  * @param {object} message
  * @param {string} subject names the message in an error
  * @returns {{json: string, hasBinary?: boolean, chunks?: Buffer[]}}
@@ -121,7 +125,7 @@ function pack(message, subject, inlineBytes = MAX_INLINE_BINARY_BYTES) {
 /**
  * Reverses pack. Each binary value gets memory of its own.
  * @param {any} message parsed from the JSON of pack
- * @param {string} [file] with the chunks
+ * @param {string} [file] the file that the chunks were written to
  */
 function unpack(message, file) {
   if (!message?.binary) return message;
@@ -145,7 +149,7 @@ function unpack(message, file) {
 
 /**
  * @param {string} type
- * @param {Buffer} bytes fill their ArrayBuffer
+ * @param {Buffer} bytes must span their whole ArrayBuffer
  * @returns {unknown}
  */
 function viewOf(type, bytes) {
@@ -185,7 +189,7 @@ function writeChunks(file, chunks) {
 
 /**
  * @param {unknown} value
- * @param {string} [file] for large binary values; an old worker offers none
+ * @param {string} [file] where to write large binary values; undefined on an old worker
  * @returns {object}
  */
 function packResult(value, file) {
@@ -224,12 +228,12 @@ function describe(thrown) {
 }
 
 /**
- * Returns the value in an object, which keeps undefined apart from null.
+ * Runs a packed call on the worker. The value is returned inside an object, so that undefined stays distinct from null.
  * @param {object} packed
  */
 async function call(packed = JSON.parse(fs.readFileSync(CALL_FILE, 'utf8'))) {
   const resultName = process.env.SCAGENT_RESULT_FILE;
-  const resultFile = resultName && path.resolve(resultName); // before the function can change the directory
+  const resultFile = resultName && path.resolve(resultName); // resolved now, as the function may change directory
 
   try {
     /** @type {{source: string, args: {value?: unknown}[]}} */

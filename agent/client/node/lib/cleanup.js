@@ -6,7 +6,7 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 
-/** A temporary directory and a set of processes. A second process watches over them. */
+/** Owns a temporary directory and a set of child processes. A watcher process cleans both up if this process dies. */
 class Cleanup {
   #dir = fs.mkdtempSync(path.join(os.tmpdir(), 'scagent-node-'));
   #watcher = spawn(process.execPath, [require.resolve('./watcher'), this.#dir], {
@@ -18,7 +18,7 @@ class Cleanup {
   #files = 0;
 
   constructor() {
-    // Without the watcher, close still removes the directory.
+    // Ignore errors from the watcher. Without it, close still removes the directory.
     this.#watcher.on('error', () => {});
     this.#watcher.stdin.on('error', () => {});
   }
@@ -32,7 +32,7 @@ class Cleanup {
     return path.join(this.#dir, String(this.#files++));
   }
 
-  /** @param {string} content of a new file, whose path is returned */
+  /** @param {string} content written to a new file, whose path is returned */
   write(content) {
     const file = this.newPath();
     fs.writeFileSync(file, content);

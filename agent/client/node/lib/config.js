@@ -1,4 +1,4 @@
-// Checks the options of a node. The program checks their values.
+// Checks the names and types of a node's options. The scagent binary checks their values.
 'use strict';
 
 const { checkFlags } = require('./flags');
@@ -61,7 +61,7 @@ function checkTypes(config, types) {
 }
 
 /**
- * Lists the given options that only a new agent can apply.
+ * Returns the names of the options in config that require starting a new agent.
  * @param {Config} config
  */
 function agentOptions(config) {

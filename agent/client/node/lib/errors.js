@@ -1,7 +1,7 @@
 'use strict';
 
 /**
- * Moves each "; hint: " and "; note: " in a message of the binary to a new line.
+ * Moves each "; hint: " and "; note: " in a message from the scagent binary to a new line.
  * @param {string} text
  * @param {string} prefix starts each new line
  */
@@ -9,7 +9,7 @@ function splitHints(text, prefix = '') {
   return text.replace(/; (?=hint: |note: )/g, `\n${prefix}`);
 }
 
-/** A failure of scagent, as opposed to an exception of a function. */
+/** A failure in scagent itself, as opposed to an exception thrown by the user's function. */
 class ScagentError extends Error {
   /**
    * @param {string} code

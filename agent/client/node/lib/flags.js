@@ -1,4 +1,4 @@
-// Checks the option flags. The program checks the values, and rejects unknown flags.
+// Checks the "flags" option for flags that can't be used. The scagent binary checks their values, and rejects unknown flags.
 'use strict';
 
 const { FOR_ALL_TASKS, RESERVED } = require('./flagscopes');

@@ -1,4 +1,4 @@
-// Splits a stream at line feeds. node:readline also splits at U+2028 and U+2029, which a string of JSON may contain.
+// Splits a stream at line feeds. node:readline won't do, as it also splits at U+2028 and U+2029, which a JSON string may contain.
 'use strict';
 
 const { EventEmitter, on } = require('node:events');

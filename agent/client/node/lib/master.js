@@ -30,7 +30,7 @@ class Master extends PoolNode {
 
     let encoded;
     try {
-      encoded = encodeTask(task, args); // at once, because the caller may change the arguments
+      encoded = encodeTask(task, args); // encode now, as the caller may change the arguments
     } catch (error) {
       return deliver(Promise.reject(error), callback);
     }
@@ -111,7 +111,8 @@ class Master extends PoolNode {
   }
 
   /**
-   * Reports each result as it comes. It returns them in the order of the target's list, or else of the workers' names.
+   * Runs a task, and emits workerTaskComplete for each result. Returns the results in the order of the target's list, or else
+   * sorted by worker name.
    * @param {import('./api').Api} api
    * @param {import('./target').ApiTarget} target
    * @param {Task} task
@@ -129,7 +130,7 @@ class Master extends PoolNode {
 
       const id = answer.worker_id ?? target.on?.[0] ?? result.worker;
       const worker = this._members.find(id) ?? { id, name: result.worker };
-      queueMicrotask(() => this.emit('workerTaskComplete', worker, { ...result, task })); // before the call returns
+      queueMicrotask(() => this.emit('workerTaskComplete', worker, { ...result, task })); // a microtask, so that it fires before the call resolves
 
       const position = target.on?.findIndex((word) => word === worker.id || word === worker.name) ?? 0;
       ended.push({ position, result });

@@ -5,7 +5,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 
 /** @import { Member } from '..' */
 
-/** The list counts as complete when it has not grown for this long. */
+/** The member list is considered complete once it hasn't changed in size for this long. */
 const SETTLE_MS = 250;
 
 /**
@@ -24,7 +24,7 @@ class Members {
   #byId = new Map();
   #onChange;
 
-  /** @param {(event: string, member: Member) => void} onChange gets workerAvailable and the like */
+  /** @param {(event: string, member: Member) => void} onChange called with events such as workerAvailable */
   constructor(onChange) {
     this.#onChange = onChange;
   }

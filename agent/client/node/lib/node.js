@@ -1,4 +1,4 @@
-// What masters, workers and trackers share: the life of their agent, events and messages.
+// The base class of masters, workers and trackers. It starts and stops their agent, and handles events and messages.
 'use strict';
 
 const { EventEmitter } = require('node:events');
@@ -17,11 +17,15 @@ const { WORKERS, apiTarget } = require('./target');
 
 const DISCOVERY_MS = 3000;
 
-/** No message has these names, so that another host cannot raise an error here. The agent reserves its own names. */
+/**
+ * Messages can't use these event names, so that another host can't raise an error in this process. The agent reserves its own
+ * event names.
+ */
 const LOCAL_EVENTS = new Set(['error', 'notice', 'newListener', 'removeListener']);
 
 /**
- * Returns the promise, or else passes its outcome to the callback. An exception of the callback is an uncaught one.
+ * Passes the promise's outcome to the callback, or returns the promise if there is no callback. If the callback throws, that is
+ * an uncaught exception.
  * @param {Promise<unknown>} promise
  * @param {Function} [callback]
  * @returns {any}
@@ -64,7 +68,7 @@ class PoolNode extends EventEmitter {
   #discovered;
   /** @type {Promise<unknown>} */
   #lastInOrder = Promise.resolve();
-  /** @type {Set<(error: unknown) => void>} rejects the pending calls */
+  /** @type {Set<(error: unknown) => void>} the reject functions of the pending calls */
   #pending = new Set();
   /** @type {{reason: unknown, done: Promise<void>} | undefined} */
   #closing;
@@ -104,7 +108,8 @@ class PoolNode extends EventEmitter {
   }
 
   /**
-   * Runs the work of a method when the agent is up. The end of the node rejects the call, whatever the work waits for.
+   * Runs a public method's work once the agent is up. If the node closes or fails, the call is rejected at once, even while the
+   * work is still waiting.
    * @param {Function | undefined} callback
    * @param {(agent: Agent) => Promise<unknown>} work
    */
@@ -122,7 +127,7 @@ class PoolNode extends EventEmitter {
   }
 
   /**
-   * Like _call, but the work starts after that of the earlier calls.
+   * Like _call, but starts the work only after earlier _callInOrder calls have finished.
    * @param {Function | undefined} callback
    * @param {(agent: Agent) => Promise<unknown>} work
    */
@@ -149,7 +154,7 @@ class PoolNode extends EventEmitter {
    * @param {import('..').Target} to
    * @param {string} event
    * @param {unknown[]} rest [data], [callback]
-   * @param {string} among the members to which a query applies
+   * @param {string} among a query that limits which members `to` can match, if `to` is a query too
    */
   _send(to, event, rest, among = WORKERS) {
     const [given, callback] = optionalAndCallback(rest);
@@ -214,7 +219,7 @@ class PoolNode extends EventEmitter {
   }
 
   /**
-   * Subscribes before it reads the members, so that no change is lost.
+   * Subscribes to events, and then reads the member list. In this order, no change is missed.
    * @param {Api} api
    */
   async #subscribe(api) {
@@ -235,7 +240,7 @@ class PoolNode extends EventEmitter {
       }
       if (this.#closing) return;
 
-      // The agent also disconnects a process that was too busy to read. If the agent has stopped, this fails.
+      // The agent also disconnects a process that was too busy to read, so subscribe again. That fails if the agent has stopped.
       events = await this.#subscribe(api);
       this._emit('missed');
     }

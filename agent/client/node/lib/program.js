@@ -1,4 +1,4 @@
-// Finds and starts the program scagent.
+// Finds and starts the scagent binary.
 'use strict';
 
 const { spawn } = require('node:child_process');
@@ -7,7 +7,7 @@ const { ScagentError } = require('./errors');
 const { linesOf, onLines } = require('./lines');
 
 const KEPT_STDERR_CHARS = 8192;
-const KILL_AFTER_MS = 20_000; // longer than an agent drains
+const KILL_AFTER_MS = 20_000; // longer than an agent takes to drain
 
 function findProgram() {
   if (process.env.SCAGENT_PROGRAM) return process.env.SCAGENT_PROGRAM;
@@ -16,7 +16,7 @@ function findProgram() {
   try {
     return require.resolve(`scagent-${process.platform}-${process.arch}/bin/${file}`);
   } catch {
-    return file; // the package is optional
+    return file; // the package with the binary is optional, so fall back to PATH
   }
 }
 
@@ -28,7 +28,7 @@ function flags(values) {
   return Object.entries(values).flatMap(([name, value]) => [value ?? []].flat().map((each) => `-${name}=${each}`));
 }
 
-/** A running command of scagent that prints one JSON value a line. */
+/** A running scagent command that prints one JSON value per line. */
 class Child {
   #stderr = '';
   /** @type {Error | undefined} */
@@ -41,10 +41,10 @@ class Child {
   constructor(args, options) {
     this.command = args[0];
 
-    // In its own process group the child gets no ^C, which this program may want to handle.
+    // A separate process group keeps Ctrl-C from reaching the child, because the user's program may want to handle it.
     this.process = spawn(findProgram(), args, { ...options, detached: process.platform !== 'win32', windowsHide: true });
     this.process.on('error', (error) => (this.#spawnError = error));
-    this.process.stdin.on('error', () => {}); // the end of the child reports it
+    this.process.stdin.on('error', () => {}); // reported when the child exits
     this.process.stderr.setEncoding('utf8').on('data', (text) => {
       this.#stderr = (this.#stderr + text).slice(-KEPT_STDERR_CHARS);
     });
@@ -72,7 +72,7 @@ class Child {
     return joined.replace(/^(error|warning): /gm, '').match(/[^\n]+/g) ?? [];
   }
 
-  /** Closes the input, which stops an agent or a bridge, and waits for the end. */
+  /** Closes the child's stdin, which stops an agent or a bridge, and waits for it to exit. */
   async stop() {
     this.process.stdin.end();
 
@@ -81,13 +81,13 @@ class Child {
     clearTimeout(timer);
   }
 
-  /** Returns the error for a program that lacks a command or a flag of this package. */
+  /** Returns the error for a scagent binary that lacks a command or a flag that this package needs. */
   tooOld() {
     return new ScagentError('too_old', `The scagent binary (${this.process.spawnfile}) is too old for this package. Upgrade it.`);
   }
 
   /**
-   * Waits for the end, and explains it.
+   * Waits for the child to exit, and returns an error that explains why it did.
    * @param {string} code
    */
   async failure(code) {
@@ -108,7 +108,7 @@ class Child {
 /**
  * Runs a short command, and returns its output.
  * @param {string[]} args
- * @param {string} code of the error if it fails
+ * @param {string} code the error code to use if it fails
  */
 async function run(args, code) {
   const child = new Child(args);

@@ -40,7 +40,7 @@ function localPackages(dependencies) {
 }
 
 /**
- * Returns a shell line and its files. A project without dependencies needs no line.
+ * Returns the setup's shell command and input files. There is no command if the project has no dependencies.
  * @param {import('./cleanup').Cleanup} cleanup
  * @returns {{line?: string, inputs: string[]}}
  */
@@ -48,7 +48,7 @@ function projectSetup(cleanup) {
   const dir = findProject();
   if (!dir) return { inputs: [] };
 
-  // The project's scripts need files that do not travel, and workers have scagent already.
+  // Drop the scripts, which need files that aren't uploaded, and scagent itself, which workers already have.
   const manifest = JSON.parse(fs.readFileSync(path.join(dir, 'package.json'), 'utf8'));
   delete manifest.scripts;
   delete manifest.devDependencies;

@@ -1,4 +1,5 @@
-// Runs the tasks of a master: calls for one worker through `scagent calls`, all others by `scagent submit`.
+// Runs a master's tasks. A function call for a single worker goes through `scagent calls`, and everything else through `scagent
+// submit`.
 'use strict';
 
 const fs = require('node:fs');
@@ -16,7 +17,8 @@ const { commandForSentScript } = require('./task');
 /** @import { Answer, EncodedTask } from './task' */
 
 const CALL_MODULE = require.resolve('./call.cjs');
-// Functions require from the top of the work directory, even if another input contains this package.
+// Upload call.cjs to the top of the work directory, so that functions resolve require() from there even if another input contains
+// this package.
 const CALL_INPUT = `${CALL_MODULE}:call.cjs`;
 
 // Lets a call return a file, as `scagent calls -results` does. See tasks/opaque.
@@ -24,7 +26,8 @@ const RESULT_FILE_METADATA = { 'scagent-result-file': 'return' };
 
 const MAX_INLINE_BYTES = 32 << 10;
 
-// Each is a process. Calls for further workers use submit, and further submissions wait.
+// Each bridge and each submission is a child process. Beyond MAX_BRIDGES, calls for further workers use submit. Beyond
+// MAX_SUBMISSIONS, submissions wait.
 const MAX_BRIDGES = 16;
 const MAX_SUBMISSIONS = 64;
 
@@ -64,7 +67,7 @@ class Submitter {
 
   /** @type {Set<Child>} */
   #children = new Set();
-  /** @type {Map<string | undefined, Bridge>} by worker; undefined is any */
+  /** @type {Map<string | undefined, Bridge>} by worker; the key undefined means any worker */
   #bridges = new Map();
   #submissions = 0;
   /** @type {((value?: unknown) => void)[]} */
@@ -91,7 +94,7 @@ class Submitter {
   /**
    * @param {ApiTarget} target
    * @param {EncodedTask} task
-   * @returns {AsyncGenerator<Answer>} the file of an answer is removed when the generator resumes
+   * @returns {AsyncGenerator<Answer>} an answer's file is removed when the generator resumes
    */
   async *run(target, task) {
     if (task.type !== 'function') {
@@ -125,7 +128,7 @@ class Submitter {
   }
 
   /**
-   * Makes later calls for a worker check again whether it accepts tasks.
+   * Ends a worker's bridge, so that later calls check again whether the worker accepts tasks.
    * @param {import('..').Member} worker
    */
   forget(worker) {
@@ -154,7 +157,7 @@ class Submitter {
       timeout: duration(config.timeout),
       'wait-workers': duration(config.waitWorkers),
     });
-    if (type === 'github') return common; // a repository is another project
+    if (type === 'github') return common; // a repository doesn't use this project's setup or inputs
 
     const { line, inputs } = this.#project;
     const setupInputs = [...inputs, ...(config.setupInputs ?? [])];
@@ -210,7 +213,7 @@ class Submitter {
   }
 
   /**
-   * Returns the answer of a task, with the file of its result if it has one.
+   * Converts a task's status to an Answer, and downloads its result file if it has one.
    * @param {any} status a line of `scagent submit -json`
    * @returns {Promise<Answer>}
    */
@@ -245,7 +248,7 @@ class Submitter {
       }
 
       if ((await child.ended) === 0) {
-        for (const text of child.messages()) this.#onNotice(text); // such as workers that were left out
+        for (const text of child.messages()) this.#onNotice(text); // for example, that workers were skipped
       } else if (statuses.every((status) => status.state === 'done')) {
         throw await child.failure('submit_failed');
       }

@@ -1,4 +1,4 @@
-// Converts the targets of supercluster to those of the HTTP API.
+// Converts supercluster-style targets to the targets of the HTTP API.
 'use strict';
 
 /** @import { Member, Peer, Target } from '..' */

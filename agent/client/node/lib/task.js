@@ -9,14 +9,14 @@ const { ScagentError } = require('./errors');
 /** @import { Result, Task, TaskError } from '..' */
 /** @typedef {{type: 'function' | 'file' | 'github', json: string, chunks?: Buffer[]}} EncodedTask */
 /**
- * @typedef {object} Answer The end of a task, in the form of `scagent calls`.
+ * @typedef {object} Answer The outcome of a task, in the format that `scagent calls` prints.
  * @property {string} [worker]
  * @property {string} [worker_id]
  * @property {string} [stdout]
  * @property {string} [stderr]
  * @property {number} [code]
  * @property {object} [result]
- * @property {string} [file] with the bytes of the result
+ * @property {string} [file] the file with the result's binary values
  * @property {{reason: string, message: string}} [error]
  */
 
@@ -24,7 +24,7 @@ const ERROR_TYPES = [EvalError, RangeError, ReferenceError, SyntaxError, TypeErr
 
 /**
  * @param {Task} task
- * @param {unknown} [args] replace those of a task object
+ * @param {unknown} [args] if given, replace the args of a task object
  * @returns {EncodedTask}
  */
 function encodeTask(task, args) {
@@ -58,12 +58,12 @@ function encodeCall(f, args = []) {
   }
 
   const { json, chunks } = pack({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument');
-  return { type: 'function', json, chunks: chunks?.map((chunk) => Buffer.from(chunk)) }; // the caller may change the originals
+  return { type: 'function', json, chunks: chunks?.map((chunk) => Buffer.from(chunk)) }; // copied, as the caller may change the originals
 }
 
 /**
- * Returns a command in place of a task whose script is among the inputs. A second copy would collide with the first,
- * or would not find the modules beside it.
+ * Returns a command task that runs the script in place, if a file task's script is already among the inputs. Otherwise returns
+ * undefined. A second copy of the script would collide with the first, or wouldn't find the modules beside it.
  * @param {EncodedTask} task
  * @param {string[]} inputs
  */
@@ -79,7 +79,7 @@ function commandForSentScript(task, inputs = []) {
 }
 
 /**
- * @param {string} line of JSON from call.cjs
+ * @param {string} line the exception as JSON, from call.cjs
  * @param {string} worker
  * @returns {TaskError | undefined}
  */
@@ -91,7 +91,7 @@ function decodeException(line, worker) {
     error.stack = `${stack ?? error}\n    on the worker ${worker}`;
     return Object.assign(error, properties, { worker });
   } catch {
-    return undefined; // the line was cut, so the message of the task must do
+    return undefined; // the line was truncated, so the task's error message is used instead
   }
 }
 

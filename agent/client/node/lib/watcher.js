@@ -1,4 +1,5 @@
-// The process behind a Cleanup. At the end of its input, it stops the listed processes and removes the directory.
+// The watcher process of a Cleanup. When its stdin closes, it stops the listed processes that are still running, and removes the
+// directory.
 'use strict';
 
 const fs = require('node:fs');

@@ -3,12 +3,16 @@
     with scagent.Executor() as pool:
         squares = list(pool.map(lambda x: x * x, range(100)))
 
-On the caller, _executor turns a call into bytes with _pickling, _segments and
-_modules. _dispatch queues it for _bridge, which runs the scagent program. On
-a worker, _scagent_entry installs the caller's modules, and _worker makes the
-call with the state in _state and the _settings of the script. _records takes
-its log back to _log. _pool puts the methods of multiprocessing.Pool on an
-executor.
+In the calling process (the caller), _executor serializes each call with
+_pickling, _segments and _modules. _dispatch queues the call for _bridge, which
+runs the scagent binary as a child process.
+
+On a worker, _scagent_entry makes the caller's modules importable, and _worker
+runs the call. _state keeps globals and classes between calls, and _settings
+applies the script's library settings. _records sends log records back to _log
+in the caller.
+
+_pool implements the interface of multiprocessing.Pool on top of an executor.
 """
 
 import importlib
@@ -29,7 +33,8 @@ if TYPE_CHECKING:
     from ._job import Job
     from ._pool import Pool
 else:
-    # Each worker process imports this package, and needs none of these names.
+    # These names are imported lazily, because every worker process imports
+    # this package and needs none of them.
     def __getattr__(name):
         if name not in __all__:
             raise AttributeError(f"module 'scagent' has no attribute {name!r}")

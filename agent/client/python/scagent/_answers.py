@@ -1,4 +1,4 @@
-"""Turns the answer to a call into the outcome of its future."""
+"""Decodes the bridge's answers into return values and exceptions."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ def settle(future: Future[Any], answer: Message, codec: Decoder) -> None:
 
 
 def outcomes_of(answer: Message, codec: Decoder) -> list[Any]:
-    """Is outcome_of for the calls in the result of a group."""
+    """Returns a value or a Raised for each call in a group's answer."""
     *earlier, last = answer["result"]
     worker = answer.get("worker", "")
     outcomes = []
 
-    for part in earlier:  # only the last call has a file or is lost
+    for part in earlier:  # only the last call can have a file or be lost
         if len(part) == 3:  # a value, without a report
             outcomes.append(_decoded(codec.decode, part[2]))
         else:
@@ -44,7 +44,10 @@ def outcomes_of(answer: Message, codec: Decoder) -> list[Any]:
 
 
 def outcomes_of_chunk(answer: Message, codec: Decoder) -> list[Any]:
-    """Is outcomes_of for a chunk, see _worker."""
+    """Returns a value or a Raised for each call in a chunk's answer.
+
+    The docstring of _worker describes the format of that answer.
+    """
     earlier, last = answer["result"]
     values, encoded = codec.decode(earlier[2])
     for position, text in encoded.items():
@@ -54,7 +57,10 @@ def outcomes_of_chunk(answer: Message, codec: Decoder) -> list[Any]:
 
 
 def outcome_of(answer: Message, codec: Decoder) -> Any:
-    """Returns the value of a call, or a Raised."""
+    """Returns a call's value, or a Raised that wraps its exception.
+
+    Raises BrokenPool if the initializer or the script's top-level code failed.
+    """
     worker = answer.get("worker", "")
     if "error" in answer:
         failure = answer["error"]

@@ -1,4 +1,7 @@
-"""Runs `scagent calls`, which reads and writes one JSON object a line."""
+"""Runs the bridge: a `scagent calls` child process that talks to the agent.
+
+Messages in both directions are JSON objects, one per line.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +17,14 @@ from ._notices import split_hints, warn
 
 PROTOCOL = 1
 
-# The program also answers each open call with these errors, before it ends.
+# These errors are fatal even if they carry a call's id: the bridge sends them
+# in answer to each unfinished call before it exits.
 FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 
 TOO_OLD = "the scagent binary is too old for this package; hint: upgrade it"
 
-# The program's messages name flags, and the caller knows only options.
+# Replacements for phrases in the bridge's messages. The bridge mentions
+# command-line flags, but a Python user knows only the keyword options.
 TERMS = {
     "unknown flag -stream": TOO_OLD,
     "unknown flag -project-root": TOO_OLD,
@@ -61,10 +66,10 @@ def _reword(text: str) -> str:
 
 
 class Bridge:
-    """The child process. One thread may send while another receives.
+    """A `scagent calls` process. One thread may send while another receives.
 
     Args:
-        no_match_hint: is added to the error if no worker matches.
+        no_match_hint: a hint to add to the error if no worker matches.
     """
 
     def __init__(
@@ -141,19 +146,22 @@ class Bridge:
         return None
 
     def hang_up(self) -> None:
-        """Makes the child end. Any thread may call it."""
+        """Closes the child's stdin so that it exits. Thread-safe."""
         with contextlib.suppress(OSError):
             self._stdin.close()
 
     def close(self) -> None:
-        """Stops the open calls, and waits for the end of the child."""
+        """Cancels the unfinished calls and waits for the child to exit."""
         self.hang_up()
         with self._stdout:
             self._stdout.read()
         self._process.wait()
 
     def disown(self) -> None:
-        """Releases the pipe in a fork, where it hides the caller's death."""
+        """Drops a forked process's copy of the pipe to the bridge.
+
+        While that copy is open, the bridge can't tell that the caller died.
+        """
         if not self._stdin.closed:
             with open(os.devnull, "wb") as null:
                 os.dup2(null.fileno(), self._stdin.fileno(), False)

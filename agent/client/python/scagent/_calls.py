@@ -1,4 +1,4 @@
-"""What the dispatcher sends as one task: a call, a group or a chunk."""
+"""The units that the dispatcher sends as one task: a call, group or chunk."""
 
 from __future__ import annotations
 
@@ -22,15 +22,16 @@ MAX_GROUP_BYTES = 256 << 10
 
 
 class Call(Future[Any]):
-    """A future that stops calls when ^C interrupts it."""
+    """The future of a call. Ctrl-C during result() stops running calls."""
 
-    # The result as it has arrived, if another call waits for it. A worker
-    # still has the file of a large one in its cache.
+    # is_awaited is set if another call takes this future as an argument.
+    # stored then keeps the result as it was received. For a large result that
+    # is its file, which a worker still has in its cache.
     is_awaited = False
     stored: ResultInput | Pickled | None = None
 
     is_stopped = False
-    has_written = False  # it has changed the project
+    has_written = False  # whether the call changed project files
 
     def __init__(self, dispatcher: Dispatcher) -> None:
         super().__init__()
@@ -43,7 +44,8 @@ class Call(Future[Any]):
 
     def set_result(self, result: Any) -> None:
         if self.is_awaited and not self.stored:
-            with contextlib.suppress(Exception):  # the other call reports it
+            # If pickling fails, the call that depends on this one reports it.
+            with contextlib.suppress(Exception):
                 self.stored = self.dispatcher.codec.pickle(result)
         super().set_result(result)
 
@@ -78,18 +80,24 @@ class Call(Future[Any]):
 
 
 class Group(Call):
-    """Calls of one map in one task, see tasks/opaque/group.go."""
+    """Several calls of one map that share a task.
+
+    The agent runs them one after another; see tasks/opaque/group.go.
+    """
 
     def __init__(self, dispatcher: Dispatcher, sweep: Sweep) -> None:
         super().__init__(dispatcher)
         self.sweep = sweep
         self.count = 0
-        self._args: list[list[Any]] = []  # for Worker.call
+        self._args: list[list[Any]] = []  # Worker.call's arguments, per call
         self._slices: list[Slice] = []
         self._bytes = 0
 
     def add(self, waiting: Slice, max_calls: int) -> None:
-        """Takes as many calls as fit, and at least one if it has none."""
+        """Moves as many calls as fit from waiting into the group.
+
+        An empty group always takes at least one call.
+        """
         before = self.count
         for index, *segments in waiting.encoded(max_calls - before):
             self._bytes += sum(map(len, segments))
@@ -106,7 +114,11 @@ class Group(Call):
         return {**self.sweep.about, "group": True, "args": args}
 
     def seconds(self, answer: Message) -> float:
-        """In a wider window, no calls would wait to form groups."""
+        """Returns the run time for the window, at least GROUP_SECONDS.
+
+        A shorter time would widen the window until no calls were left waiting
+        in the queue to form groups.
+        """
         return max(self._run_seconds(answer), GROUP_SECONDS)
 
     def _run_seconds(self, answer: Message) -> float:
@@ -137,7 +149,7 @@ class Group(Call):
         return [part for part in sent if part.calls]
 
     def receive(self, answer: Message) -> None:
-        if not self._slices:  # all calls are sent again
+        if not self._slices:  # no call ended, so all are sent again
             return
         if "result" not in answer:
             self.set_exception(outcome_of(answer, self.dispatcher.codec).error)
@@ -157,7 +169,10 @@ class Group(Call):
 
 
 class Chunk(Group):
-    """Calls of one Pool.map that _chunk_loop makes without the agent."""
+    """Calls of one Pool.map that the agent treats as a single call.
+
+    In the worker process, _chunk_loop runs them one after another.
+    """
 
     def __init__(
         self, dispatcher: Dispatcher, sweep: Sweep, sizes: ChunkSizes
@@ -209,7 +224,8 @@ class Chunk(Group):
         if reason == "cancelled":
             return self.count
 
-        # Groups repeat the calls, because there a crash fails only its cause.
+        # Send the calls again in groups. There, a crash fails only the call
+        # that caused it.
         for part in self._slices:
             part.may_chunk = False
         return 0

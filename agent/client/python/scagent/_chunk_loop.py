@@ -1,8 +1,10 @@
-"""Makes the calls of a chunk, in a worker process. _chunks forms it.
+"""Runs the calls of a chunk in a worker process.
 
-Each call sees what it would see in a group. If one leaves something behind
-that only the agent can undo, such as a file, the chunk ends there. The caller
-sends the remaining calls again.
+A chunk is a batch of short Pool.map calls that the agent treats as a single
+call; _chunks decides when to use one. Each call sees the same state as it
+would in a group, where the agent cleans up between calls. So if a call leaves
+something behind that only the agent can undo, such as a file, the chunk ends
+there, and the caller sends the remaining calls again.
 """
 
 from __future__ import annotations
@@ -18,11 +20,13 @@ from . import _preamble, _settings, _state
 from ._chunk_variables import call_variables
 from ._chunk_watch import watch_files
 
-# No further call starts beyond these limits, as in a group.
+# Once a chunk exceeds either limit, it starts no more calls. Groups do the
+# same.
 CHUNK_SECONDS = 0.05
 MAX_CHUNK_RESULT_BYTES = 256 << 10
 
-# Smaller immutable results share one pickle.
+# Tuples of scalars and strings up to these lengths are immutable and small, so
+# such results are pickled together at the end of the chunk.
 MAX_PLAIN_TUPLE = 16
 MAX_PLAIN_TEXT = 1024
 
@@ -33,26 +37,26 @@ Encode = Callable[[object, Any], Any]
 
 
 class Loop:
-    """Runs one chunk.
+    """Runs the calls of one chunk and collects their results.
 
     Args:
-        chunk: each of its "parts" is a list of calls, which are an index and
-            segments. A part may also be an index and the pickle of the plain
-            rows from there on. With "is_stateless", these share the function
-            of the "preamble".
+        chunk: the dict from Chunk.message. Each of its "parts" is either a
+            list of calls, each of the form [index, *segments], or [first
+            index, pickled list of argument tuples]. If "is_stateless" is set,
+            those tuples all use one copy of the function in "preamble".
 
     Attributes:
-        values: the results in order, with None for those in encoded.
-        encoded: what encode has returned for other results, by position.
-        error: that of the next call, if it has failed.
-        is_loaded: whether that call has reached its function.
+        values: the results in order, with None for each one in encoded.
+        encoded: the results that were encoded separately, by position.
+        error: the exception of the call that ended the chunk, if it failed.
+        is_loaded: False if that call failed while it was being unpickled.
         last_seconds: how long the last call took.
     """
 
     def __init__(self, chunk: dict[str, Any]) -> None:
         self._preamble: list[list[str]] = chunk["preamble"]
         self._is_stateless: bool = chunk["is_stateless"]
-        self._function: Any = None  # a stateless one, after its first call
+        self._function: Any = None  # cached if the function is stateless
 
         self._indexes: list[int] = []
         self._rows: list[Any] = []  # tuples of values, or lists of segments
@@ -72,7 +76,10 @@ class Loop:
         self.last_seconds = 0.0
 
     def run(self, load: Load, encode: Encode, result_path: str | None) -> None:
-        """Makes at least one call. Tracebacks begin in this frame."""
+        """Runs calls until the chunk has to end, and at least one.
+
+        The traceback of a failed call begins in this frame.
+        """
         values = self.values
         free_bytes = MAX_CHUNK_RESULT_BYTES
         stdout = _as_file(sys.stdout)
@@ -101,12 +108,13 @@ class Loop:
                         pass
                     elif kind is str and len(value) <= MAX_PLAIN_TEXT:
                         free_bytes -= len(value)
-                    else:  # a later call might change the value
+                    else:  # encode it now, as a later call may mutate it
                         text = encode(value, result_path)
                         self.encoded[len(values)] = text
                         value = None
 
-                        # Only the last call can have the result file.
+                        # There is only one result file, so a call that uses it
+                        # must be the last.
                         is_text = isinstance(text, str)
                         free_bytes = free_bytes - len(text) if is_text else -1
                 except BaseException as error:
@@ -118,7 +126,8 @@ class Loop:
                 if now > deadline or free_bytes < 0:
                     break
 
-                # The check costs more than a tiny call.
+                # Skip the check after a call that was too short to change
+                # anything, because the check costs more than such a call.
                 if now - began >= harmless_seconds:
                     if watch.has_changed() or stdout.closed or stderr.closed:
                         break
@@ -143,14 +152,22 @@ class Loop:
         return call
 
     def _fail(self, error: BaseException) -> None:
-        """The agent moves only a first call to a worker with its modules."""
+        """Records the error, unless the call should be sent again.
+
+        If a module is missing, the agent can move a task to another worker,
+        but only if the task's first call failed. So a later call with such an
+        ImportError is left as not started.
+        """
         lacks_module = not self.is_loaded and isinstance(error, ImportError)
         if not (lacks_module and self.values):
             self.error = error
 
 
 def _as_file(stream: object) -> io.IOBase:
-    """The initializer may have replaced a stream with anything."""
+    """Returns the stream if it is a file object, or else a dummy.
+
+    The initializer may have replaced sys.stdout or sys.stderr with anything.
+    """
     return stream if isinstance(stream, io.IOBase) else io.StringIO()
 
 

@@ -1,7 +1,7 @@
 """Gives each call of a chunk its own SCAGENT_INDEX and SCAGENT_TASK_ID.
 
-An assignment to os.environ costs more than a tiny call, and glibc keeps each
-value for ever. So the environment of the process points to two buffers, which
+Assigning to os.environ costs more than a tiny call, and glibc never frees the
+old values. So the process's environment points to two buffers instead, which
 are overwritten for each call. Child processes and C libraries see them too.
 """
 
@@ -14,14 +14,15 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Callable
 
-# The worker sets these for a task, which may have several calls.
+# The agent sets these once per task, but a task may contain several calls.
 TASK_ID = "SCAGENT_TASK_ID"
 INDEX = "SCAGENT_INDEX"
 
 MAX_VALUE_BYTES = 128
 
-# Sets the variables for an index and a position in the task. It returns False
-# if the previous call has changed them, which ends the chunk.
+# A function that sets both variables, given a call's index and its position in
+# the task. It returns False if the previous call changed them, which ends the
+# chunk.
 BeginCall = Callable[[int, int], bool]
 
 
@@ -33,7 +34,8 @@ def call_variables() -> Iterator[BeginCall]:
     try:
         yield _through_buffers(task_id) or _through_environ(task_id)
     finally:
-        # After a change, the worker's loop would set all variables again.
+        # Restore both, or the agent's loop.py would notice a change and set
+        # all variables again.
         os.environ[TASK_ID] = task_id
         os.environ[INDEX] = task_index
 
@@ -48,7 +50,10 @@ def _through_environ(task_id: str) -> BeginCall:
 
 
 def _through_buffers(task_id: str) -> BeginCall | None:
-    """Returns None if this system or this Python does not allow it."""
+    """Returns a BeginCall that writes straight into the two buffers.
+
+    Returns None if this system or this Python doesn't support that.
+    """
     raw: Any = getattr(os.environ, "_data", None)
     if sys.platform != "linux" or type(raw) is not dict:
         return None
@@ -69,7 +74,8 @@ def _through_buffers(task_id: str) -> BeginCall | None:
     def begin_call(index: int, position: int) -> bool:
         nonlocal last_index, last_id
 
-        # An assignment to a variable has detached its buffer.
+        # If the previous call assigned to one of the variables, the
+        # environment no longer points to its buffer.
         if raw.get(index_name) is not last_index:
             return False
         if raw.get(id_name) is not last_id:
@@ -86,16 +92,19 @@ def _through_buffers(task_id: str) -> BeginCall | None:
 
 
 def _attach(name: bytes) -> Any:
-    """Returns a buffer that is the value of a variable, until that is set."""
+    """Points an environment variable at a buffer, and returns the buffer.
+
+    Writing to it changes the variable, until the variable is set normally.
+    """
     putenv, entry, value = _entry(name)
     if putenv(entry):
         raise OSError(f"cannot set {name.decode()}")
     return value
 
 
-@functools.cache  # the environment may point to the entry at any later time
+@functools.cache  # keeps the entry alive, as the environment may point to it
 def _entry(name: bytes) -> tuple[Any, Any, Any]:
-    import ctypes  # it is slow, and most processes never need it
+    import ctypes  # slow to import, and most processes never need it
 
     prefix = name + b"="
     entry = ctypes.create_string_buffer(prefix, len(prefix) + MAX_VALUE_BYTES)

@@ -1,9 +1,11 @@
-"""Notices that a call of a chunk has changed files that the agent restores.
+"""Detects that a call in a chunk has changed files.
 
-Linux sends a signal for that (dnotify), so a call that writes nothing costs
-nothing. Unlike inotify, this uses nothing of which a user has only a few.
-Other systems compare listings. The time of a directory would not do, because
-it advances only every few milliseconds.
+Only the agent can restore the files, so the chunk must end after such a call.
+
+On Linux, the kernel reports changes with a signal (dnotify), so a call that
+writes nothing costs nothing. Unlike inotify, dnotify uses no resource with a
+low per-user limit. Other systems compare directory listings. A directory's
+modification time isn't enough, as it advances only every few milliseconds.
 
 Writes inside the Python installation and site-packages go unnoticed until the
 chunk ends.
@@ -19,20 +21,22 @@ import time
 from collections.abc import Iterator
 from typing import Callable, NamedTuple
 
-# With more, a chunk ends after its first call, and the map returns to groups.
+# With more directories or entries than this, nothing is watched. A chunk then
+# ends after its first call, and the map goes back to using groups.
 MAX_DIRECTORIES = 128
 MAX_ENTRIES = 10_000
 
 CHDIR_SAMPLES = 16
 
-_changes: list[object] = []  # since the start of the present chunk
+_changes: list[object] = []  # the changes seen since the current chunk began
 
 
 class Watch(NamedTuple):
     has_changed: Callable[[], object]
-    current_directory: int | str  # at the start, for os.chdir
+    current_directory: int | str  # the initial one, to restore with os.chdir
 
-    # A shorter call has had no time to ask the system for any change.
+    # A call shorter than this can't have made a system call that changes
+    # anything, so it needs no check.
     harmless_seconds: float
 
 
@@ -71,12 +75,19 @@ def _start(stack: contextlib.ExitStack) -> Watch:
 
 
 def _has_changes() -> bool:
-    """Python runs pending signal handlers when it enters a function."""
+    """Reports whether the signal handler or a fork has recorded a change.
+
+    This is a function because Python runs pending signal handlers when it
+    enters one.
+    """
     return bool(_changes)
 
 
 def _fastest_chdir(current: int | str) -> float:
-    """Returns the seconds of the cheapest change that a call could make."""
+    """Returns the time of the fastest of several os.chdir calls, in seconds.
+
+    That is the cheapest change that a call could make.
+    """
     durations = []
     for _ in range(CHDIR_SAMPLES):
         start = time.perf_counter()
@@ -94,14 +105,14 @@ def _open(directory: str, stack: contextlib.ExitStack) -> int:
 def _directories() -> list[str]:
     """Returns the work directory, TMPDIR and the directories below them.
 
-    It leaves out the inside of this Python and of its installed packages,
-    which a setup may have put there.
+    It doesn't descend into this Python's installation or site-packages, which
+    a setup may have put there.
     """
     work = os.environ["SCAGENT_WORKDIR"]
     found = list({work, os.environ.get("TMPDIR", work)})
     entries = 0
 
-    for directory in found:  # it grows
+    for directory in found:  # found grows during the loop
         if _is_installation(directory):
             continue
 
@@ -128,13 +139,17 @@ def _is_installation(directory: str) -> bool:
 def _notify_of_changes(
     directories: list[str], stack: contextlib.ExitStack
 ) -> bool:
-    """Has the kernel report to _changes, and returns whether it does."""
+    """Asks the kernel to signal changes, and reports whether that worked.
+
+    The signal handler appends to _changes.
+    """
     if sys.platform != "linux":
         return False
 
     import fcntl
 
-    # A process without a terminal has no use for it, and ignores a late one.
+    # A process without a terminal has no other use for SIGWINCH, and by
+    # default ignores one that is delivered late.
     number = signal.SIGWINCH
     is_blocked = number in signal.pthread_sigmask(signal.SIG_BLOCK, [])
     if is_blocked or signal.getsignal(number) != signal.SIG_DFL:
@@ -157,7 +172,7 @@ def _notify_of_changes(
 
 
 def _listing(directories: list[str]) -> object:
-    """Returns a value that differs after a change, or None after an error."""
+    """Returns a snapshot of the files' metadata, or None after an error."""
     stamps = {}
     try:
         for directory in directories:
@@ -169,6 +184,7 @@ def _listing(directories: list[str]) -> object:
     return stamps
 
 
-# A forked child that returns from its call must not make the later ones.
+# If a call forks and the child returns from it too, the child must not go on
+# to run the rest of the chunk.
 if sys.platform != "win32":
     os.register_at_fork(after_in_child=lambda: _changes.append("fork"))

@@ -1,8 +1,9 @@
-"""Decides which items of Pool.map travel in chunks, and how many.
+"""Decides when the items of Pool.map are sent in chunks, and how many.
 
-In a group, the agent makes each call, which costs about 0.1 ms. In a chunk,
-_chunk_loop does. A map begins with groups, and returns to them when its items
-become long or need the agent, as for the removal of their files.
+Groups and chunks both put several calls into one task. In a group, the agent
+makes each call, which costs about 0.1 ms. In a chunk, _chunk_loop makes them
+without the agent. A map begins with groups. It goes back to them if its calls
+become slow or need the agent, for example to remove their files.
 """
 
 from __future__ import annotations
@@ -17,14 +18,15 @@ from ._chunk_loop import CHUNK_SECONDS
 from ._identity import ATOMS
 from ._sink import Overflow, Sink
 
-SHORT_SECONDS = 0.001  # a longer item gains little from a chunk
+SHORT_SECONDS = 0.001  # a slower call gains little from a chunk
 GROWTH = 8
 RECENT_TASKS = 8
 
-# A chunk that ends by itself before this many items is slower than a group.
+# A chunk that ends early, after fewer calls than this, is slower than a group.
 MIN_USEFUL_CALLS = 32
 
-# The numbers of short groups that precede chunks.
+# How many groups of short calls must finish before chunks are used: at the
+# start, and after a chunk has turned out badly.
 FIRST_GROUPS = 3
 GROUPS_AFTER_SETBACK = 8
 
@@ -34,7 +36,10 @@ Row = tuple[Any, ...]
 
 
 class ChunkSizes:
-    """Follows the answers of one map, under the lock of the dispatcher."""
+    """Chooses the chunk size for one map from its recent answers.
+
+    Hold the dispatcher's lock when you use it.
+    """
 
     def __init__(self) -> None:
         self._groups_due = FIRST_GROUPS
@@ -42,10 +47,11 @@ class ChunkSizes:
         self._fitting = collections.deque(maxlen=RECENT_TASKS)
 
     def next_calls(self) -> int:
-        """Returns the size of the next chunk, or 0 if a group is due.
+        """Returns the size of the next chunk, or 0 to send a group.
 
-        The best recent task decides, because a busy host delays many. A chunk
-        that is too large only returns its last items.
+        It goes by the fastest recent task, because a busy host slows many
+        tasks down. Overestimating is cheap: a chunk that is too large just
+        leaves its last calls to be sent again.
         """
         return 0 if self._groups_due else max(self._fitting)
 
@@ -70,7 +76,10 @@ class ChunkSizes:
 
 
 def blocks_of(rows: Iterable[Row], size: int) -> Iterator[list[Row]]:
-    """An error of the iterable follows the rows before it."""
+    """Yields the rows in lists of up to size.
+
+    If the iterable raises, the rows read so far are yielded first.
+    """
     remaining = iter(rows)
     while True:
         block: list[Row] = []
@@ -87,9 +96,9 @@ def blocks_of(rows: Iterable[Row], size: int) -> Iterator[list[Row]]:
 
 
 def are_plain(rows: list[Row]) -> bool:
-    """Reports whether rows are small, and have only immutable built-in values.
+    """Reports whether rows are small and contain only immutable built-ins.
 
-    Such rows can be pickled later, and together, without anyone noticing.
+    Such "plain" rows can be pickled later, all together, with the same result.
     """
     budget_bytes = MAX_PLAIN_ROW_BYTES * len(rows)
     return _are_immutable(rows, budget_bytes) and _fit(rows, budget_bytes)
@@ -115,7 +124,7 @@ def _are_immutable(rows: list[Row], max_values: int) -> bool:
 
 def _fit(rows: list[Row], limit_bytes: int) -> bool:
     pickler = pickle.Pickler(Sink(limit_bytes))
-    pickler.fast = True  # without a memo, a repeated value counts each time
+    pickler.fast = True  # no memo, so a repeated value counts each time
     try:
         pickler.dump(rows)
     except (Overflow, RecursionError, ValueError):

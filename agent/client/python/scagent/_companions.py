@@ -1,4 +1,4 @@
-"""The files that join the caller's own modules with environment="mine"."""
+"""Finds the data files to send with packages, for environment="mine"."""
 
 from __future__ import annotations
 
@@ -8,17 +8,18 @@ from pathlib import Path
 
 from ._notices import warn
 
-# Each process gets a copy of the data of a package.
-# The smallest files go first, and a warning reports those that do not fit.
+# The limit on one package's data files, which every process gets a copy of.
+# The smallest files are chosen first, and a warning reports the rest.
 MAX_DATA_BYTES = 64 << 20
 
 
 class Companions:
-    """Knows which packages have data, and which travel in the environment.
+    """Decides which files to send along with the caller's own modules.
 
     Args:
         editable: the real paths of the packages with an editable install.
-        installed: the real paths of the directories of the environment.
+        installed: the real paths of the environment's directories, which are
+            uploaded anyway.
     """
 
     def __init__(self, editable: set[Path], installed: set[Path]) -> None:
@@ -29,7 +30,10 @@ class Companions:
         return not self._installed.isdisjoint(Path(file).resolve().parents)
 
     def data_of(self, package: Path, is_compiled: bool) -> list[Path]:
-        """Returns the files in the directory of a package, without sources."""
+        """Returns the files to send with a package, other than sources.
+
+        Only editable packages and those with compiled code get any.
+        """
         if package.resolve() not in self._editable and not is_compiled:
             return []
 
@@ -55,6 +59,6 @@ def _data_in(package: Path) -> Iterator[Path]:
 
 
 def _is_data(name: str) -> bool:
-    """A hidden file may have secrets, as .env does."""
+    """Rejects sources, bytecode and hidden files (.env may hold secrets)."""
     is_code = name == "__pycache__" or name.endswith(".py")
     return not is_code and not name.startswith(".")

@@ -1,4 +1,4 @@
-"""Names the object that keeps a call from being pickled."""
+"""Finds the object that keeps a call from being pickled, for the error."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ._versions import closure_of, globals_of, is_importable
 MAX_DEPTH = 12
 MAX_CHILDREN = 200
 
-Part = tuple[str, object]  # how its parent refers to it, and the value
+Part = tuple[str, object]  # a label, such as ".name" or "[0]", and the value
 
 
 def explain(
@@ -23,13 +23,13 @@ def explain(
     call: tuple[Any, Any, Any],
     pickle: Callable[[object], object],
 ) -> None:
-    """Adds the place of that object to the message of an error."""
+    """Appends the location of the unpicklable object to error's message."""
     function, args, kwargs = call
     parts: list[Part] = [("the function", function)]
     parts += [(f"argument {n}", value) for n, value in enumerate(args, 1)]
     parts += [(f"the argument {name}", v) for name, v in kwargs.items()]
 
-    with contextlib.suppress(Exception):  # the error is still true
+    with contextlib.suppress(Exception):  # the original message will do
         place = _find(parts, pickle)
         if place and len(error.args) == 1 and isinstance(error.args[0], str):
             error.args = (f"{error.args[0].rstrip('.')}. {place}",)

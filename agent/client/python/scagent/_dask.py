@@ -1,4 +1,4 @@
-"""The scheduler for Dask. It decides what can run on workers."""
+"""A Dask scheduler that runs a graph's tasks on workers where it can."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from ._dask_survey import LocalPaths, Survey, UnsentPaths
 from ._dask_worker import TargetInMemory, run_dask_batch
 from ._executor import Executor, _View
 
-# The default for all schedulers but Dask's own shuffles through a local disk.
+# By default, Dask shuffles through a local disk under any scheduler but its
+# own. That doesn't work across hosts.
 SHUFFLE = "dataframe.shuffle.method"
 DISK_SHUFFLE_PREFIX = "zpartd-"
 BAG_BARRIER_PREFIX = "groupby-barrier-"
@@ -32,7 +33,7 @@ def get(
     pool: Executor, graph: Any, keys: Any, callbacks: Any = None, **_: object
 ) -> Any:
     lazy = _view_of(pool, lazy=True)
-    lazy._scans = False  # one scan serves the whole graph
+    lazy._scans = False  # the project is scanned once for the whole graph
     lazy._may_group = pool._may_group
     pool._dispatcher.ask_for_scan()
     pool._codec.settings.refresh()
@@ -49,7 +50,7 @@ def get(
 
 
 def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
-    """Serves Dask's own scheduler, as with scheduler=pool."""
+    """Submits a batch from Dask's own scheduler, for scheduler=pool."""
     survey = Survey(args, _paths_of(pool))
     _check_path(pool, survey.path)
     if survey.shuffles:
@@ -61,7 +62,8 @@ def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
 
 
 def _view_of(pool: Executor, lazy: bool) -> _View:
-    # Older versions choose partitions by hash(), so all processes must agree.
+    # Older versions of Dask choose partitions by hash(), so all processes need
+    # the same hash seed.
     env = {**pool._about.get("env", {}), "PYTHONHASHSEED": pool._hash_seed}
     return _View(pool, lazy, {"env": env})
 
@@ -81,12 +83,19 @@ def _tasks_of(graph: Any) -> dict[Any, Any]:
 
 
 def _convert(tasks: dict[Any, Any]) -> dict[Any, Any]:
-    """Since 2024.12, tasks are objects that know their dependencies."""
+    """Converts tasks to the objects that Dask uses since version 2024.12.
+
+    These know their dependencies. With an older Dask, it copies the dict.
+    """
     return getattr(dask.core, "convert_legacy_graph", dict)(tasks)
 
 
 def _examine(pool: Executor, plan: Plan) -> list[Any]:
-    """Checks paths, places shuffles, and returns the tasks that store."""
+    """Inspects each task, and returns the keys of those that store arrays.
+
+    It also checks for paths that workers may lack, and moves disk shuffles,
+    and stores that use a lock, to the caller.
+    """
     paths = _paths_of(pool)
     stores = []
     shuffles = set()
@@ -116,7 +125,7 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
 
 
 def _paths_of(pool: Executor) -> LocalPaths | UnsentPaths:
-    """Returns the paths that workers may lack."""
+    """Returns a matcher for the local paths that workers may lack."""
     if not pool._project:
         return LocalPaths([os.getcwd()], pool._inputs)
     if pool._lacks_path:
@@ -148,7 +157,10 @@ def _check_path(pool: Executor, path: str | None) -> None:
 
 
 def _store_here(pool: Executor, plan: Plan, stores: list[Any]) -> None:
-    """Moves tasks to the caller, with the constants that may be targets."""
+    """Makes store tasks run in the caller instead of on workers.
+
+    The constants that they depend on move too, since one may be the target.
+    """
     pool._codec.notices.once(
         "store",
         "the last steps of store() run locally, because its target is in "

@@ -1,4 +1,4 @@
-"""Tells the callbacks of Dask, such as ProgressBar, how far a graph is."""
+"""Reports a graph's progress to Dask callbacks, such as ProgressBar."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import dask.core
 # A callback is a tuple of these hooks. Each may be None.
 START, START_STATE, PRETASK, POSTTASK, FINISH = range(5)
 
-# These never read a result, so it can stay on its worker.
+# These POSTTASK hooks never read the result, so it can stay on its worker.
 IGNORE_RESULTS = "Profiler._posttask", "TqdmCallback._posttask"
 
 
@@ -43,7 +43,7 @@ class Observer:
             hook(*args)
 
     def begin(self, dependencies: dict[Any, set[Any]]) -> None:
-        """Starts the count, or starts it again."""
+        """Initializes or resets the state that the callbacks see."""
         self._ended: queue.SimpleQueue[tuple[Any, Future[Any] | None]]
         self._ended = queue.SimpleQueue()
         if not self._callbacks:
@@ -80,7 +80,7 @@ class Observer:
         return key in self.state["waiting"] or key in self.state["running"]
 
     def watch(self, key: Any, future: Future[Any]) -> None:
-        """Follows a task. Its dependencies are watched already."""
+        """Tracks a task's future. Watch its dependencies first."""
         ended = self._ended
 
         def report(done: Future[Any]) -> None:
@@ -115,7 +115,10 @@ class Observer:
 
 @contextlib.contextmanager
 def observing(tasks: dict[Any, Any], callbacks: Any) -> Iterator[Observer]:
-    """Starts the callbacks, or else the active ones. They may change tasks."""
+    """Yields an Observer, and calls the START and FINISH hooks around it.
+
+    Without callbacks, it uses Dask's active ones. The hooks may modify tasks.
+    """
     with dask.callbacks.local_callbacks(callbacks) as active:
         observer = Observer(list(active), tasks)
         observer.notify(START, tasks)

@@ -1,4 +1,4 @@
-"""Decides which calls compute a graph of Dask, and in which order."""
+"""Splits a Dask graph into calls, and decides their order."""
 
 from __future__ import annotations
 
@@ -11,19 +11,20 @@ from typing import Any
 import dask.core
 import dask.order
 
-# More siblings need several workers anyway.
+# More sibling calls than this need several workers anyway, so they get no
+# label.
 MAX_SIBLINGS = 32
 
 
 @dataclasses.dataclass(eq=False, repr=False)
 class Chain:
-    """The tasks of one call. Each later one needs only the one before it.
+    """Tasks that run in one call. Each depends only on the one before it.
 
     Attributes:
-        keys: those of the tasks.
+        keys: the keys of the tasks, in order.
         needed: the dependencies of the first task.
-        only_user: the call that needs its value, if nothing else does.
-        siblings: a label for calls that should share a worker.
+        only_user: the chain that uses this one's result, if nothing else does.
+        siblings: a label shared by calls that should run on the same worker.
     """
 
     keys: list[Any]
@@ -33,11 +34,12 @@ class Chain:
 
 
 class Plan:
-    """The tasks that some keys need.
+    """The tasks of a graph that are needed to compute the given keys.
 
     Attributes:
-        dependencies: those of each task. A task follows them, depth first.
-        here: the tasks that run in the caller.
+        dependencies: maps each task's key to the keys that it needs. It is in
+            depth-first order, with each task after its dependencies.
+        here: the keys of the tasks that run in the caller.
     """
 
     def __init__(self, tasks: dict[Any, Any], keys: Any) -> None:
@@ -47,7 +49,7 @@ class Plan:
         self.dependencies: dict[Any, set[Any]] = {}
         self.here: set[Any] = set()
 
-        rank = dask.order.order(tasks)  # it rejects cycles
+        rank = dask.order.order(tasks)  # this also rejects cycles
         stack = sorted(self.wanted, key=rank.get, reverse=True)
         while stack:
             key = stack.pop()
@@ -61,9 +63,11 @@ class Plan:
                 self.dependencies[key] = needed
 
     def order(self) -> list[Any]:
-        """Puts a task of the caller after all calls that could run meanwhile.
+        """Returns the keys in the order in which to start them.
 
-        Workers have the even stages, and the caller has the odd ones.
+        A task that runs in the caller blocks it, so it comes after all calls
+        that could run meanwhile. For that, tasks are sorted into stages: even
+        stages run on workers, and odd ones in the caller.
         """
         stages: dict[Any, int] = {}
         for key, needed in self.dependencies.items():
@@ -80,7 +84,10 @@ class Plan:
         return users
 
     def links(self) -> set[Any]:
-        """Returns the tasks whose only user needs nothing else."""
+        """Returns the tasks that can share a call with their only user.
+
+        That user has no other dependency, and neither task runs in the caller.
+        """
         users = self.users()
         return {
             dependency
@@ -91,7 +98,10 @@ class Plan:
         }
 
     def chains(self, may_join: bool, slots: int) -> list[Chain]:
-        """Returns the calls and the tasks of the caller, in their order."""
+        """Returns the chains in the order in which to start them.
+
+        A task that runs in the caller is a chain of its own.
+        """
         chains = self._join(self.links() if may_join else set())
         self._note_only_users(chains)
 
@@ -104,7 +114,7 @@ class Plan:
         return [chains[key] for key in _interleave(chains, families, slots)]
 
     def _join(self, links: set[Any]) -> dict[Any, Chain]:
-        """Returns the chains by their last task."""
+        """Joins linked tasks into chains, indexed by their last key."""
         chains: dict[Any, Chain] = {}
         for key in self.order():
             needed = self.dependencies[key]
@@ -123,10 +133,11 @@ class Plan:
                     chains[needed].only_user = chains[key]
 
     def _families(self, chains: dict[Any, Chain]) -> list[list[Any]]:
-        """Groups the first calls of the graph by their only user.
+        """Groups the graph's leaf calls by the one call that uses them.
 
-        Such a call needs at most shared constants, such as an opened store.
-        Later calls follow their inputs.
+        A leaf call needs nothing but shared constants, such as an opened
+        store. Other calls need no grouping, as they run where their inputs
+        are.
         """
         constants = {
             key
@@ -144,11 +155,11 @@ class Plan:
 def _interleave(
     chains: dict[Any, Chain], families: list[list[Any]], slots: int
 ) -> list[Any]:
-    """Orders the calls so that each slot begins with another family.
+    """Orders the calls so that each slot begins with a different family.
 
     For two slots, a1 a2 b1 b2 c1 c2 becomes a1 b1 a2 b2 c1 c2.
     """
-    waves = {}  # by their first call
+    waves = {}  # indexed by the first call of each wave
     remaining = iter(families)
     while wave := list(itertools.islice(remaining, slots)):
         rows = itertools.zip_longest(*wave)

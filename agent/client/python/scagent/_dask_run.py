@@ -1,4 +1,7 @@
-"""Computes a graph of Dask by lazy calls. Some tasks may run in the caller."""
+"""Computes a Dask graph with lazy calls, whose results stay on workers.
+
+Some tasks may run in the caller instead; see Plan.here.
+"""
 
 from __future__ import annotations
 
@@ -20,17 +23,20 @@ class Run:
         self._futures: dict[Any, Future[Any]] = {}
         self._open: weakref.WeakSet[Future[Any]] = weakref.WeakSet()
 
-        # A result stays only until its last user has run.
+        # Count each result's remaining users, to release it after the last.
         self._users = plan.users()
 
-        # Callbacks and limits need single tasks.
+        # Callbacks, retries and time limits apply to single tasks, so they
+        # rule out joining tasks into one call.
         self._may_join = lazy._may_group and not observer.has_callbacks()
 
-        # A call that fails would lose the files of its earlier tasks.
+        # With a project, a joined call that failed would also lose the files
+        # that its earlier tasks wrote.
         if lazy._codec.modules.project:
             self._may_join = False
 
-        # A retry or a callback would need a value that its user has taken.
+        # A result with a single user may stay in its worker process until that
+        # user takes it, unless a retry or a callback could need it too.
         self._may_keep = lazy._may_group and not observer.needs_results
 
     def compute(self) -> Any:
@@ -93,6 +99,7 @@ class Run:
 
     def _gather(self, keys: Any) -> Any:
         if isinstance(keys, list):
-            # With map, the StopIteration of a task would end the results.
+            # Don't use map(): it would mistake a StopIteration raised by a
+            # task for the end of the results.
             return tuple([self._gather(key) for key in keys])
         return self._result(keys)

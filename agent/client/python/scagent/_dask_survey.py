@@ -1,4 +1,4 @@
-"""Finds the parts of a task of Dask that depend on the caller's host."""
+"""Finds the parts of a Dask task that only work on the caller's host."""
 
 from __future__ import annotations
 
@@ -20,16 +20,17 @@ SKIPPED = "skipped"
 SCALARS = frozenset({int, float, bytes, type(None)})
 LOCK = type(threading.Lock())
 
-# Each possible path costs system calls, and a graph may have millions.
+# Checking a possible path costs system calls, and a graph may have millions.
 MAX_EXAMINED = 10_000
 
 
 class LocalPaths:
-    """Recognizes paths of this host.
+    """Recognizes paths that refer to files on this host.
 
     Args:
-        tops: the directories whose absolute paths count.
-        inputs: those of the executor; relative paths count unless they travel.
+        tops: an absolute path matches if it is in one of these directories.
+        inputs: the executor's inputs. A relative path matches if it starts
+            with an entry of the current directory that these don't upload.
     """
 
     def __init__(self, tops: list[str], inputs: list[str]) -> None:
@@ -64,7 +65,10 @@ class LocalPaths:
 
 
 class UnsentPaths:
-    """Recognizes files that a project lacks, given its emptied directories."""
+    """Recognizes existing files that aren't uploaded with the project.
+
+    They are outside it, or in one of the excluded directories in emptied.
+    """
 
     def __init__(self, project: Project, emptied: list[str]) -> None:
         self._project = project
@@ -72,7 +76,7 @@ class UnsentPaths:
         self._examined: set[str] = set()
 
     def has(self, text: str, is_path: bool) -> bool:
-        """Reports a path only once."""
+        """Reports whether text is such a path, the first time it is seen."""
         path = text.removeprefix("file://")
         may_be_path = is_path or "/" in path.strip("/") or "." in path[1:-1]
         if not may_be_path or path in self._examined:
@@ -94,13 +98,13 @@ class _Nowhere:
 
 
 class Survey(pickle.Pickler):
-    """Visits the objects that would travel with a task.
+    """Inspects the objects that would be pickled with a task.
 
     Attributes:
-        path: one of the local paths, or None.
-        stores: the task writes a chunk of an array.
-        locks: it has a lock that cannot travel.
-        shuffles: the task opens the files of a shuffle.
+        path: a local path that the task contains, or None.
+        stores: whether the task writes a chunk of an array.
+        locks: whether it contains a thread lock, which can't be pickled.
+        shuffles: whether it opens the files of a disk shuffle.
     """
 
     def __init__(self, task: object, paths: LocalPaths | UnsentPaths):
@@ -114,7 +118,7 @@ class Survey(pickle.Pickler):
         self._functions: set[object] = set()
         self._left = [task]
         while self._left:
-            with contextlib.suppress(Exception):  # the call reports it
+            with contextlib.suppress(Exception):  # the call will report it
                 self.dump(self._left.pop())
 
     def persistent_id(self, obj: Any) -> str | None:

@@ -1,4 +1,4 @@
-"""Runs the tasks of Dask, and notices a store into a copy of its target."""
+"""Runs Dask tasks, and detects a store() into a copy of its target."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ STORE_MODULE = "dask.array.core"
 STORE_FUNCTIONS = "store_chunk", "load_store_chunk"
 ZARR_IN_MEMORY = re.compile(rb"MemoryStore|KVStore|MemoryFileSystem")
 
-# A call may also get a whole graph, and compute it with the copied target.
+# True while a single task runs. Otherwise, a call may have received a whole
+# graph to compute, and then storing into its copy of the target is correct.
 _is_single_task = contextvars.ContextVar("is_single_task", default=False)
 
 
 class TargetInMemory(ValueError):
-    """A write on a worker would not reach the caller's target."""
+    """The target of store() is in memory, so a worker's writes are lost."""
 
 
 def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
@@ -34,7 +35,7 @@ def run_dask_task(task: Any, values: dict[Any, Any]) -> Any:
 def run_dask_chain(
     steps: list[tuple[Any, Any]], values: dict[Any, Any]
 ) -> Any:
-    """Gives each task the result of the one before, under its key."""
+    """Runs tasks in order, passing each result to the next under its key."""
     for key, task in steps:
         values = {key: run_dask_task(task, values)}
     return values[key]
@@ -59,21 +60,25 @@ def is_store(value: Any) -> bool:
 def checked_store(
     name: str, chunk: object, target: object, *args: Any, **kwargs: Any
 ) -> Any:
-    """Stands for one of the STORE_FUNCTIONS on a worker."""
+    """Replaces one of STORE_FUNCTIONS on a worker, to check its target.
+
+    Raises TargetInMemory if the write would only change the worker's copy.
+    """
     import dask.array.core
 
     store = getattr(dask.array.core, name)
     if not _is_single_task.get():
         return store(chunk, target, *args, **kwargs)
 
-    # Zarr changes its objects with each use, so only their kind tells.
+    # Zarr objects change on every use, so comparing pickles won't work. Look
+    # for the name of an in-memory store instead.
     if type(target).__module__.partition(".")[0] == "zarr":
         _reject_if(ZARR_IN_MEMORY.search(_state_of(target)), target)
         return store(chunk, target, *args, **kwargs)
 
     _reject_if(isinstance(target, sys.modules["numpy"].ndarray), target)
 
-    # A target that only names a file is the same after a write.
+    # If the target only refers to a file, a write doesn't change its pickle.
     before = _state_of(target)
     result = store(chunk, target, *args, **kwargs)
     _reject_if(_state_of(target) not in (before, b""), target)
@@ -91,5 +96,5 @@ def _reject_if(is_in_memory: object, target: object) -> None:
 def _state_of(target: object) -> bytes:
     try:
         return bytes(cloudpickle.dumps(target))
-    except Exception:  # it has an open file
+    except Exception:  # it holds an open file
         return b""

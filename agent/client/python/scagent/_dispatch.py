@@ -58,14 +58,15 @@ class Dispatcher:
         self._ended = threading.Event()
         self._disowned = False
 
-        # The lock guards the fields below. No callback runs under it.
+        # The lock guards the fields below. Callbacks never run while it is
+        # held.
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
         self._closing = False
         self._needs_scan = False
         self._running: dict[int, tuple[Call, Message]] = {}
         self._shared: set[File] = set()
-        self._inputs: dict[str, File] = {}  # the newest of these, by name
+        self._inputs: dict[str, File] = {}  # the newest shared files, by name
         self._expected: set[Future[Any]] = set()
         self._pending_shares = 0
         self._requests: list[Message] = []
@@ -92,17 +93,24 @@ class Dispatcher:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
     def next_index(self) -> int:
-        """Numbers a call at its submission, before timing forms the tasks."""
+        """Returns the SCAGENT_INDEX for a call that is being submitted.
+
+        Calls are numbered here, as their grouping into tasks depends on
+        timing.
+        """
         return self.take_indexes(1)
 
     def ask_for_scan(self) -> None:
-        """Lets all unsent calls see the project as it is now, or newer."""
+        """Requests a new scan of the project before more calls are sent."""
         if self._has_project:
             with self._lock:
                 self._needs_scan = True
 
     def variables_for_call(self) -> Message:
-        """Returns the fields with the variables that the script has set."""
+        """Returns message fields with the script's environment variables.
+
+        Without a project, none are sent, and it may warn about that.
+        """
         if self._has_project:
             return {"secrets": self._variables.for_project()}
 
@@ -119,7 +127,7 @@ class Dispatcher:
         return call
 
     def take_indexes(self, count: int) -> int:
-        """Is next_index for consecutive calls, and returns the first."""
+        """Reserves count consecutive indexes, and returns the first."""
         with self._index_lock:
             first = self._next_index
             self._next_index += count
@@ -149,7 +157,10 @@ class Dispatcher:
                 self._variables.warn_of_missing(self.codec.modules.names)
 
     def expect(self, future: Future[Any]) -> None:
-        """Delays the end for a future whose calls are enqueued later."""
+        """Keeps the dispatcher running until the future is done.
+
+        Use it for a future whose calls will be enqueued later.
+        """
         with self._lock:
             self.check_open()
             self._expected.add(future)
@@ -181,7 +192,10 @@ class Dispatcher:
                 self._changed.notify()
 
     def request(self, message: Message, call: Call | None = None) -> None:
-        """Sends a message that needs no slot. The call gets its answer."""
+        """Sends a message that needs no slot, bypassing the queue.
+
+        If call is given, it receives the answer.
+        """
         with self._lock:
             if call and self.broken:
                 raise _copy(self.broken)
@@ -193,7 +207,7 @@ class Dispatcher:
             self._changed.notify()
 
     def share(self, file: File, name: str) -> None:
-        """Gives all later calls a file of the spool, under a name."""
+        """Makes a spool file an input of all later calls, under name."""
         with self._lock:
             self._shared.add(file)
             self._inputs[name] = file
@@ -201,13 +215,16 @@ class Dispatcher:
             self._pending.append((None, {"inputs": [f"{file.path}:{name}"]}))
 
     def shared_inputs(self) -> dict[str, File]:
-        """Returns the files that the next call would get, by name."""
+        """Returns the shared inputs that the next call would get, by name."""
         with self._lock:
             self._share_new_modules()
             return dict(self._inputs)
 
     def cancel_pending(self) -> None:
-        """Cancels the calls beyond the window, even if the sender lags."""
+        """Cancels the queued calls that don't fit into the window.
+
+        It fills the window first, in case the sending thread is behind.
+        """
         with self._lock:
             self._requests += self._fill_window()
             self._changed.notify()
@@ -219,7 +236,8 @@ class Dispatcher:
             calls = [*self._expected, *(c for c, _ in self._pending if c)]
             calls += self._lanes.waiting()
 
-            # The sender may split a slice as soon as the lock is free.
+            # Copy slices, as the sending thread may split one as soon as the
+            # lock is released.
             calls = [c.copy() if isinstance(c, Slice) else c for c in calls]
 
         for call in calls:
@@ -237,11 +255,15 @@ class Dispatcher:
             self._changed.notify()
 
     def interrupt(self, awaited: Container[object]) -> None:
-        """Reacts to ^C during a wait for some futures."""
+        """Handles Ctrl-C during a wait for the futures in awaited.
+
+        An interactive session stops only those calls. A script stops all
+        calls.
+        """
         self.stop(awaited if is_interactive() else None)
 
     def close(self) -> None:
-        """Accepts no more calls, and ends after the last answer."""
+        """Stops accepting calls. The threads exit after the last answer."""
         if self._disowned:
             return
 
@@ -281,7 +303,7 @@ class Dispatcher:
         self._bridge.send([{"end": True}])
 
     def _await_messages(self) -> list[Message]:
-        """Returns the next messages for the bridge, or none at the end."""
+        """Waits for messages to send. An empty list means shutdown."""
         with self._lock:
             while True:
                 messages = self._requests + self._fill_window()
@@ -301,7 +323,7 @@ class Dispatcher:
         messages = self._fill_lanes()
         while self._pending and self._has_room():
             if not self._pending[0][0] and not self._lanes.is_empty():
-                break  # those calls need the earlier files
+                break  # calls in the lanes still need the old shared files
 
             call, message = self._pending.popleft()
             if not call:
@@ -416,7 +438,8 @@ class Dispatcher:
                     self.spool.note_upload(file)
             call.receive(answer)
         except BaseException:
-            # The call fails with all others, once the executor is broken.
+            # This breaks the executor. Put the call back, so that _fail_all
+            # fails it along with the others.
             with self._lock:
                 self._running[answer["id"]] = call, message
             raise
@@ -445,7 +468,7 @@ class Dispatcher:
 
 
 def _copy(error: BrokenPool) -> BrokenPool:
-    """Copies an error, whose traceback would grow with each raise."""
+    """Copies an error, as raising the same one again grows its traceback."""
     copy = BrokenPool(*error.args)
     copy.__cause__ = error.__cause__
     return copy
@@ -453,7 +476,7 @@ def _copy(error: BrokenPool) -> BrokenPool:
 
 @atexit.register
 def _finish_all() -> None:
-    """Waits for open calls at exit, or stops them if ^C ended the program."""
+    """Waits at exit for unfinished calls, or stops them after Ctrl-C."""
     uncaught = getattr(sys, "last_value", None)
     for dispatcher in list(_live):
         dispatcher.close()

@@ -1,4 +1,4 @@
-"""Notices edits that reach a module without a reload, as by %autoreload."""
+"""Detects modules that were updated without a reload, as by %autoreload."""
 
 from __future__ import annotations
 
@@ -12,13 +12,15 @@ from typing import Any
 
 from ._versions import closure_of
 
-# The pause between two searches, as a multiple of the time of one.
+# After a search for edits, wait this many times as long as it took before
+# searching again, up to MAX_PAUSE_SECONDS.
 PAUSE_FACTOR = 20
 MAX_PAUSE_SECONDS = 0.05
 
 AUTORELOAD = "IPython.extensions.autoreload"
 
-# Python itself adds these to a module or class while the program runs.
+# Python adds these attributes to modules and classes at run time, so they
+# aren't edits.
 SPECIAL = {"__annotations_cache__", "__slotnames__", "__warningregistry__"}
 
 
@@ -50,11 +52,11 @@ class Edits:
         self._next_search = 0.0
 
     def watch(self, name: str, file: Path) -> None:
-        """Call it before the file is read."""
+        """Starts watching a module. Call it before reading the file."""
         self._watched[name] = _Watched(name, file)
 
     def find(self) -> list[tuple[str, Path]]:
-        """Returns the edited modules whose old code the caller lacks."""
+        """Returns the modules that were edited and updated in this process."""
         start = time.perf_counter()
         if not self._watched or start < self._next_search:
             return []
@@ -88,7 +90,7 @@ def _globals_of(name: str) -> list[Any]:
     if not issubclass(type(module), types.ModuleType):
         return []
 
-    # vars would load a lazy module.
+    # Don't use vars(), which would load a lazy module.
     variables = object.__getattribute__(module, "__dict__")
     return _without_special(variables.copy())
 
@@ -98,16 +100,17 @@ def _without_special(variables: dict[str, Any]) -> list[Any]:
 
 
 def _values_of(name: str) -> list[object]:
-    """Returns the variables of a module and its classes, under %autoreload.
+    """Returns the values of a module's globals and class attributes.
 
-    IPython 9 assigns an edited constant, and leaves all code as it is.
+    The list is empty unless %autoreload is loaded. In IPython 9, that assigns
+    an edited constant without replacing any code, so comparing code misses it.
     """
     if AUTORELOAD not in sys.modules:
         return []
 
     values = _globals_of(name)
     seen = set()
-    for value in values:  # it grows, for nested classes
+    for value in values:  # values grows, to cover nested classes
         if _is_class_of(value, name) and id(value) not in seen:
             seen.add(id(value))
             values += _without_special(vars(value).copy())

@@ -1,11 +1,12 @@
-"""Turns environment="mine" into a setup and its inputs.
+"""Implements environment="mine" as a setup command and its input files.
 
-_layout finds the directories, _stage makes one tree of them, and _relocate
-adapts that tree on each worker. _platform selects the workers.
+_layout finds the environment's directories, _stage combines them into one
+tree, and _relocate adapts that tree to its path on each worker. _platform
+selects the workers that can run it.
 
-On a worker, root certificates come from conda, else from the worker, else from
-the caller. Variables that the worker or env= sets take precedence over those
-of conda. Directories named tests get no bytecode.
+On a worker, root certificates come from conda if it has them, otherwise from
+the worker, and as a last resort from the caller. Variables set by the worker
+or by env= override conda's. Directories named tests aren't byte-compiled.
 
 Each project has its own setup, and local=True repeats the setup for each
 executor. inputs=["."] skips .venv, which the environment replaces.
@@ -30,17 +31,19 @@ from ._pickling import Codec
 from ._project import Project
 from ._stage import Stage
 
-VENV = ".venv"  # a worker uses the Python in this directory of a setup
+VENV = ".venv"  # workers use the Python that a setup leaves here
 SETUP_LINE = f". {VENV}/.scagent/setup.sh"
 
-# With a project, it uses this directory of HOME, see tasks/project.
+# With a project, the environment goes into this directory below HOME instead;
+# see tasks/project.
 BESIDE_PROJECT = ".scagent-venv"
 LINE_BESIDE_PROJECT = (
     f'mv "$HOME"/*/{BESIDE_PROJECT} "$HOME" || exit; '
     f'. "$HOME/{BESIDE_PROJECT}/.scagent/setup.sh"'
 )
 
-# The default is the timeout of a call, which may be far too short.
+# A setup's timeout defaults to the timeout of a call, which may be far too
+# short.
 SETUP_TIMEOUT = "1h"
 
 REJECTED_FLAGS = {
@@ -50,7 +53,7 @@ REJECTED_FLAGS = {
     "where": "Pass where= instead.",
 }
 
-# The flags by which a command finds its pool.
+# The flags that tell a scagent command how to find its pool.
 POOL_SWITCHES = "insecure", "no-multicast"
 POOL_FLAGS = "addr advertise bind cluster iface join secret-file".split()
 
@@ -114,10 +117,10 @@ def add_environment(
     scratch: str,
     codec: Codec,
 ) -> str:
-    """Adds the environment to the options of a bridge, and to its codec.
+    """Adds the environment to the bridge's options and to the codec.
 
-    The directory scratch must last as long as the bridge. The result is advice
-    for the case that no worker fits, or empty.
+    The directory scratch must exist for as long as the bridge runs. Returns a
+    hint to show if no worker matches, or an empty string.
     """
     _check(value, options, flags)
     _arrange_inputs(options)
@@ -138,7 +141,8 @@ def add_environment(
     if options["timeout"] and "setup-timeout" not in given:
         options["setup-timeout"] = SETUP_TIMEOUT
 
-    # -on excludes a query, so only the setup checks the platform of its hosts.
+    # -on can't be combined with a query, so for those hosts, only the setup
+    # script checks the platform.
     if options["local"] or given & {"local", "on"}:
         return ""
 
@@ -184,7 +188,8 @@ def _arrange_inputs(options: dict[str, Any]) -> None:
         if arrival == Path() and Path(path, VENV).exists():
             options["exclude"].append(f"/{VENV}")
 
-    # By default, the user's own setup sees the inputs.
+    # If the user has a setup but no setup_inputs, that setup must still see
+    # the inputs.
     if options["setup"] and not of_setup:
         inputs, of_setup = [], inputs
 
@@ -193,8 +198,12 @@ def _arrange_inputs(options: dict[str, Any]) -> None:
 
 
 def _select_workers(options: dict[str, Any], flags: list[str]) -> bool:
-    """Restricts the query, and reports whether that leaves out workers."""
-    options["join"] = words_of(options["join"] or ())  # it is read twice
+    """Limits the query in options to workers on this host's platform.
+
+    Reports whether that leaves out any workers.
+    """
+    # Make it a list, because it is iterated twice.
+    options["join"] = words_of(options["join"] or ())
     pool_flags = flags_of({name: options[name] for name in ("addr", "join")})
 
     for word, following in zip(flags, [*flags[1:], ""]):
@@ -258,7 +267,7 @@ def _setup_script(layout: Layout, stage: Stage, venv: str) -> str:
 def _root_certificates() -> bytes | None:
     """Returns the caller's certificates, for workers that have none."""
     with contextlib.suppress(ImportError, OSError):
-        import ssl  # a build may lack it
+        import ssl  # some builds of Python lack it
 
         paths = ssl.get_default_verify_paths()
         bundle = paths.cafile or f"{paths.openssl_capath}/ca-certificates.crt"

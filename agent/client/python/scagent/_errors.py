@@ -10,10 +10,10 @@ class BrokenPool(BrokenProcessPool):
 
 
 class TaskError(RuntimeError):
-    """A call neither returned nor raised. The executor stays usable.
+    """A call ended without a value or an exception, as after a timeout.
 
-    reason is a code, such as "timeout", "cancelled" or "lost". worker is the
-    name of the worker, or empty if the call did not reach one.
+    The executor stays usable. reason is a code, such as "timeout", "cancelled"
+    or "lost". worker is the worker's name, or empty if the call reached none.
     """
 
     __module__ = "scagent"
@@ -25,4 +25,4 @@ class TaskError(RuntimeError):
 
 
 class RemoteTraceback(Exception):
-    """The cause of each exception from a worker: its traceback, as text."""
+    """A worker's traceback as text, set as its exception's __cause__."""

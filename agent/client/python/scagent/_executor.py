@@ -46,41 +46,45 @@ ENTRY = Path(__file__).with_name("_scagent_entry.py")
 
 
 class Executor(Submitter):
-    """Makes calls on the workers of a pool, in processes that stay warm.
+    """Runs calls on the workers of a pool, in long-lived processes.
 
-    The methods and futures behave as those of ProcessPoolExecutor. The
-    constructor raises BrokenPool if it finds no agent or no fitting worker.
+    Its methods and futures behave like ProcessPoolExecutor's. The constructor
+    raises BrokenPool if it finds no agent or no matching worker.
 
     Args:
         max_workers: how many calls may run at once. Default: all slots.
-        mp_context: is ignored.
+        mp_context: ignored.
         initializer: runs in each process before its first call.
         initargs: the arguments of the initializer.
-        max_tasks_per_child: the calls after which a process is replaced.
-        project: True or a directory. Each call runs in a copy of it, with the
-            variables that the script has set. Its changes arrive here.
-        import_main: each process first runs the top of the script, as with
-            the start method spawn. The script needs the guard of __main__.
-        environment: "mine" sends the installed packages of this process,
-            and its Python if that can be moved.
-        interpreter: the Python on workers, such as "env/bin/python".
-        outputs: globs of the files that calls bring back.
-        inputs: files, directories and globs for the work directory.
-        setup: a shell line that each worker runs once. Its .venv is used.
+        max_tasks_per_child: replace each process after this many calls.
+        project: a directory, or True for the current one. Each call runs in a
+            copy of it, with the environment variables that the script has set.
+            The call's changes are copied back.
+        import_main: run the script's top-level code in each process first,
+            like the spawn start method. The script needs a __main__ guard.
+        environment: "mine" uploads this process's installed packages, and its
+            Python too if that is relocatable.
+        interpreter: the Python to use on workers, such as "env/bin/python".
+        outputs: glob patterns for the files to download after each call.
+        inputs: files, directories and globs to upload to the work directory.
+        setup: a shell command that each worker runs once. If it creates .venv,
+            calls use that environment.
         setup_inputs: the files that the setup sees. Default: the inputs.
-        image: a container image in which the calls run, or "mine" for the
-            programs of this host, with this Python.
+        image: a container image to run the calls in, or "mine" for a snapshot
+            of this host's software, including this Python.
         where: a query that selects workers, such as "facts.cpus >= 8".
-        need: resources that each call holds, such as {"gpu": 1}.
-        env: environment variables of the calls.
-        host_home: HOME is the real home of the user who runs the calls, and
-            not the work directory.
-        retry: how often a call is repeated if it raises, crashes or times out.
-        timeout: the seconds after which a running call is stopped.
-        slots: the slots that each call holds, and the threads that it uses.
-        flags: further options of scagent map, such as ["-hedge"].
+        need: resources to reserve for each call, such as {"gpu": 1}.
+        env: environment variables for the calls.
+        host_home: set HOME to the real home directory of the user who runs the
+            calls, instead of the work directory.
+        retry: how many times to retry a call that raises, crashes or times
+            out.
+        timeout: stop a running call after this many seconds.
+        slots: how many slots each call occupies, and how many threads
+            numerical libraries may use.
+        flags: extra flags of `scagent map`, such as ["-hedge"].
         addr: the address of the agent's API.
-        join: addresses of the pool, if no agent runs on this host.
+        join: addresses of pool members, used if no agent runs on this host.
         local: use a private agent on this host instead of a pool.
         allow_token_workers: also use hosts that have only a worker token.
             Their results are pickles, which can run code on this host.
@@ -163,14 +167,15 @@ class Executor(Submitter):
 
             remedy = ""
             if environment is not None:
-                # A late import keeps the start of worker processes short.
+                # Imported late, so that worker processes start faster.
                 from ._environment import add_environment
 
                 remedy = add_environment(
                     environment, options, further, spool.dir, codec
                 )
 
-            # The calls of a private agent share this disk.
+            # With local=True, calls share this disk, so paths outside the
+            # project need no warning.
             if self._project and not local:
                 mounts = values_of(further, "mount")
                 codec.outside = OutsidePaths(
@@ -217,10 +222,11 @@ class Executor(Submitter):
         }
         weakref.finalize(self, self._dispatcher.close)
 
-        # The id keeps the processes of this executor apart from all others.
+        # The random id keeps other executors from reusing this one's worker
+        # processes.
         self._settings = {
             "id": os.urandom(16),
-            "argv": command_line(),  # no list or log shows this file
+            "argv": command_line(),  # in a file, to stay out of logs and lists
             "script": codec.script,
             "initializer": segments,
             "retry": retry,
@@ -241,7 +247,10 @@ class Executor(Submitter):
         return self._dispatcher.window.workers()
 
     def put(self, value: object) -> Any:
-        """Pickles a value once. As an argument, the result stands for it."""
+        """Pickles a value once, and returns a handle to pass to calls.
+
+        A call that gets the handle as an argument receives the value.
+        """
         self._dispatcher.check_open()
         return self._dispatcher.codec.pickle(value)
 
@@ -255,10 +264,11 @@ class Executor(Submitter):
         outputs: Paths | None = None,
         lazy: bool = False,
     ) -> Submitter:
-        """Returns an object with submit and map, whose calls have options.
+        """Returns an object whose submit and map use different options.
 
-        They replace those of the executor. With lazy, a large result stays on
-        its worker until result() asks for it, or the future is dropped.
+        The options given here override the executor's. With lazy=True, a large
+        result stays on its worker until result() downloads it or the future is
+        garbage collected.
         """
         about = call_options(need, slots, timeout, retry)
         if outputs is not None:
@@ -266,12 +276,13 @@ class Executor(Submitter):
         return _View(self, lazy, about)
 
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
-        """Is like map, but the calls need this process no more."""
+        """Maps fn over the iterables as a job that outlives this process."""
         self._dispatcher.check_open()
         self._codec.settings.refresh()
         about = self._describe(fn)
 
-        # A generator may change fn or an argument between two items.
+        # Pickle fn and repeated arguments just once, unless an iterable (such
+        # as a generator) could change them between two items.
         rows, arguments = itertools.tee(zip(*iterables))
         if are_passive(iterables):
             fn = self._codec.freeze_any(fn, is_constant=True)
@@ -296,10 +307,10 @@ class Executor(Submitter):
 
     @property
     def get(self) -> Callable[..., Any]:
-        """A scheduler for Dask, whose intermediate results stay on workers."""
+        """A Dask scheduler that keeps intermediate results on workers."""
         from . import _dask
 
-        _dask.prefer_task_shuffle()  # Dask decides before it calls get
+        _dask.prefer_task_shuffle()  # Dask picks a method before it calls get
         return functools.partial(_dask.get, self)
 
     def _submit_for_dask(self, fn: object, *args: Any) -> Any:
@@ -310,7 +321,7 @@ class Executor(Submitter):
     def shutdown(
         self, wait: bool = True, *, cancel_futures: bool = False
     ) -> None:
-        """Accepts no more calls. The job ends after the last open one."""
+        """Stops accepting calls. The job ends once the last one finishes."""
         self._dispatcher.close()
         if cancel_futures:
             self._dispatcher.cancel_pending()
@@ -324,7 +335,7 @@ class Executor(Submitter):
 
 
 class _View(Submitter):
-    """Submits with options, and keeps its executor open."""
+    """Submits calls with its own options, and keeps its executor alive."""
 
     def __init__(self, executor: Executor, lazy: bool, about: Message) -> None:
         super().__init__(executor._graph, lazy, {**executor._about, **about})
@@ -332,14 +343,20 @@ class _View(Submitter):
 
 
 def _sets_lock_of_tqdm(initializer: object) -> bool:
-    """That lock guards the terminal, to which only the caller writes."""
+    """Reports whether the initializer is tqdm.set_lock, which is skipped.
+
+    That lock guards the terminal, and only the caller writes to the terminal.
+    """
     tqdm = getattr(sys.modules.get("tqdm.std"), "tqdm", None)
     function = getattr(initializer, "__func__", None)
     return tqdm is not None and function is tqdm.set_lock.__func__
 
 
 def _own_python(image: str | None, setup: str | None) -> str | None:
-    """Returns this Python if the image has it, and no setup brings another."""
+    """Returns this Python's path for image="mine" without a setup, or None.
+
+    The image contains this Python, but a setup may install another.
+    """
     is_mine = image == "mine" and not os.path.isfile(image)
     return sys.executable if is_mine and not setup else None
 
@@ -352,12 +369,13 @@ def _job_name() -> str:
 def _connect(
     flags: list[str], project: Project | None, local: bool, remedy: str
 ) -> Bridge:
-    """Starts the bridge. The remedy is for a pool in which no worker fits."""
+    """Starts the bridge. remedy is the hint to show if no worker matches."""
     variables = dict(os.environ)
     if project:
         project.adapt(variables)
 
-    # The caller's Python has its packages. It may be a part of the project.
+    # Put the caller's Python first in PATH, as it has the caller's packages.
+    # It may be inside the project.
     if local or project:
         programs = os.get_exec_path(variables)
         programs.insert(0, os.path.dirname(sys.executable))

@@ -1,7 +1,8 @@
-"""Reads and writes the files in which large values travel.
+"""Reads and writes the files that carry large values.
 
-The file of a result has a pickle and its buffers: their number and their
-lengths, as integers of 8 bytes, and then each of them at a multiple of 64.
+A result file contains a pickle and its out-of-band buffers. It starts with the
+number of these parts and the length of each, as 8-byte integers. The parts
+follow, each aligned to 64 bytes.
 
 Large files are mapped copy-on-write, so reading an array does not copy it.
 """
@@ -27,7 +28,7 @@ _mappings: weakref.WeakSet[mmap.mmap] = weakref.WeakSet()
 
 
 def private_view(path: str) -> memoryview:
-    """Returns the contents of a file. A change affects only this view."""
+    """Returns a file's contents. Writing to the view leaves the file alone."""
     with open(path, "rb") as file:
         size = os.fstat(file.fileno()).st_size
 
@@ -68,12 +69,12 @@ class _Joined(io.RawIOBase):
 
 
 def joined(chunks: Iterable[Chunk]) -> io.BufferedReader:
-    """Returns a file of several chunks, without copying them first."""
+    """Returns a file object that reads the chunks without joining them."""
     return io.BufferedReader(_Joined(chunks))
 
 
 def result_chunks(pickled: list[Chunk], buffers: list[Chunk]) -> list[Chunk]:
-    """Returns the contents of the file of a result."""
+    """Returns the contents of a result file, as a list of chunks."""
     parts = [pickled, *([buffer] for buffer in buffers)]
     sizes = [sum(map(len, part)) for part in parts]
     head = struct.pack(f">{len(sizes) + 1}Q", len(sizes), *sizes)
@@ -104,7 +105,7 @@ def _locate_parts(file: io.BufferedReader) -> list[slice]:
 
 
 def read_buffers(file: io.BufferedReader) -> list[bytearray]:
-    """Returns the buffers of a result, and leaves the file at its pickle."""
+    """Reads a result file's buffers, then seeks to the start of its pickle."""
     pickled, *places = _locate_parts(file)
 
     buffers = []
@@ -117,6 +118,6 @@ def read_buffers(file: io.BufferedReader) -> list[bytearray]:
 
 
 def map_result(path: str) -> list[memoryview]:
-    """Returns private views of the pickle of a result, and of its buffers."""
+    """Returns private views of a result file's pickle, then its buffers."""
     view = private_view(path)
     return [view[place] for place in _locate_parts(joined([view]))]

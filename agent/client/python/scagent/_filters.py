@@ -1,7 +1,7 @@
-"""Carries the script's filters of warnings.
+"""Copies the script's warning filters to worker processes.
 
-A worker process repeats the changes of the script's list in its own. So the
-filters of its initializer and its calls stay.
+A worker process applies the script's changes to its own list of filters
+instead of replacing it, so filters added by the initializer or a call remain.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import functools
 import warnings
 from typing import Any
 
-Names = tuple[str, str]  # of a module and of a class
+Names = tuple[str, str]  # a class's module name and qualified name
 
 # Action, message, category, module and line, as in warnings.filters.
 Filter = tuple[Any, ...]
@@ -27,7 +27,7 @@ DEFAULTS: list[Filter] = [
 
 
 class _NamedCategory(type):
-    """Stands for a class of warnings, whose module may not be imported."""
+    """Matches a warning class by name, so its module needn't be imported."""
 
     names: Names
 
@@ -60,12 +60,13 @@ def read() -> list[Filter]:
 
 # The rest runs in a worker process.
 
-_module: Any = warnings  # the type of its filters forbids changes
+_module: Any = warnings  # typed Any, as the stubs make filters read-only
 _at_start = list(warnings.filters)
 _carried = DEFAULTS
 _has_errors = False
 
-# No other filter has this category, so none is equal.
+# The filter that mute inserts. No other filter has this category, so unmute
+# can't remove the wrong one.
 _MUTE = "ignore", None, _category(("builtins", "Exception")), None, 0
 _is_muted = False
 
@@ -76,18 +77,18 @@ def write(filters: list[Filter]) -> None:
     _carried = filters
     _has_errors = any(entry[0] == "error" for entry in filters)
 
-    # If it keeps none, the script has called resetwarnings.
+    # If none of the earlier filters is kept, the script called resetwarnings.
     present = warnings.filters if kept else ()
     staying = [f for f in present if _is_own(f) or _named(f) in kept]
 
-    warnings.resetwarnings()  # it also forgets which warnings were shown
+    warnings.resetwarnings()  # this also forgets which warnings were shown
     _module.filters += [*map(_usable, first), *staying, *map(_usable, last)]
 
 
 def _split(
     filters: list[Filter], before: list[Filter]
 ) -> tuple[list[Filter], list[Filter], list[Filter]]:
-    """Returns those put in front, those left alone, and those appended."""
+    """Splits filters into those prepended, kept from before and appended."""
     ends = range(len(filters), -1, -1)
     runs = ((_start_of_run(filters[:end], before), end) for end in ends)
 
@@ -96,9 +97,12 @@ def _split(
 
 
 def _start_of_run(filters: list[Filter], before: list[Filter]) -> int:
-    """Returns the position from which the filters have their earlier order."""
+    """Returns where the longest suffix that keeps its old order starts.
+
+    That suffix of filters is a subsequence of before.
+    """
     start = len(filters)
-    remaining = reversed(before)  # each search continues the last one
+    remaining = reversed(before)  # each "in" resumes where the last stopped
     while start and filters[start - 1] in remaining:
         start -= 1
     return start
@@ -114,9 +118,10 @@ def _usable(entry: Filter) -> Filter:
 
 
 def mute() -> None:
-    """Keeps a filter from failing the imports that load a call.
+    """Ignores warnings while a call is unpickled, if any filter is "error".
 
-    The script has made these imports, perhaps before it set the filter.
+    Such a filter could make an import fail here that succeeded in the script,
+    perhaps because the script ran it before it set the filter.
     """
     global _is_muted
     if _has_errors and not _is_muted:
@@ -128,5 +133,5 @@ def unmute() -> None:
     global _is_muted
     if _is_muted:
         _is_muted = False
-        with contextlib.suppress(ValueError):  # an import has reset them
+        with contextlib.suppress(ValueError):  # an import reset the filters
             _module.filters.remove(_MUTE)

@@ -1,8 +1,11 @@
-"""Makes the calls that take futures, or leave their results on workers.
+"""Runs calls that take futures as arguments or leave results on workers.
 
-Each such call is a node, which is sent when its parents have their results.
-It remembers its parents, so it can run again if its worker loses its result.
-Only the thread of the graph changes nodes, one step after another.
+Each such call is a Node, and the calls behind its futures are its parents. A
+node is sent once all its parents have results. It remembers them, so it can
+run again if its worker loses its result. A result that stays on a worker is
+called held.
+
+Only the graph's thread changes nodes, by running queued steps one at a time.
 """
 
 from __future__ import annotations
@@ -27,12 +30,12 @@ from ._worker import call_args
 
 HELD_LOST = "held_lost"
 
-# How often the result of one call is made again.
+# How many times one call's lost result is recomputed before giving up.
 MAX_REMAKES = 5
 
 
 class Graph:
-    """The thread of the nodes of one executor."""
+    """Owns the thread that updates the nodes of one executor."""
 
     def __init__(self, dispatcher: Dispatcher) -> None:
         self.dispatcher = dispatcher
@@ -50,14 +53,14 @@ class Graph:
         self._steps.put(functools.partial(step, *args))
 
     def after(self, future: Future[Any], step: Callable[[], object]) -> None:
-        steps = [step]  # a future keeps its callbacks
+        steps = [step]  # popped, as a future never drops its callbacks
         future.add_done_callback(lambda _: self.later(steps.pop()))
 
     def is_own_thread(self) -> bool:
         return threading.current_thread() is self._thread
 
     def wait(self, future: Future[Any], timeout: float | None) -> Any:
-        """Returns the result of a future, even within a step."""
+        """Waits for a future's result. In a step, it runs other steps too."""
         while self.is_own_thread() and not future.done():
             if step := self._steps.get():
                 step()
@@ -81,7 +84,7 @@ class Graph:
 def _serve(steps: queue.SimpleQueue[Callable[[], object] | None]) -> None:
     while step := steps.get():
         step()
-        del step  # it may keep a result in use
+        del step  # it could keep a result alive while the thread waits
 
 
 class LazyCall(Call):
@@ -111,7 +114,9 @@ class LazyCall(Call):
     def exception(self, timeout: float | None = None) -> BaseException | None:
         error = super().exception(timeout)
 
-        # wrap_future never ends if result() raises what this has not named.
+        # asyncio.wrap_future hangs if result() raises after exception() has
+        # returned None. So for asyncio, download the result now, and return
+        # any error from that.
         asyncio = sys.modules.get("asyncio")
         if error is None and asyncio and _is_called_by(asyncio.futures):
             try:
@@ -143,7 +148,7 @@ def _is_called_by(module: object) -> bool:
 
 
 class _Exchange(Call):
-    """A message to the bridge. Its result is the answer."""
+    """A request to the bridge, whose result is the raw answer message."""
 
     def __init__(self, node: Node) -> None:
         super().__init__(node.graph.dispatcher)
@@ -161,6 +166,8 @@ class _Exchange(Call):
 
 
 class Node:
+    """One call of the graph, with all that is needed to run it again."""
+
     def __init__(self, graph: Graph, pickled: Pickled, future: Call) -> None:
         self.graph = graph
         self._files = pickled.files
@@ -173,19 +180,23 @@ class Node:
         }
         self._args = call_args(graph.dispatcher.next_index(), pickled.segments)
 
-        # The future of the user, until it is done.
+        # The future that the user got. It is None once it is done.
         self._future: Call | None = future
         self._marked = threading.Lock()
 
-        # The outcome of the latest round, and the answer with a held result.
+        # made is the outcome of the latest attempt to compute the result.
+        # _answer is the bridge's answer if a worker holds the result.
         self.made = Call(graph.dispatcher)
         self._answer: Message = {}
         self._remakes = 0
 
-        # The result stays in use for the future, and for unfinished children.
+        # How many references keep the held result from being dropped: one for
+        # the user's future, and one for each unfinished child.
         self.users = 0
 
-        # The results that rest on the held one. These forbid other bytes.
+        # _uses counts the results and downloads that were derived from the
+        # held result. While there are any, a recomputed result must have the
+        # same bytes. _used lists the parents whose _uses include this node.
         self._uses = 0
         self._used: list[Node] = []
 
@@ -204,7 +215,8 @@ class Node:
         if not future.done():
             return future
 
-        # The caller may change the result before this call is sent.
+        # Take a snapshot, as the caller may mutate the result before this call
+        # is sent.
         snapshot = Call(dispatcher)
         snapshot.is_awaited = True
         _copy_outcome(future, snapshot)
@@ -217,7 +229,10 @@ class Node:
         return f"{FILE_PREFIX}{self._answer['held']['blob']}"
 
     def mark_running(self) -> bool:
-        """Reports whether the call is wanted. The sender calls it too."""
+        """Marks the future as running, and returns False if it was cancelled.
+
+        The dispatcher's sending thread calls this too.
+        """
         future = self._future
         if future and self._marked.acquire(blocking=False):
             return future.set_running_or_notify_cancel()
@@ -272,7 +287,8 @@ class Node:
         if any(_outcome_of(p).has_written for p in self._parents.values()):
             dispatcher.ask_for_scan()
 
-        # Children go first, so that few results are held at a time.
+        # Calls with parents jump the queue, so that few results are held at a
+        # time.
         dispatcher.enqueue(exchange, message, files, bool(self._parents))
         self.graph.after(exchange, lambda: self._receive(exchange, held))
 
@@ -305,7 +321,7 @@ class Node:
         self._await_parents(list(self._parents.values()))
 
     def _remake(self, lost: Message, why: str) -> None:
-        """Begins a round, unless another user has noticed the loss first."""
+        """Recomputes a lost result, unless that has been started already."""
         if self._answer is not lost or not self.made.done():
             return
 
@@ -318,7 +334,8 @@ class Node:
 
         self.graph.dispatcher.codec.notices.report_remake(lost["worker"])
 
-        # A file outlasts its process, and any worker can read it.
+        # Store the result in a file this time. A file outlives its process,
+        # and any worker can read it.
         self._about.pop("single_use", None)
 
         self.graph.dispatcher.request({"drop": lost["held"]["task"]})
@@ -326,7 +343,11 @@ class Node:
         self.graph.later(self.begin)
 
     def _contradicts_a_use(self, answer: Message) -> bool:
-        """A single user runs again too, and its own result is compared."""
+        """Reports whether a recomputed result differs from one already used.
+
+        A result with a single user is exempt: that user runs again too, and
+        its own result is compared instead.
+        """
         if self._has_single_user or not self._uses:
             return False
         return "held" in answer and self._differs_from(answer)
@@ -377,7 +398,7 @@ class Node:
             _copy_outcome(self.made, future)
 
     def fetch(self, into: Call) -> None:
-        """Gives a future the result that a worker holds."""
+        """Downloads the held result, and completes the future into with it."""
         held = self._answer
         if not self.made.done():
             self.graph.after(self.made, lambda: self.fetch(into))

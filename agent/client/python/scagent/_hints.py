@@ -1,4 +1,7 @@
-"""Pickles type hints. One that cannot travel or load arrives as its text."""
+"""Pickles type hints, and falls back to text for any that fail to load.
+
+A hint that can't be pickled is sent as text too.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,8 @@ import cloudpickle
 
 IsImportable = Callable[[Any], bool]
 
-# pickle would refer to these by their names, which a worker does not know.
+# pickle would refer to instances of these types by name, and a worker can't
+# look those names up.
 NAMED = frozenset({"TypeAliasType", "TypeVar", "ParamSpec", "TypeVarTuple"})
 
 FUNCTION_ATTRIBUTES = (
@@ -29,14 +33,14 @@ FUNCTION_ATTRIBUTES = (
 
 
 class Hints:
-    """The hints of one pickle."""
+    """Handles the type hints for one pickler."""
 
     def __init__(self, is_importable: IsImportable) -> None:
         self._is_importable = is_importable
         self._boxes: dict[int, list[object]] = {}
 
     def reduce(self, obj: Any) -> Any:
-        """Returns the reduction of a part of a hint, or None."""
+        """Returns the __reduce__ value for an object in a hint, or None."""
         cls = type(obj)
         if cls is dataclasses.Field:
             state = {name: getattr(obj, name) for name in cls.__slots__}
@@ -50,11 +54,15 @@ class Hints:
         if cls.__name__ == "TypeAliasType":
             return make_alias, (obj.__name__, self._box_of(obj))
         if cls is typing.TypeVar and _has_known_bounds(obj):
-            return None  # cloudpickle keeps its identity
+            return None  # cloudpickle preserves its identity
         return cls, (obj.__name__,)
 
     def _box_of(self, alias: Any) -> list[object]:
-        """The memo of the pickler ends the recursion of an alias here."""
+        """Returns a one-element list that holds the value of a type alias.
+
+        An alias always gets the same list, so the pickler's memo stops the
+        recursion if the alias refers to itself.
+        """
         if id(alias) not in self._boxes:
             box = self._boxes[id(alias)] = [Any]
             with contextlib.suppress(Exception):
@@ -62,7 +70,7 @@ class Hints:
         return self._boxes[id(alias)]
 
     def guard_function(self, f: types.FunctionType) -> types.FunctionType:
-        """Returns f, or a copy of it whose hints travel."""
+        """Returns a copy of f with pickle-safe hints, or f if it has none."""
         if not getattr(f, "__annotate__", None) and not f.__annotations__:
             return f
 
@@ -101,13 +109,13 @@ class Hints:
         except Exception:
             return _text_of(hint)
 
-        if probe.has_local_parts:  # they must keep their identity
+        if probe.has_local_parts:  # separate pickles would lose identity
             return hint
         return _Guarded(file.getvalue(), _text_of(hint))
 
 
 class _Probe(cloudpickle.CloudPickler):  # type: ignore[misc]
-    """Pickles a hint without the parts that travel by value."""
+    """Test-pickles a hint, skipping the parts that are pickled by value."""
 
     is_importable: IsImportable
     has_local_parts = False
@@ -177,7 +185,10 @@ def make_field() -> object:
 
 
 def make_alias(name: str, box: list[object]) -> object:
-    """The alias accepts any arguments, and reads the box on its first use."""
+    """Creates a type alias that accepts any type arguments.
+
+    It reads its value from box[0] when it is first used.
+    """
     scope: dict[str, object] = {"__name__": "__main__", "_box": box}
     exec(f"type {name}[*_Arguments] = _box[0]", scope)
     return scope[name]

@@ -1,7 +1,7 @@
-"""Explains the objects of multiprocessing that work only on their own host.
+"""Explains errors from multiprocessing objects that only work on one host.
 
-A proxy of a Manager and a SharedMemory can be pickled. They may even work, as
-with local=True. So only their failure on a worker gets the explanation.
+Manager proxies and SharedMemory can be pickled, and may even work, as they do
+with local=True. So the explanation is added only if they fail on a worker.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ def attach(kind: str, rebuild: Callable[..., Any], args: Any) -> Any:
 
 
 def explain_missing_memory(error: BaseException) -> None:
-    """A call may get only the name of a SharedMemory."""
+    """Rewords the error from opening a SharedMemory that isn't on this host.
+
+    This covers calls that get only its name, which pickling can't detect.
+    """
     if not isinstance(error, (FileNotFoundError, PermissionError)):
         return
 

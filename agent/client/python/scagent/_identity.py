@@ -1,12 +1,13 @@
-"""Keeps the identity of objects within a call whose parts are pickled apart.
+"""Preserves object identity in a call whose parts are pickled separately.
 
-A part that many calls get is pickled once. If a call has one of its objects
-elsewhere too, a worker would get two copies. That call refers to the objects
-of the part instead, see _references. If the program may have changed the part
-meanwhile, the call pickles it again, and _segments usually sends it only once.
+A part (the callable or an argument) that many calls share is pickled once. If
+another part of a call contains one of the same objects, the worker would get
+two copies of it. Such a call refers to the objects inside the shared part
+instead; see _references. If the program may have changed the shared part
+since, the call pickles it again, and _segments usually sends it only once.
 
-That can be costly if an item is part of a repeated argument, as in
-map(f, towns, repeat(towns)). Passing an index instead avoids the cost.
+That can be costly if an item is part of a repeated argument, as in map(f,
+towns, repeat(towns)). Passing an index instead avoids the cost.
 """
 
 from __future__ import annotations
@@ -29,7 +30,8 @@ Objects = dict[int, object]  # by id
 
 ATOMS = frozenset({int, float, complex, bool, str, bytes, type(None)})
 
-# These keep their identity by a name or a token, or have none to keep.
+# Objects of these types needn't be tracked. A name or a token preserves their
+# identity, or their identity doesn't matter.
 _OPAQUE = (
     *DEFINITION_TYPES,
     types.ModuleType,
@@ -44,13 +46,17 @@ _OPAQUE = (
 
 
 class Opaque:
-    """A stand-in, whose attributes are no objects of the program."""
+    """Base class of scagent's placeholders, which the search doesn't enter.
+
+    Their attributes aren't objects of the user's program.
+    """
 
 
 class Repeated(Opaque):
-    """A callable or an argument of many calls, and its pickled form.
+    """A callable or an argument that many calls share, and its pickled form.
 
-    It is constant if no code of the program runs between these calls.
+    is_constant means that none of the user's code runs between the submission
+    of these calls, so the object can't change.
     """
 
     def __init__(
@@ -60,8 +66,8 @@ class Repeated(Opaque):
         self.frozen = frozen
         self.is_constant = is_constant
         self.key = object()
-        self.tables: dict[object, Any] = {}  # see _references.table_of
-        self._overlaps: dict[object, bool] = {}  # by the key of the other
+        self.tables: dict[object, Any] = {}  # cache for _references.table_of
+        self._overlaps: dict[object, bool] = {}  # by the other part's key
 
     @functools.cached_property
     def objects(self) -> Objects:
@@ -82,14 +88,17 @@ def frozen_form(part: object) -> object:
 
 
 def are_apart(function: object, row: Sequence[Any]) -> bool:
-    """Reports whether a call can use the pickles of all repeated parts."""
+    """Reports whether no Repeated part shares objects with another part.
+
+    If so, the call can use the existing pickles of its Repeated parts.
+    """
     if type(function) is not Repeated and Repeated not in map(type, row):
         return True
     return not entangled_in([function, *row])
 
 
 def choose_forms(parts: list[Any], entangled: list[Repeated]) -> list[Any]:
-    """Replaces each Repeated of a call by its pickle or by its original."""
+    """Replaces each Repeated by its pickle, or its original if entangled."""
     ids = set(map(id, entangled))
     return [
         part.original if id(part) in ids else frozen_form(part)
@@ -98,7 +107,7 @@ def choose_forms(parts: list[Any], entangled: list[Repeated]) -> list[Any]:
 
 
 def entangled_in(parts: list[Any]) -> list[Repeated]:
-    """Returns the Repeated of a call that share an object with the rest."""
+    """Returns the Repeated parts that share an object with another part."""
     repeated = [part for part in parts if type(part) is Repeated]
     if not repeated:
         return []
@@ -115,7 +124,10 @@ def entangled_in(parts: list[Any]) -> list[Repeated]:
 
 
 def _is_atomic(values: tuple[Any, ...]) -> bool:
-    """Spares most rows a pickler."""
+    """Reports whether values are all atoms or flat tuples of atoms.
+
+    This cheap test saves most rows from being walked by a pickler.
+    """
     for value in values:
         items = value if type(value) is tuple else (value,)
         if not ATOMS.issuperset(map(type, items)):
@@ -126,9 +138,9 @@ def _is_atomic(values: tuple[Any, ...]) -> bool:
 def mutable_objects_in(
     value: object, known: Sequence[Repeated] = ()
 ) -> Objects:
-    """Returns those that a pickle of value would copy.
+    """Returns the mutable objects that pickling value would copy.
 
-    It skips the contents of instances that belong to a known part.
+    It doesn't look inside instances that belong to a part in known.
     """
     is_mutable: Callable[[Any], bool] = _is_mutable
     objects = _objects_in(value, known)
@@ -136,7 +148,7 @@ def mutable_objects_in(
 
 
 def lasting_objects_in(value: object) -> list[object]:
-    """Returns the objects of a pickle, except those that pickling creates."""
+    """Returns the objects in value, without temporaries made by pickling."""
     first = _objects_in(value, ())
     return [o for key, o in _objects_in(value, ()).items() if key in first]
 
@@ -149,8 +161,8 @@ def _objects_in(value: object, known: Sequence[Repeated]) -> Objects:
     except Exception:  # the real pickler reports it
         return {}
 
-    # The result keeps temporary objects alive, so no other gets their id.
-    # The order of the memo would depend on addresses.
+    # The result keeps temporary objects alive, so their ids aren't reused.
+    # Sort by visit, because the memo's own order depends on addresses.
     visits = sorted(surveyor.memo.copy().values(), key=operator.itemgetter(0))
     return {id(o): o for _, o in visits}
 
@@ -160,12 +172,13 @@ def _is_mutable(cls: Any) -> bool:
     if cls is object or issubclass(cls, (*_OPAQUE, Opaque)):
         return False
     if cls.__hash__ in (None, object.__hash__):
-        return bool(cls.__name__ != "ufunc")  # a function of NumPy
+        return bool(cls.__name__ != "ufunc")  # NumPy functions are immutable
 
     if _is_frozen(cls) or cls.__module__ == "uuid":
         return False
 
-    # A date or a tuple has its hash from its value, and no place for more.
+    # This class hashes by value. It is treated as immutable if it also has no
+    # __dict__ or slots for further state, like a date or a tuple.
     has_slots = any(getattr(base, "__slots__", ()) for base in cls.__mro__)
     return bool(cls.__dictoffset__) or has_slots
 
@@ -181,10 +194,10 @@ class _Discard:
 
 
 class _Surveyor(BasePickler):
-    """Visits a value. Nothing loads the output.
+    """Walks a value to collect its objects in the memo, discarding the output.
 
-    It skips the globals of functions, which multiprocessing does not share
-    with the arguments either.
+    It skips the globals of functions, because multiprocessing doesn't preserve
+    identity between globals and arguments either.
     """
 
     known: Sequence[Repeated]
@@ -199,5 +212,5 @@ class _Surveyor(BasePickler):
         if issubclass(type(obj), (*_OPAQUE, Opaque)):
             return tuple, ()
         if _is_frozen(type(obj)) and hasattr(obj, "__dict__"):
-            return tuple, (), tuple(vars(obj).values())  # without that dict
+            return tuple, (), tuple(vars(obj).values())  # skip the dict itself
         return super().reducer_override(obj)

@@ -1,4 +1,4 @@
-"""Runs a step when a module has been imported, without importing it."""
+"""Runs a callback once a module is imported, without causing the import."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ _steps: dict[str, Step] = {}
 
 
 def after_import(name: str, step: Step) -> None:
-    """Runs the step now, or later. It replaces an earlier one that waits."""
+    """Runs step now if the module is imported, or else right after it is.
+
+    It replaces any step that is already waiting for the same module.
+    """
     if name in sys.modules:
         step()
         return

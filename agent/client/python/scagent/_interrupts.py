@@ -4,7 +4,10 @@ import sys
 
 
 def is_from_user(interrupt: KeyboardInterrupt) -> bool:
-    """An exception that a call has raised has its traceback as the cause."""
+    """Reports whether the interrupt came from Ctrl-C and not from a call.
+
+    An exception raised by a call has the remote traceback as its __cause__.
+    """
     return interrupt.__cause__ is None
 
 

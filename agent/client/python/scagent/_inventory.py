@@ -19,7 +19,7 @@ class Inventory:
         self._unused = _unused_python() if expects_own_python else None
 
     def take_report(self) -> dict[str, Any] | None:
-        """Returns what is new since the last report."""
+        """Returns what is new since the last report, or None if nothing is."""
         if len(sys.modules) == self._count and not self._unused:
             return None
 
@@ -38,7 +38,10 @@ class Inventory:
 
 
 def _unused_python() -> str | None:
-    """Returns an interpreter of the setup, if this process is none of them."""
+    """Returns the path of a Python that the setup installed, if it is unused.
+
+    Returns None if this process's Python is inside the work directory.
+    """
     if os.path.realpath(sys.prefix).startswith(os.getcwd() + os.sep):
         return None
 
@@ -49,9 +52,9 @@ def _unused_python() -> str | None:
 
 
 def _versions_of(name: str, module: object) -> dict[str, str]:
-    """Returns the distributions that have installed a top-level module."""
+    """Maps the distributions that provide a top-level module to versions."""
     try:
-        # getattr would load a lazy module.
+        # Don't use getattr(), which would load a lazy module.
         spec = object.__getattribute__(module, "__spec__")
         location = next(iter(spec.submodule_search_locations or [spec.origin]))
         installed = _distributions_in(os.path.dirname(location))

@@ -1,4 +1,7 @@
-"""Tells whether reading the iterables of a map can change its callable."""
+"""Recognizes passive iterables, which run none of the user's code.
+
+Reading one can't change the callable or the arguments of a map.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +29,14 @@ _CONTAINERS: tuple[Iterable[Any], ...] = (
     collections.deque(),
 )
 
-# These yield items without running the program's code. A subclass may run it.
+# These exact types yield items without running the user's code. Their
+# subclasses might run some.
 _PASSIVE_TYPES = frozenset({
     *(type(container) for container in _CONTAINERS),
     *(type(iter(container)) for container in _CONTAINERS),
     itertools.count,
     itertools.repeat,
-    # These have read their arguments in their constructors.
+    # These consume their arguments when they are constructed.
     itertools.combinations,
     itertools.combinations_with_replacement,
     itertools.permutations,

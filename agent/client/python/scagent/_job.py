@@ -1,4 +1,4 @@
-"""Detached sweeps: their hand-over, and their results in any process."""
+"""Submits the jobs of Executor.detach, and reads their results later."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ._pickling import Decoder, Pickled
 from ._spool import File, Spool
 from ._worker import call_args
 
-# The start of each line that a failed command prints.
+# The prefix of each line that a failed scagent command prints.
 _PREFIX = re.compile(r"^scagent: (error: )?", re.MULTILINE)
 
 
@@ -37,7 +37,7 @@ class _HandOver(Call):
 
 
 class _Brief(reprlib.Repr):
-    """Calls no __repr__ of the user, which may be slow or fail."""
+    """A repr that avoids the user's __repr__, which may be slow or fail."""
 
     def repr_instance(self, x: Any, level: int) -> str:
         if x is None or isinstance(x, (numbers.Number, os.PathLike)):
@@ -46,10 +46,10 @@ class _Brief(reprlib.Repr):
 
 
 def label_of(function: str, args: Iterable[Any]) -> str:
-    """Returns the text by which status shows a call."""
+    """Returns the label that `scagent status` shows for a call."""
     try:
         return f"{function}({', '.join(map(_Brief().repr, args))})"
-    except Exception:  # such as for an int of many digits
+    except Exception:  # for example, an int with too many digits
         return function
 
 
@@ -59,7 +59,10 @@ def hand_over(
     inputs: dict[str, File],
     calls: list[tuple[str, Pickled]],
 ) -> str:
-    """Returns the id of the job, when the agent or the keepers have it."""
+    """Submits the calls as a detached job, and returns the job's id.
+
+    It returns once the agent or the keepers have accepted the job.
+    """
     if dispatcher.is_receiving_thread():
         raise RuntimeError("Can't call detach() from a future's callback.")
 
@@ -90,10 +93,10 @@ def _message_of(index: int, call: Pickled, inputs: dict[str, File]) -> Message:
 
 
 class Job:
-    """A sweep of Executor.detach.
+    """A job started by Executor.detach. Any process can read its results.
 
     Args:
-        id: the id of the job, its end, or the name of the job.
+        id: the job's id, the last characters of its id, or its name.
         addr, join, allow_token_workers: as for Executor.
     """
 
@@ -110,7 +113,8 @@ class Job:
 
         self.id = id.strip()
         self._decoder = Decoder()
-        self._project: str | None = None  # if it is not the current directory
+        # The project's path, or None to use the current directory.
+        self._project: str | None = None
         self._options = {
             "job": self.id,
             "addr": addr,
@@ -136,7 +140,7 @@ class Job:
             reader.stop()
 
     def cancel(self) -> None:
-        """Stops all calls. The results of finished ones stay."""
+        """Stops all calls. Finished calls keep their results."""
         flags = flags_of({"addr": self._options["addr"]})
         command = [find_program(), "cancel", *flags, self.id]
 
@@ -147,7 +151,7 @@ class Job:
 
 class _StoredCall(Future[Any]):
     def cancel(self) -> bool:
-        """Only Job.cancel stops calls."""
+        """Does nothing, because only Job.cancel can stop these calls."""
         return self.cancelled()
 
     def mark_cancelled(self) -> None:

@@ -1,4 +1,4 @@
-"""The backend for joblib, from its version 1.2 on."""
+"""The joblib backend. It supports joblib 1.2 and later."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ Initializer = Callable[..., object]
 
 
 def register(options: dict[str, Any]) -> None:
-    inspect.signature(Executor).bind(**options)  # rejects unknown options now
+    inspect.signature(Executor).bind(**options)  # reject unknown options early
 
     class ScagentBackend(Backend):
         shared = SharedExecutors(options)
@@ -37,10 +37,11 @@ def register(options: dict[str, Any]) -> None:
 
 
 class SharedExecutors:
-    """Keeps processes warm between loops, and replaces a broken executor.
+    """Reuses executors across parallel loops, and replaces broken ones.
 
-    One executor serves the loops without an initializer, and one those with
-    the latest initializer. An earlier one ends when its last loop drops it.
+    One executor serves the loops without an initializer, and another serves
+    the loops with the most recent initializer. An executor with an earlier
+    initializer shuts down when the last loop releases it.
     """
 
     def __init__(self, options: dict[str, Any]) -> None:
@@ -50,7 +51,7 @@ class SharedExecutors:
         self._lock = threading.Lock()  # guards the fields below
         self._plain: Executor | None = None
         self._initialized: Executor | None = None
-        self._version = b""  # of the initializer and its arguments
+        self._version = b""  # a hash of the initializer and its arguments
 
     def plain(self) -> Executor:
         with self._lock:
@@ -74,7 +75,10 @@ class SharedExecutors:
             return executor
 
     def _start_with(self, call: Call) -> Executor:
-        """The initializer of register_joblib runs before that of the loop."""
+        """Starts an executor that runs a loop's initializer, given as call.
+
+        An initializer that was passed to register_joblib runs first.
+        """
         options = dict(self._options)
         first = options.pop("initializer", None)
         args = tuple(options.pop("initargs", ()))
@@ -86,7 +90,7 @@ class SharedExecutors:
 
 
 class Job:
-    """A batch, with the method by which joblib 1.2 awaits it."""
+    """Wraps a batch's future in the interface that joblib 1.2 expects."""
 
     def __init__(self, future: futures.Future[Any]) -> None:
         self._future = future
@@ -152,7 +156,11 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         return self.shared.initialized_by((initializer, args, {}))
 
     def _thread_limits(self) -> dict[str, str]:
-        """Chooses as loky does, with slots in place of a share of cores."""
+        """Returns the variables that limit threads in numerical libraries.
+
+        The rules are loky's, except that the default is the call's slots
+        instead of a share of the cores.
+        """
         if self.inner_max_num_threads is not None:
             threads = str(self.inner_max_num_threads)
             return dict.fromkeys(THREAD_VARIABLES, threads)
@@ -183,7 +191,8 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         if hasattr(ParallelBackendBase, "supports_retrieve_callback"):
             return self.submit(func, callback)
 
-        # joblib 1.2 submits the next batch in each callback, without a check.
+        # joblib 1.2 submits the next batch from the callback without checking
+        # for an error, so call it only after a success.
         return self.submit(func, lambda job: job.succeeded() and callback(job))
 
     def retrieve_result_callback(self, out: Job) -> Any:
@@ -197,7 +206,7 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
 
 def _is_unusable(executor: Executor) -> bool:
-    """A forked child cannot use the executor of its parent."""
+    """Reports whether the executor is broken or was inherited by a fork."""
     dispatcher = executor._dispatcher
     return bool(dispatcher.broken) or dispatcher._disowned
 
@@ -208,5 +217,5 @@ def _count_jobs(n_jobs: int | None, executor: Callable[[], Executor]) -> int:
     if n_jobs is not None and n_jobs > 0:
         return n_jobs
 
-    # With 1, joblib would make the calls in this process.
+    # Return at least 2, or joblib would run the calls in this process.
     return max(executor()._max_workers + 1 + (n_jobs or -1), 2)

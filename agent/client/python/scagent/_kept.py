@@ -1,8 +1,9 @@
-"""Keeps the values of a graph in the worker process that has made them.
+"""Keeps a graph's intermediate results in the process that computed them.
 
-A value is its pickle and its large buffers, which are not copied. The only
-call that needs it takes it from here. If that runs elsewhere, the agent asks a
-thread for the bytes, see tasks/runner/interpreter/valuepipes.go.
+A kept value consists of its pickle and its large buffers, which are not
+copied. The only call that needs the value takes it from here. If that call
+runs in another process, the agent requests the bytes from a background thread;
+see tasks/runner/interpreter/valuepipes.go.
 
 That thread needs the GIL, so a task that holds it delays the transfer, as on
 Dask's own workers.
@@ -19,7 +20,8 @@ from typing import Any, BinaryIO, NamedTuple
 
 from ._files import Chunk, result_chunks
 
-# The variable with which a worker allows that, as in tasks/opaque/graph.go.
+# The agent sets this variable if the call may keep its value in the process;
+# see KeepVariable in tasks/opaque/graph.go.
 KEEP = "SCAGENT_RESULT_KEEP"
 
 PIPE_BYTES = 1 << 20
@@ -34,17 +36,17 @@ class Value(NamedTuple):
 
 
 class Answer(list[Any]):
-    """Tells the loop of the worker that the value of a call has stayed."""
+    """An answer that tells the agent's loop.py the size of a kept value."""
 
     scagent_kept_bytes = 0
 
 
 _values: dict[str, Value] = {}
-_unsealed: list[Value] = []  # that of the present call
+_unsealed: list[Value] = []  # the current call's value, until seal runs
 
 
 def keep(value: Value) -> bool:
-    """Keeps the value of the present call, if the worker allows it."""
+    """Keeps the current call's value if allowed. Returns whether it did."""
     if KEEP not in os.environ:
         return False
 
@@ -61,7 +63,8 @@ def keep(value: Value) -> bool:
 def seal(answer: list[Any]) -> list[Any]:
     """Copies the parts of a kept value that a later call could change.
 
-    The call has returned, and its arguments and its result are released.
+    Call it after the function has returned, and its arguments and result have
+    been released. Returns answer, as an Answer if a value was kept.
     """
     if not _unsealed:
         return answer
@@ -84,10 +87,11 @@ def _own(buffer: Chunk) -> Chunk:
 
 
 def _is_only_way_to_array(buffer: Any) -> bool:
-    """Reports whether a buffer is a whole array that nothing else uses."""
+    """Reports whether a buffer is a whole array with no other reference."""
     ndarray = getattr(sys.modules.get("numpy"), "ndarray", None)
 
-    # What a count includes differs between the versions of Python.
+    # Measure the reference count of an object with one referrer, because it
+    # differs between Python versions.
     holder = [object()]
     probe = holder[0]
     one_referrer = sys.getrefcount(probe)
@@ -102,7 +106,7 @@ def _is_only_way_to_array(buffer: Any) -> bool:
 
 @functools.cache
 def _start_serving(descriptor: int) -> None:
-    import fcntl  # a worker on Windows allows no kept values
+    import fcntl  # Unix only, but Windows workers never keep values
 
     requests = open(descriptor, "rb")
     answers = open(descriptor + 1, "wb")
@@ -115,7 +119,7 @@ def _start_serving(descriptor: int) -> None:
 
 
 def _serve(requests: BinaryIO, answers: BinaryIO) -> None:
-    with contextlib.suppress(OSError):  # the agent ends this process
+    with contextlib.suppress(OSError):  # the agent will stop this process
         for line in requests:
             verb, name = line.decode().split()
             if verb == "send":

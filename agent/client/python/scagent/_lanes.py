@@ -1,6 +1,7 @@
-"""Gives calls with needs or slots of their own a window for each demand.
+"""Queues calls that have their own need= or slots=, in separate lanes.
 
-Otherwise calls that wait for the only GPU would leave all other slots idle.
+Each combination of the two (a demand) gets its own lane and its own window.
+Otherwise, calls waiting for the only GPU would leave all other slots idle.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ T = TypeVar("T")
 
 class Lanes(Generic[T]):
     def __init__(self) -> None:
-        self.sent: dict[int, object] = {}  # the demands, by the ids of calls
+        self.sent: dict[int, object] = {}  # each sent call's demand, by id
         self._counts: collections.Counter[object] = collections.Counter()
         self._queues: dict[object, collections.deque[tuple[T, Message]]] = {}
 
     def accept(self, call: T, message: Message) -> bool:
-        """Queues a call if it has a demand."""
+        """Queues a call if it has a demand, and reports whether it did."""
         options = message.get("options", {})
         demand = options.get("need"), options.get("slots")
         if demand == (None, None):
@@ -33,7 +34,10 @@ class Lanes(Generic[T]):
     def fill(
         self, window: int, start: Callable[[T, Message], bool]
     ) -> list[Message]:
-        """Starts calls, and returns those that were still wanted."""
+        """Starts calls until each lane's window is full.
+
+        Returns the messages to send, leaving out cancelled calls.
+        """
         messages = []
         for demand, queue in list(self._queues.items()):
             while queue and self._counts[demand] < window:

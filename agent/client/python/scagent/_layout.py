@@ -1,9 +1,9 @@
-"""Finds the directories of the caller's environment, and places them.
+"""Finds the directories of the caller's environment, and where each goes.
 
-A place is a path relative to the .venv on a worker:
+A "place" is a destination path, relative to the .venv on a worker:
 
-    .                      the venv, or a movable Python without a venv
-    .scagent/python        the movable Python of a venv
+    .                      the venv, or a relocatable Python without a venv
+    .scagent/python        the relocatable Python that a venv is based on
     .scagent/N/NAME        further site-packages and dist-packages
     .scagent/editable      editable packages with compiled code
 """
@@ -28,10 +28,12 @@ BASE = ".scagent/python"
 EDITABLE = ".scagent/editable"
 SITE_NAMES = "site-packages", "dist-packages"
 
-# A venv may share its directory with a project, whose files must stay here.
+# Only these parts of a venv are uploaded, because it may share its directory
+# with a project.
 VENV_PARTS = "bin", "etc", "include", "lib", "lib64", "libexec", "share"
 
-# The settings of installers often have passwords.
+# Installer configuration files are not uploaded, as they often contain
+# passwords.
 PRIVATE_IN_PREFIX = [
     directory + name
     for directory in ("", "etc/", "etc/conda/")
@@ -52,13 +54,14 @@ USELESS_IN_PREFIX = (
 
 
 class Layout:
-    """The parts of the environment of this process.
+    """Describes which parts of this process's environment go where.
 
-    roots: the places of the directories that travel, by their real paths.
-    omitted: the real paths within these that do not travel.
-    python: the place of the interpreter, or None if it cannot be moved.
-    sites: the places of the installed packages, in the order of sys.path.
-    editable: the real paths of the packages with an editable install.
+    Attributes:
+        roots: maps the real path of each uploaded directory to its place.
+        omitted: the real paths inside those directories that aren't uploaded.
+        python: the interpreter's place, or None if it isn't relocatable.
+        sites: the places of the installed packages, in the order of sys.path.
+        editable: the real paths of the packages with an editable install.
     """
 
     def __init__(self) -> None:
@@ -80,7 +83,7 @@ class Layout:
             self._add_compiled_editables(directory)
 
     def place_of(self, path: str) -> str | None:
-        """Returns the place of a real path, or None if it does not travel."""
+        """Returns a real path's place, or None if it isn't uploaded."""
         for parent in map(str, (path, *Path(path).parents)):
             if parent in self.roots:
                 rest = os.path.relpath(path, parent)
@@ -90,7 +93,7 @@ class Layout:
         return None
 
     def prefixes(self) -> dict[str, str]:
-        """Returns the roots, under each name that files may use for them."""
+        """Returns roots, plus the unresolved paths that files may contain."""
         prefixes = dict(self.roots)
         for prefix in sys.prefix, sys.base_prefix:
             if place := self.roots.get(os.path.realpath(prefix)):
@@ -102,7 +105,7 @@ class Layout:
         return self.prefixes()[sys.base_prefix] if _is_conda() else None
 
     def conda_variables(self) -> dict[str, str]:
-        """Returns the variables of packages and of `conda env config vars`."""
+        """Returns variables set by packages and `conda env config vars`."""
         prefix = Path(sys.base_prefix)
         variables = {}
         for file in sorted(prefix.glob("etc/conda/env_vars.d/*")):
@@ -119,7 +122,7 @@ class Layout:
             if name not in VENV_PARTS:
                 self.omitted.add(os.path.join(prefix, name))
 
-        # The worker links these names to its interpreter.
+        # Skip these names, as the worker links them to its own interpreter.
         for file in Path(prefix, "bin").iterdir():
             if re.fullmatch(r"(python|pypy|\U0001d70bthon)[\d.t]*", file.name):
                 self.omitted.add(str(file))
@@ -142,7 +145,7 @@ class Layout:
         self.omitted.add(os.path.join(directory, "scagent", "bin"))
 
     def _add_compiled_editables(self, directory: str) -> None:
-        """Adds the editable packages that do not travel as source."""
+        """Adds the editable packages that can't be sent as source alone."""
         for path in _editable_packages(directory):
             package = path.resolve()
             if self.place_of(str(package)):
@@ -165,7 +168,7 @@ def _is_conda() -> bool:
 
 
 def _is_movable() -> bool:
-    """Recognizes the builds that need only libc of their host."""
+    """Reports whether this Python is relocatable: it needs only a libc."""
     if _is_conda() or sysconfig.get_config_var("PYTHON_BUILD_STANDALONE"):
         return True
 

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 
 class Recipe(NamedTuple):
-    files: list[str]  # the lock file, and those that may belong to it
+    files: list[str]  # the lock file first, then files that may go with it
     setup: str
-    interpreter: str = ""  # empty: that of .venv
+    interpreter: str = ""  # empty for the Python in .venv
 
 
 def _conda(file: str) -> Recipe:
@@ -46,7 +46,7 @@ RECIPES = [
 
 
 def advise_setup() -> str:
-    """Returns the options for the nearest lock file."""
+    """Returns a hint with the setup= options for the nearest lock file."""
     for directory in Path.cwd(), *Path.cwd().parents:
         for recipe in RECIPES:
             if os.path.exists(directory / recipe.files[0]):

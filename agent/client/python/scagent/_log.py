@@ -1,4 +1,7 @@
-"""Gives the caller's handlers what calls have logged, see _records."""
+"""Passes log records from workers to the caller's logging handlers.
+
+_records sends them from the worker's side.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ class Log:
         self._notices = notices
 
     def split(self, text: str) -> list[str]:
-        """Returns the printed text, with a message after each part."""
+        """Splits stderr text into plain text and log messages, alternating."""
         return _LINE.split(text) if MARK in text else [text]
 
     def receive(self, line: str) -> None:
@@ -42,7 +45,10 @@ class Log:
             self._notices.once("log", f"can't write a log record: {error}")
 
     def _append(self, path: str, text: str) -> None:
-        """A worker may name only a log of this process, or a project file."""
+        """Appends a worker's text to a log file or a project file.
+
+        For safety, any other path raises PermissionError.
+        """
         files = [h for h in all_handlers() if destination_of(h) == path]
         if files and isinstance(files[0], logging.FileHandler):
             _write_through(files[0], text)
@@ -57,7 +63,10 @@ class Log:
 
 
 def _write_through(handler: Any, text: str) -> None:
-    """Writes finished text. The handler keeps its position and rotates."""
+    """Writes already formatted text through a file handler.
+
+    This way, the handler keeps its file position and can rotate the file.
+    """
     record = logging.makeLogRecord({"msg": text})
 
     with handler.lock:

@@ -1,6 +1,6 @@
-"""Shows a worker the writes through the memory maps that outlast a call.
+"""Makes the agent notice writes through memory maps that outlive a call.
 
-The worker learns of changes in a project from inotify, which misses these.
+The agent learns of changes in a project from inotify, which misses these.
 """
 
 from __future__ import annotations
@@ -18,12 +18,13 @@ class Mappings:
         self._files: set[bytes] = set()
 
     def announce(self) -> None:
-        with contextlib.suppress(OSError):  # other systems compare all files
+        # Without /proc this isn't needed, as the agent compares all files.
+        with contextlib.suppress(OSError):
             self._update()
 
         for path in self._files:
             with contextlib.suppress(OSError), open(path, "r+b") as file:
-                os.fsync(file)  # the next write then changes the file's time
+                os.fsync(file)  # so that the next write updates the mtime
 
     def _update(self) -> None:
         with open("/proc/self/statm", "rb", buffering=0) as file:

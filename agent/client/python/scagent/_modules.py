@@ -1,4 +1,4 @@
-"""Collects the sources of the project's modules, for _scagent_entry."""
+"""Collects the sources of the user's modules, for _scagent_entry to load."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from ._companions import Companions
 from ._edits import Edits
 from ._project import Project
 
-# These travel although they are installed, so that workers need only Python.
+# These installed packages are sent too, so that workers need only Python.
 RUNTIME = ("scagent", "cloudpickle")
 
-# The entry of the archive that says where files belong, see _scagent_entry.
+# The archive entry that tells _scagent_entry where the files belong.
 LAYOUT = "layout.json"
 
 COMPILED = tuple(EXTENSION_SUFFIXES)
@@ -34,20 +34,22 @@ QUOTED_NAME = re.compile(rb"""(?<=["'${])\w+""")
 OWN_PATH = re.compile(rb"__file__|__path__")
 STEP_UP = re.compile(rb"""["'/\\]\.\.["'/\\]|\bpardir\b""")
 
-# A namespace package may have further parts among the worker's packages.
+# The __init__.py that is sent for a namespace package, which may have further
+# parts among the worker's packages.
 NAMESPACE_SOURCE = (
     b"__path__ = __import__('pkgutil').extend_path(__path__, __name__)\n"
 )
 
 
 class Modules:
-    """The sources that travel. Any thread may use it.
+    """The module sources that are sent to workers. Thread-safe.
 
-    A source is read when it is first needed, and again when the caller
-    imports it, reloads it, or gets its edited functions in another way.
+    A source is read when it is first needed. It is read again when the caller
+    imports or reloads the module, or picks up edits in another way.
 
     Attributes:
-        names: the words in their strings that could name a variable.
+        names: the words in the sources' string literals that could be names of
+            environment variables.
     """
 
     def __init__(self, project: Project | None = None) -> None:
@@ -57,7 +59,7 @@ class Modules:
 
         self._lock = threading.Lock()
         self._sources: dict[str, bytes] = {}  # by slash-separated path
-        self._places: dict[str, str] = {}  # their names in the project
+        self._places: dict[str, str] = {}  # their paths within the project
         self._changed = False
         self._visited: set[str] = set()
         self._edits = Edits()
@@ -108,9 +110,11 @@ class Modules:
         return json.dumps(layout, sort_keys=True).encode()
 
     def _needed_directories(self, files: list[str]) -> list[str]:
-        """A path such as dirname(__file__)/../data needs its directory.
+        """Returns the package directories to create in the work directory.
 
-        Other packages get none, because a call may list its inputs.
+        A path such as dirname(__file__)/../data only resolves if the package's
+        directory exists. Other packages get no directory, because a call that
+        lists its inputs would see it.
         """
         sources = {f: self._sources[f] for f in files if f.endswith(".py")}
         packages = {
@@ -165,7 +169,8 @@ class Modules:
         if file.endswith(".py") and not _needs_installation(root, top):
             return True
 
-        # Only with the environment do workers have the caller's platform.
+        # Compiled code is sent only with environment="mine", which ensures
+        # that workers have the caller's platform.
         if not self.companions or _has_record(root, top):
             return False
         return not self.companions.is_installed(file)
@@ -236,7 +241,8 @@ class Modules:
         is_compiled = _needs_installation(str(package.parent), name)
         for file in self.companions.data_of(package, is_compiled):
             path = Path(*name.split("."), file.relative_to(package))
-            with contextlib.suppress(OSError):  # a call that reads it fails
+            # If the file is unreadable, only a call that needs it fails.
+            with contextlib.suppress(OSError):
                 self._put(path.as_posix(), file.read_bytes())
 
     def _put(self, path: str, source: bytes) -> None:
@@ -256,7 +262,7 @@ def _zip(sources: dict[str, bytes]) -> bytes:
 
 def _spec_of(module: object) -> ModuleSpec | None:
     try:
-        # getattr would load a lazy module.
+        # Don't use getattr(), which would load a lazy module.
         spec = object.__getattribute__(module, "__spec__")
     except AttributeError:
         return None
@@ -283,7 +289,7 @@ def _candidates(name: str) -> Iterator[Path]:
 
 
 def _is_of_python(path: str) -> bool:
-    """Recognizes the standard library and installed packages."""
+    """Reports whether path is in the standard library or site-packages."""
     if "site-packages" in path or "dist-packages" in path:
         return True
     return (path + os.sep).startswith(os.path.dirname(os.__file__) + os.sep)
@@ -309,7 +315,10 @@ def _has_record(root: str, top: str) -> bool:
 
 @functools.cache
 def _needs_installation(root: str, top: str) -> bool:
-    """Recognizes `pip install --target`, and packages with compiled code."""
+    """Reports whether a package can't be sent as source alone.
+
+    That is so after `pip install --target`, or if it contains compiled code.
+    """
     if _has_record(root, top):
         return True
 
@@ -345,7 +354,7 @@ def _imports_of_source(source: bytes, package: str) -> list[str]:
 
 @functools.lru_cache(maxsize=4096)
 def _imports(code: types.CodeType, package: str) -> list[str]:
-    """Returns the names in import statements. Some are not modules."""
+    """Returns the names that code imports. Some may not be modules."""
     names = []
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
@@ -354,7 +363,7 @@ def _imports(code: types.CodeType, package: str) -> list[str]:
     if dis.opmap["IMPORT_NAME"] not in code.co_code[::2]:
         return names
 
-    # The two instructions before an import load its level and its members.
+    # The two instructions before IMPORT_NAME load its level and its fromlist.
     instructions = dis.get_instructions(code)
     steps = [step for step in instructions if step.opname != "EXTENDED_ARG"]
     for level, members, step in zip(steps, steps[1:], steps[2:]):

@@ -13,7 +13,7 @@ from typing import Any
 
 from ._errors import TaskError
 
-# The program has asked for these ends of a call.
+# The program itself asked for these failures, so they cause no warning.
 INTENDED = "cancelled", "timeout"
 
 PROGRESS_SECONDS = 5
@@ -39,7 +39,7 @@ def warn(text: str) -> None:
 
 
 class Notices:
-    """The warnings of one executor or job. Each topic gets one."""
+    """Shows the warnings of one executor or job, at most once per topic."""
 
     def __init__(self) -> None:
         self.shows_progress = False
@@ -58,7 +58,10 @@ class Notices:
             warn(text)
 
     def report_loss(self, error: TaskError) -> None:
-        """Nobody may read the future, as with the callbacks of Optuna."""
+        """Warns that a call failed unexpectedly, without an exception.
+
+        The program may never read the future, as with Optuna's callbacks.
+        """
         if self.reports_losses and error.reason not in INTENDED:
             place = f" on {error.worker}" if error.worker else ""
             warn(f"a call failed{place}: {error}")
@@ -72,7 +75,10 @@ class Notices:
         self._subject = f"your environment ({size_bytes / 1e6:.0f} MB): "
 
     def reading_image(self, image: str | None) -> AbstractContextManager[None]:
-        """A first snapshot or download may take minutes."""
+        """Returns a context that shows progress while an image is read.
+
+        The first snapshot or download may take minutes.
+        """
         if not image:
             return contextlib.nullcontext()
 
@@ -93,7 +99,7 @@ class Notices:
 
     @contextlib.contextmanager
     def waiting(self, step: str) -> Iterator[None]:
-        """Shows the duration of a step that reports no progress itself."""
+        """Shows the elapsed time of a step that reports no progress itself."""
         start = time.monotonic()
         ended = threading.Event()
 
@@ -109,7 +115,10 @@ class Notices:
             ended.set()
 
     def read_report(self, report: dict[str, Any], worker: str) -> None:
-        """Compares a report of _inventory with this process."""
+        """Warns if a worker's Python or packages differ from the caller's.
+
+        The report comes from _inventory.
+        """
         if unused := report.get("unused"):
             self.once(
                 "interpreter",
@@ -133,8 +142,8 @@ class Notices:
 
 
 def _version_here(name: str) -> str | None:
-    import importlib.metadata  # it is slow, and most programs never need it
+    import importlib.metadata  # slow to import, and rarely needed
 
-    with contextlib.suppress(Exception):  # absent, or with damaged metadata
+    with contextlib.suppress(Exception):  # not installed, or damaged metadata
         return importlib.metadata.version(name)
     return None

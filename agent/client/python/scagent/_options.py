@@ -1,4 +1,4 @@
-"""Turns keywords into the flags of the bridge, and the fields of calls."""
+"""Converts keyword options to bridge flags and fields of call messages."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def check_limits(
 
 
 def thread_limit(threads: int | None) -> Message:
-    """Returns the fields of a call whose libraries keep to some threads."""
+    """Returns the message fields that limit numerical libraries' threads."""
     if threads is None:
         return {}
     return {"env": dict.fromkeys(THREAD_VARIABLES, str(threads))}
@@ -51,7 +51,7 @@ def thread_limit(threads: int | None) -> Message:
 def call_options(
     need: Pairs, slots: int | None, timeout: float | None, retry: int | None
 ) -> Message:
-    """Returns the fields of a call with options of its own."""
+    """Returns the message fields for a call with its own options."""
     check_limits(slots, timeout, retry)
     options = {
         "need": None if need is None else ",".join(words_of(need)),

@@ -1,4 +1,4 @@
-"""Warns of calls that name a place of this host outside the project."""
+"""Warns about calls that use a local path outside the project."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from ._notices import Notices
 from ._project import Project
 from ._versions import closure_of, globals_of
 
-# Each host has its own.
+# Every host has its own copy of these directories, so they cause no warning.
 SYSTEM = "/bin/", "/dev/", "/etc/", "/lib/", "/proc/", "/sys/", "/usr/"
 
-# Each possible path costs system calls.
+# Limits on the search, because checking a possible path costs system calls.
 MAX_EXAMINED = 1000
 MAX_CHILDREN = 16
 MAX_DEPTH = 3
 
 
 class OutsidePaths:
-    """Examines the functions and arguments of one executor.
+    """Searches an executor's functions and arguments for outside paths.
 
     Args:
-        mounts: the values of -mount, which calls can reach.
+        mounts: the values of -mount. Calls can reach these paths.
     """
 
     def __init__(
@@ -92,7 +92,11 @@ class OutsidePaths:
 
 
 def _is_of_host(path: str) -> bool:
-    """A text such as /index.html is more likely a part of a URL."""
+    """Reports whether path looks like a real location on this host.
+
+    Its parent directory must exist. A top-level path must be a directory
+    itself, since a string such as /index.html is more likely part of a URL.
+    """
     parent = os.path.dirname(path.rstrip(os.sep))
     is_at_top = parent == os.path.dirname(parent)
     return bool(parent) and os.path.isdir(path if is_at_top else parent)

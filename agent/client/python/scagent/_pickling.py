@@ -1,4 +1,4 @@
-"""Pickles calls and unpickles their results. _state is the other side."""
+"""Pickles calls and unpickles their results. _state is the worker's side."""
 
 from __future__ import annotations
 
@@ -47,7 +47,8 @@ from ._versions import (
     reduce_by_name,
 )
 
-# A smaller definition costs less within each call than as a file.
+# A pickled function or class up to this size is cheaper to repeat in each call
+# than to send as a file.
 INLINE_DEFINITION_BYTES = 4 << 10
 MAX_DEFINITIONS = 256
 
@@ -66,18 +67,18 @@ class Definition(Opaque):
 
 @dataclasses.dataclass(eq=False, repr=False)
 class Pickled(Opaque):
-    """A value for workers. Among the arguments of a call, it stands for it."""
+    """A value pickled for workers. A call that gets it receives the value."""
 
     codec: Codec
     segments: list[str]
     files: set[File]
-    futures: dict[int, Future[Any]]  # by the number for _state.argument
+    futures: dict[int, Future[Any]]  # keyed by the number for _state.argument
 
     # Further fields for the message of a call.
     about: dict[str, Any] = dataclasses.field(default_factory=dict)
 
-    name: str = ""  # of a callable
-    has_generator: bool = False  # a callable that contains a random generator
+    name: str = ""  # the name, if the value is a callable
+    has_generator: bool = False  # whether that callable has a random generator
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise pickle.PicklingError(
@@ -88,7 +89,7 @@ class Pickled(Opaque):
 
 @dataclasses.dataclass
 class ResultInput(Opaque):
-    """Unpickles as the result in an input."""
+    """A placeholder for another call's result, which is an input file."""
 
     name: str
     tokens: list[int]
@@ -104,7 +105,9 @@ class Decoder:
 
     def decode(self, text: str) -> Any:
         data = binascii.a2b_base64(text)
-        if b"original" not in data:  # see ResultUnpickler, which is slower
+        # Only a pickle that calls _state.original needs ResultUnpickler, which
+        # is slower.
+        if b"original" not in data:
             return pickle.loads(data)
         return self._load(io.BytesIO(data), [])
 
@@ -119,7 +122,10 @@ class Decoder:
 
 
 class Codec(Decoder):
-    """The pickles of one executor. Any thread may use it."""
+    """Pickles the calls and unpickles the results of an executor.
+
+    It is thread-safe.
+    """
 
     def __init__(self, spool: Spool, modules: Modules) -> None:
         super().__init__()
@@ -176,9 +182,9 @@ class Codec(Decoder):
         return pickled
 
     def freeze(self, function: object) -> Any:
-        """Pickles a function now, for any number of calls.
+        """Pickles a function or class now, for any number of calls.
 
-        Other callables stay as they are.
+        Importable ones, and other callables, are returned unchanged.
         """
         if _is_definition(function):
             return self.define(function, Versions(self.script))
@@ -187,17 +193,20 @@ class Codec(Decoder):
     def _freeze_definition(
         self, function: object, is_constant: bool = False
     ) -> Any:
-        """Is freeze, but lets a closure share objects with the arguments."""
+        """Freezes a function, and wraps it in a Repeated if it is a closure.
+
+        That preserves the identity of objects that it shares with arguments.
+        """
         frozen = self.freeze(function)
         if frozen is not function and getattr(function, "__closure__", None):
             return Repeated(function, frozen, is_constant)
         return frozen
 
     def freeze_any(self, function: object, is_constant: bool) -> Any:
-        """Is freeze for any callable.
+        """Pickles any callable now, for any number of calls.
 
-        An object may have state, like the bound method of a model, so each
-        call unpickles its own copy. Repeated explains is_constant.
+        A callable object may have state, like the bound method of a model, so
+        each call unpickles its own copy. See Repeated for is_constant.
         """
         if self.outside:
             self.outside.check([function])
@@ -226,14 +235,14 @@ class Codec(Decoder):
 
 
 def is_stateless(function: object) -> bool:
-    """Reports whether Codec.freeze notices each change of a callable."""
+    """Reports whether Codec.freeze would notice any change to a callable."""
     if issubclass(type(function), DEFINITION_TYPES):
         return _is_definition(function) or not _has_modules_by_value()
     return isinstance(getattr(function, "__self__", None), types.ModuleType)
 
 
 def name_of(function: Any) -> str:
-    """Returns the name under which lists show the calls of a function."""
+    """Returns the name that task listings show for a function's calls."""
     function = frozen_form(function)
     if type(function) in (Definition, Pickled):
         return str(function.name)
@@ -358,7 +367,7 @@ class _Pickler(BasePickler):
 
 
 class CallPickler(_Pickler):
-    """Replaces the functions and classes in a call with definitions."""
+    """Pickles a call, replacing its functions and classes with Definitions."""
 
     def __init__(
         self, versions: Versions, into: Pickled, sink: Sink
@@ -389,7 +398,8 @@ class CallPickler(_Pickler):
             self._files.update(_files([obj.name]))
             return _state.load_result, (obj.name, originals)
 
-        # A closure may share objects with the arguments around it.
+        # Pickle a closure inline, because it may share objects with the call's
+        # arguments.
         if _is_definition(obj) and not getattr(obj, "__closure__", None):
             obj = self._codec.define(obj, self._versions)
 

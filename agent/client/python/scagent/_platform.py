@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator
 from ._bridge import find_program
 from ._notices import warn
 
-# Go's names, where they differ from those of uname.
+# Maps uname's architecture names to Go's, where they differ.
 ARCHITECTURES = {
     "aarch64": "arm64",
     "armv6l": "arm",
@@ -30,7 +30,8 @@ ARCHITECTURES = {
 MAX_NAMED_WORKERS = 10
 MEMBERS_TIMEOUT_SECONDS = 20
 
-# The fields that matter, by the class of an ELF file; see elf(5).
+# The struct formats of the fields used here, by ELF class (32 or 64 bits); see
+# elf(5).
 HEADER_FORMATS = {1: "=32xI10xHH", 2: "=40xQ10xHH"}
 SECTION_FORMATS = {1: "=4xI8xI4xII", 2: "=4xI16xQ8xII"}
 SHT_GNU_VERNEED = 0x6FFFFFFE
@@ -75,7 +76,7 @@ def restrict(where: str | None) -> str:
 
 
 def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> bool:
-    """Names the workers that restrict removes. Without any it is False."""
+    """Warns about workers that restrict excludes. Returns True if any."""
     query = _both(where, f"not ({_own_query()})")
     command = [find_program(), "members", "-json", f"-where={query}"]
     command += ["-role=worker", "-status=alive", *pool_flags]
@@ -99,13 +100,13 @@ def warn_of_other_platforms(where: str | None, pool_flags: list[str]) -> bool:
 
 
 def system_check() -> str:
-    """Returns shell code that calls fail on another system or architecture."""
+    """Returns shell code that runs `fail` on another OS or architecture."""
     system = f"{platform.system()} {platform.machine()}"
     return SYSTEM_CHECK % {"system": system}
 
 
 def libc_check(binaries: Iterable[str]) -> str:
-    """Returns shell code that calls fail if the files need another libc."""
+    """Returns shell code that runs `fail` if the host's libc is unsuitable."""
     needs = [need for need in map(glibc_need, binaries) if need is not None]
     if not needs or platform.system() != "Linux":
         return ""
@@ -121,9 +122,9 @@ def _has_glibc() -> bool:
 
 
 def glibc_need(path: str) -> int | None:
-    """Returns N of the oldest glibc 2.N that can load a file.
+    """Returns N for the oldest glibc 2.N that can load a file.
 
-    The result is None unless it is an ELF file for this architecture.
+    Returns None if it isn't an ELF file for this architecture.
     """
     with contextlib.suppress(OSError, ValueError, LookupError, struct.error):
         with _mapped(path) as data, _mapped(sys.executable) as python:
@@ -163,7 +164,7 @@ def _glibc_versions(data: mmap.mmap) -> Iterator[int]:
 def _version_names(
     data: mmap.mmap, offset: int, libraries: int
 ) -> Iterator[int]:
-    """Yields the offsets of the needed versions in the table of strings."""
+    """Yields the string table offsets of the required version names."""
     for _ in range(libraries):
         count, first, following = struct.unpack_from("=2xH4xII", data, offset)
         entry = offset + first

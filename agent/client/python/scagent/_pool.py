@@ -42,7 +42,7 @@ _live: weakref.WeakSet[Pool] = weakref.WeakSet()
 
 
 class Pool:
-    """Makes calls on the workers of a pool, as multiprocessing.Pool does.
+    """Runs calls on the workers of a pool, like multiprocessing.Pool.
 
     One thread delivers all results and runs all callbacks. Each imap has
     another thread, which reads its iterable.
@@ -51,9 +51,9 @@ class Pool:
         processes: how many calls may run at once. Default: all slots.
         initializer: runs in each process before its first call.
         initargs: the arguments of the initializer.
-        maxtasksperchild: the calls after which a process is replaced.
-        context: is ignored.
-        options: the keywords of Executor, such as project and environment.
+        maxtasksperchild: replace each process after this many calls.
+        context: ignored.
+        options: keyword options of Executor, such as project and environment.
     """
 
     _state: str = TERMINATE  # until the constructor has succeeded
@@ -86,7 +86,8 @@ class Pool:
         self._dispatcher = self._executor._dispatcher
         _warn_of_unused_slots(processes, self._dispatcher.window.slots)
 
-        # The thread has no reference to the pool, so an idle one is freed.
+        # The thread has no reference to the pool, so an idle pool can be
+        # garbage collected.
         self._events: queue.SimpleQueue[Event] = queue.SimpleQueue()
         self._thread = threading.Thread(
             target=_deliver, args=(self._events,), daemon=True
@@ -97,7 +98,8 @@ class Pool:
         self._unread = Unread()
         weakref.finalize(self, self._unread.report).atexit = False
 
-        # The lock guards the fields below. No callback runs under it.
+        # The lock guards the fields below. Callbacks never run while it is
+        # held.
         self._lock = threading.RLock()
         self._open: set[Collector] = set()
         self._state = RUN
@@ -110,7 +112,7 @@ class Pool:
 
     @property
     def _pool(self) -> list[None]:
-        """Scripts count the processes by its length."""
+        """A dummy list, for scripts that count processes by its length."""
         return [None] * self._processes
 
     def apply(
@@ -130,7 +132,7 @@ class Pool:
         callback: Callback[T] = None,
         error_callback: Callback[BaseException] = None,
     ) -> AsyncResult[T]:
-        """Schedules func(*args, **kwds), with the values they have now."""
+        """Schedules func(*args, **kwds), and pickles the arguments now."""
         def submit() -> Iterator[AnyCall]:
             yield self._executor.submit(func, *args, **(kwds or {}))
 
@@ -157,7 +159,7 @@ class Pool:
         callback: Callback[list[T]] = None,
         error_callback: Callback[BaseException] = None,
     ) -> AsyncResult[list[T]]:
-        """Is map without waiting. A callback runs once, for all items."""
+        """Like map, but doesn't wait. A callback runs once for all items."""
         return self.starmap_async(
             func, zip(iterable), chunksize, callback, error_callback
         )
@@ -179,12 +181,12 @@ class Pool:
         callback: Callback[list[T]] = None,
         error_callback: Callback[BaseException] = None,
     ) -> AsyncResult[list[T]]:
-        """Is starmap without waiting. A callback runs once, for all items."""
+        """Like starmap, but doesn't wait. A callback runs only once."""
         self._check_running()
         items = list(iterable)
         may_chunk = chunksize is None and self._executor._may_chunk
         if chunksize is None or not items:
-            chunksize = 1  # the executor combines short calls by their time
+            chunksize = 1  # the executor batches short calls by itself
         _check_chunksize(chunksize)
 
         result: AsyncResult[list[T]] = AsyncResult(
@@ -224,7 +226,7 @@ class Pool:
         iterable: Iterable[Any],
         chunksize: int = 1,
     ) -> IMapIterator[T]:
-        """Is imap, but yields each result when it arrives."""
+        """Like imap, but yields the results in the order they finish."""
         return self._imap(func, iterable, chunksize, is_ordered=False)
 
     def _imap(
@@ -271,7 +273,7 @@ class Pool:
         chunksize: int,
         is_passive: bool = False,
     ) -> Iterator[AnyCall]:
-        """Each step of the result submits some calls."""
+        """Returns an iterator that submits calls as it is advanced."""
         executor = self._executor
         if chunksize > 1:
             chunks = _chunks(rows, chunksize)
@@ -283,9 +285,10 @@ class Pool:
     def _pace(
         self, calls: Iterator[AnyCall], collector: Collector, sweep: Sweep
     ) -> Iterator[AnyCall]:
-        """Submits only enough calls to fill the window and form groups.
+        """Throttles calls to what is needed to fill the window with groups.
 
-        Unread results do not count, because join must end without a reader.
+        Unread results don't hold it back, because join must return even if
+        nothing reads them.
         """
         window = self._dispatcher.window
         for sent, call in enumerate(calls, start=1):
@@ -297,7 +300,10 @@ class Pool:
                 return
 
     def _feed(self, collector: Collector, calls: Iterator[AnyCall]) -> None:
-        """Submits the calls. An error of the iterable is the last outcome."""
+        """Submits the calls, and routes their outcomes to the collector.
+
+        If the iterable raises, its exception becomes the last outcome.
+        """
         events = self._events
         total = 0
 
@@ -339,7 +345,10 @@ class Pool:
             self._end_if_idle()
 
     def _end_if_idle(self) -> None:
-        """After close, an imap still needs the executor for further items."""
+        """Shuts the executor down if the pool is closed and has no work.
+
+        close can't do that at once, as an imap may have more items to submit.
+        """
         with self._lock:
             if self._state != RUN and not self._open:
                 self._executor.shutdown(wait=False)
@@ -355,14 +364,14 @@ class Pool:
             self._dispatcher.stop()
 
     def close(self) -> None:
-        """Accepts no more work. Earlier calls and iterables continue."""
+        """Stops accepting work. Earlier calls and imaps continue."""
         with self._lock:
             if self._state == RUN:
                 self._state = CLOSE
                 self._end_if_idle()
 
     def terminate(self) -> None:
-        """Stops all calls and waits for that. Their callbacks do not run."""
+        """Stops all calls and waits for them. Their callbacks don't run."""
         with self._lock:
             self._state = TERMINATE
             self._stop_calls()
@@ -394,7 +403,8 @@ class Pool:
             "A pool can't be pickled or passed to another process."
         )
 
-    # It reads _state, and emits the standard ResourceWarning for an open pool.
+    # The standard __del__ reads _state, and emits a ResourceWarning if the
+    # pool is still open.
     __del__: Any = vars(multiprocessing.pool.Pool)["__del__"]
 
 
@@ -414,7 +424,10 @@ def _chunks(rows: Rows, size: int) -> Iterator[list[tuple[Any, ...]]]:
 
 
 def _warn_of_unused_slots(processes: int | None, slots: int) -> None:
-    """A script that passes the number of its cores wants all there are."""
+    """Warns if processes equals the local CPU count but there are more slots.
+
+    A script that passes its number of cores most likely wants all there are.
+    """
     if processes and processes == os.cpu_count() and processes < slots:
         warn(
             f"Pool({processes}) uses only {processes} of the {slots} slots"
@@ -430,7 +443,10 @@ def _deliver(events: queue.SimpleQueue[Event]) -> None:
 
 @atexit.register
 def _terminate_all() -> None:
-    """Runs before the exit handler of _dispatch, which waits for calls."""
+    """Terminates all pools at exit.
+
+    This runs before the exit handler of _dispatch, which would wait for calls.
+    """
     for pool in list(_live):
         pool.terminate()
 

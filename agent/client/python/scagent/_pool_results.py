@@ -20,7 +20,8 @@ T = TypeVar("T")
 AnyCall = Union[Future[Any], Span]
 Callback = Optional[Callable[[T], object]]
 
-# A traceback begins in this function only if the call has already returned.
+# Matches a traceback that begins in _worker._encode, which means that the call
+# returned but its result couldn't be pickled.
 _ENCODING_FRAME = re.compile(
     rf'^Traceback .*\n  File ".*_worker\.py", .* in {_encode.__name__}$',
     re.MULTILINE,
@@ -28,7 +29,7 @@ _ENCODING_FRAME = re.compile(
 
 
 class Owner(Protocol):
-    """The pool, as its results use it."""
+    """The part of Pool that the result objects use."""
 
     _unread: Unread
 
@@ -39,22 +40,24 @@ class Owner(Protocol):
 
 class Outcome(NamedTuple):
     values: list[Any]  # several for a chunk or a span; none after an error
-    error: BaseException | None = None  # the first
+    error: BaseException | None = None  # the first, if there were several
 
 
 class Collector:
-    """Gathers the calls of one method. Their pool lives until the last ends.
+    """Collects the outcomes for one Pool method call, such as a map.
 
-    The pool's result thread calls receive and set_total. If there are no
-    items, the caller's thread sets the total.
+    It keeps the pool alive until the last call ends. The pool's result thread
+    calls receive and set_total. If there are no items, the caller's thread
+    calls set_total instead.
     """
 
     def __init__(self, owner: Owner, is_chunked: bool) -> None:
         self._is_chunked = is_chunked
         self._unread = owner._unread
-        self._key = object()  # for _unread
+        self._key = object()  # identifies this collector in _unread
 
-        # The condition guards the fields below. No callback runs under it.
+        # The condition guards the fields below. Callbacks never run while it
+        # is held.
         self._changed = threading.Condition()
         self._owner: Owner | None = owner
         self._received = 0
@@ -63,14 +66,20 @@ class Collector:
         self.is_stopped = False
 
     def _store(self, position: int, outcome: Outcome) -> object:
-        """Runs under the lock. Returns the key of its error in _unread."""
+        """Saves an outcome, and returns the key for its error in _unread.
+
+        The lock is held during the call.
+        """
         raise NotImplementedError
 
     def _conclude(self) -> None:
         """Runs after the last outcome, before any waiter sees the end."""
 
     def _values_of(self, call: AnyCall) -> list[Any]:
-        """Returns a value or a Raised for each item. A chunk has one error."""
+        """Returns a value or a Raised for each item of a future or a span.
+
+        A chunk that failed gives a single Raised.
+        """
         if isinstance(call, Span):
             return call.take_all()
 
@@ -131,7 +140,10 @@ class Collector:
             )
 
     def _wait(self, is_met: Callable[[], bool], timeout: float | None) -> None:
-        """Without a timeout, it also returns if the calls were stopped."""
+        """Waits until is_met returns True or the timeout expires.
+
+        Without a timeout, it also returns if the calls were stopped.
+        """
         def is_over() -> bool:
             return is_met() or (self.is_stopped and timeout is None)
 
@@ -193,7 +205,7 @@ class AsyncResult(Collector, Generic[T]):
             return
 
         self._value = self._shape(values)
-        if self._received:  # the standard pool has no callback for no items
+        if self._received:  # the standard pool skips it for an empty map
             _run_callback(self._callback, self._value)
 
     def ready(self) -> bool:
@@ -227,7 +239,7 @@ class AsyncResult(Collector, Generic[T]):
 class IMapIterator(Collector, Generic[T]):
     """The results of imap or imap_unordered.
 
-    The iteration can go on after an exception, unless a chunk has raised it.
+    Iteration can continue after an exception, unless chunksize is above 1.
     """
 
     def __init__(
@@ -237,11 +249,11 @@ class IMapIterator(Collector, Generic[T]):
         self._is_ordered = is_ordered
 
         self._outcomes: dict[int, Outcome] = {}
-        self._position = 0  # of the outcome that next reads
+        self._position = 0  # the key of the outcome that next() reads
         self._has_failed_chunk = False
 
     def _store(self, position: int, outcome: Outcome) -> object:
-        outcome.values.reverse()  # next takes them from the end
+        outcome.values.reverse()  # next() pops them from the end
         key = position if self._is_ordered else self._received
         self._outcomes[key] = outcome
         return self._key, key
@@ -293,7 +305,10 @@ class IMapIterator(Collector, Generic[T]):
 
 
 def _run_callback(callback: Callback[T], value: T) -> None:
-    """An exception must not end the thread that delivers all results."""
+    """Runs a callback, and logs any exception that it raises.
+
+    An exception must not end the thread that delivers all results.
+    """
     if callback is None:
         return
 
@@ -306,12 +321,12 @@ def _run_callback(callback: Callback[T], value: T) -> None:
 
 
 def _as_standard(error: BaseException) -> BaseException:
-    """Gives the exception of a call the types of multiprocessing."""
+    """Converts a call's exception to what multiprocessing.Pool would raise."""
     if not isinstance(error.__cause__, RemoteTraceback):
         return error
 
     text = str(error.__cause__)
-    standard: Any = multiprocessing.pool  # its stubs lack these classes
+    standard: Any = multiprocessing.pool  # the stubs lack these classes
     if _ENCODING_FRAME.search(text):
         error = standard.MaybeEncodingError(error, None)
         setattr(error, "value", "<a value on the worker>")

@@ -10,10 +10,13 @@ from ._notices import warn
 
 
 class Unread:
-    """It keeps texts, because a traceback would keep the pool alive."""
+    """The exceptions to warn about when the pool ends.
+
+    It stores them as text, because a traceback would keep the pool alive.
+    """
 
     def __init__(self) -> None:
-        self._lock = threading.RLock()  # a finalizer may interrupt a method
+        self._lock = threading.RLock()  # a finalizer may re-enter it
         self._failures: dict[object, tuple[str, int]] = {}
 
     def add(self, key: object, error: BaseException, count: int) -> None:

@@ -1,6 +1,8 @@
-"""What the calls of a group share, in a worker process. _rows sends it.
+"""Holds the preamble, the data that a group's calls share, on a worker.
 
-The first call of each group brings it, because a group has no files.
+It consists of the function, and the definitions and files that the calls need.
+_rows sends it with each group's first call, because a group can't have input
+files.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ def begin(
 
 
 def function() -> Any:
-    """Each call gets its own copy of a callable with state."""
+    """Unpickles the function. Each call gets its own copy of any state."""
     return _state.load(_function)
 
 

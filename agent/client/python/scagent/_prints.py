@@ -1,7 +1,8 @@
-"""Writes what calls print to the streams of the caller.
+"""Writes the output of calls to the caller's stdout and stderr.
 
-A person sees an unfinished line at once, because it may show progress. A file
-or a pipe gets whole lines, so that the rows of several calls do not mix.
+A terminal or a notebook gets an unfinished line at once, because it may show
+progress. A file or a pipe gets whole lines, so that lines from different calls
+don't mix.
 """
 
 from __future__ import annotations
@@ -16,15 +17,16 @@ from ._log import Log, has_unfinished_record
 # A longer line is written in parts, to bound the memory.
 MAX_LINE_CHARS = 16 << 20
 
-# The streams of these packages lead to a cell, and are not terminals.
+# These packages' streams write to a notebook cell, but aren't terminals.
 NOTEBOOKS = frozenset({"ipykernel", "marimo"})
 
-# A closed or missing stream must not cost the result.
+# These errors are ignored, so that a closed or missing stream can't make a
+# call lose its result.
 _STREAM_ERRORS = OSError, ValueError, AttributeError
 
 
 class Printer:
-    """Only one thread may use it."""
+    """Prints the bridge's output messages. It is not thread-safe."""
 
     def __init__(self, log: Log) -> None:
         self._log = log
@@ -42,7 +44,10 @@ class Printer:
                 self._write(name, message[name])
 
     def _add_piece(self, piece: Message, text: str) -> None:
-        """Writes or keeps the text. Only a person sees an abandoned line."""
+        """Writes part of a line, or buffers it until the line ends.
+
+        If the task restarts before that, the buffered text is dropped.
+        """
         name = piece["stream"]
         key = piece["task"], name
         line = self._open_lines.pop(key, io.StringIO())
@@ -58,7 +63,7 @@ class Printer:
             self._open_lines[key] = line
 
     def _write(self, name: str, text: str) -> None:
-        """Standard error also carries the log of the calls."""
+        """Writes text to a stream, passing log messages in stderr to Log."""
         parts = self._log.split(text) if name == "stderr" else [text]
         for position, part in enumerate(parts):
             if position % 2:

@@ -10,12 +10,12 @@ from typing import Any
 
 from ._interrupts import is_interactive
 
-# Any other runner counts as a script, as it does for multiprocessing.
+# Any other runner is treated as a script, as it is by multiprocessing.
 TEST_FRAMEWORKS = frozenset({"unittest", "doctest", "_pytest"})
 
 
 def command_line() -> list[str] | None:
-    """Returns the sys.argv for calls, or None if it stays here."""
+    """Returns the sys.argv for calls, or None if no script is running."""
     return [*map(str, sys.argv)] if _is_script() else None
 
 
@@ -24,7 +24,7 @@ def script_file() -> str | None:
     main = vars(sys.modules["__main__"])
     file = main.get("__file__") or ""
 
-    # A profiler may run the script in a namespace that no module has.
+    # A profiler may run the script in a namespace that isn't any module's.
     running = (n for n in _namespaces() if n.get("__name__") == "__main__")
     if not _is_script() or next(running, main) is not main:
         return None
@@ -42,7 +42,10 @@ def _is_script() -> bool:
 
 
 def _is_run_from_prompt() -> bool:
-    """IPython's %run gives a script its own __main__ and command line."""
+    """Reports whether a script was started by IPython's %run.
+
+    %run gives the script its own __main__ and command line.
+    """
     file = getattr(sys.modules["__main__"], "__file__", None)
     if not file or not sys.argv or not hasattr(sys, "ps1"):
         return False

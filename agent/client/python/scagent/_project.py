@@ -11,11 +11,12 @@ Choice = Union[bool, str, os.PathLike[str], None]
 
 
 class Project:
-    """A directory that travels.
+    """The directory that project= copies to workers.
 
     Attributes:
         top: its real path.
-        start: where calls start, unless that is the current directory.
+        start: the directory in which calls start. It is None if the current
+            directory is inside the project, and calls then start there.
     """
 
     def __init__(self, choice: Choice) -> None:
@@ -35,22 +36,26 @@ class Project:
         return [self.top, self._typed]
 
     def name_of(self, path: str | Path) -> str | None:
-        """Returns the slash-separated name of a path, or None outside."""
+        """Returns path relative to the project, with slashes.
+
+        Returns None if path is outside the project.
+        """
         for resolved in Path(os.path.abspath(path)), Path(path).resolve():
             if resolved.is_relative_to(self.top):
                 return resolved.relative_to(self.top).as_posix()
         return None
 
     def exclude(self, path: str, options: dict[str, Any]) -> None:
-        """Leaves out a directory, if it is below the top."""
+        """Excludes a directory from the upload, if it is in the project."""
         name = self.name_of(path)
         if name and name != ".":
             options["exclude"].append("/" + glob.escape(name))
 
     def adapt(self, variables: dict[str, str]) -> None:
-        """Changes the variables from which the bridge describes the project.
+        """Adjusts PATH and PWD in the environment for the bridge.
 
-        The bridge passes on the directories of PATH that are in the project.
+        The bridge would pass the PATH directories that are inside the project
+        on to the calls, so these are removed.
         """
         programs = os.get_exec_path(variables)
         programs = [p for p in programs if not self.name_of(p)]

@@ -1,11 +1,11 @@
-"""Takes the log of a worker process to the caller, see _log.
+"""Forwards a worker process's logging to the caller, where _log receives it.
 
-The handlers of the process work as usual. But several processes cannot append
-to one file of a project, so the text for a shared file goes to the caller.
-Each record goes there too, for the handlers that only the caller has.
+The process's own handlers work as usual. But several processes can't append to
+the same project file, so text for a shared log file is sent to the caller.
+Each record is sent too, for the handlers that only the caller has.
 
-Both travel as lines of standard error: MARK, and an object in JSON. So they
-arrive while the call runs, and even if it crashes.
+Both are sent as lines on standard error: MARK followed by a JSON object. That
+way they reach the caller while the call runs, and even if it crashes.
 """
 
 from __future__ import annotations
@@ -23,14 +23,16 @@ from typing import Any
 MARK = "\x1escagent-log "
 TERMINAL = "terminal"
 
-# The paths of the caller's log files. None: the caller has no handler.
+# The paths of the caller's log files. caller_log is None if the caller has no
+# handlers at all.
 CallerLog = list[str]
 caller_log: CallerLog | None = None
 
-# False in a detached sweep, where nobody would read a message.
+# False in a detached job, where no caller is reading the messages.
 _is_followed = False
 
-# These fields are replaced by text.
+# These fields of a record aren't sent as they are. The formatted message and
+# traceback replace them.
 _FORMATTED = "msg", "args", "exc_info", "message", "asctime"
 
 
@@ -58,7 +60,10 @@ def describe_caller() -> CallerLog | None:
 
 
 def destination_of(handler: logging.Handler) -> str:
-    """Is equal for a handler of the caller and its twin in a process."""
+    """Returns a key for where a handler writes, such as its file's path.
+
+    Matching handlers in the caller and in a worker process have equal keys.
+    """
     if isinstance(handler, logging.FileHandler):
         return handler.baseFilename
 
@@ -70,15 +75,16 @@ def destination_of(handler: logging.Handler) -> str:
 
 
 class Relay:
-    """Changes the module logging of a worker process.
+    """Patches the logging module of a worker process to forward its output.
 
     Args:
-        project: the top of the project, or None.
-        has_caller: False for a detached sweep, whose log is standard error.
+        project: the project's root directory, or None.
+        has_caller: False for a detached job, which logs to standard error.
 
     Attributes:
-        is_initializing: files that are opened now count as shared.
-        aliases: the caller's log files, by the paths that they have here.
+        is_initializing: while set, log files opened in the project are treated
+            as shared.
+        aliases: maps paths on this worker to the caller's log files.
     """
 
     def __init__(self, project: str | None, has_caller: bool) -> None:
@@ -88,7 +94,7 @@ class Relay:
         self._has_caller = has_caller
         self._shared: set[str] = set()
 
-        # The handlers that logging.info and the like have added by themselves.
+        # The handlers that functions such as logging.info added implicitly.
         self._defaults: list[logging.Handler] = []
 
     def install(self) -> None:
@@ -121,7 +127,10 @@ class Relay:
         cls.__init__, cls._open = __init__, _open
 
     def _note_file(self, path: str) -> None:
-        """Each process runs imports and the initializer, and opens it too."""
+        """Marks a project file as shared if every process will open it.
+
+        That is the case if an import or the initializer is opening it.
+        """
         if not self._project or not path.startswith(self._project):
             return
 
@@ -172,7 +181,7 @@ class Relay:
             if fallback and record.levelno >= logging.WARNING:
                 message["unless_shown"] = fallback.format(record)
             _send(message)
-        except Exception:  # the arguments do not fit the text
+        except Exception:  # the arguments don't match the format string
             logging.Handler().handleError(record)
 
 
@@ -206,7 +215,7 @@ class _CallersFile(io.TextIOWrapper):
 
 
 def notify(topic: str, text: str) -> None:
-    """The caller warns once of a topic, however many processes send it."""
+    """Sends a warning, which the caller shows only once per topic."""
     if _is_followed:
         _send({"topic": topic, "text": text})
     else:
@@ -218,6 +227,6 @@ def _send(message: dict[str, Any]) -> None:
 
 
 def _write(text: str) -> None:
-    """The function may have replaced or closed sys.stderr."""
+    """Writes to descriptor 2, as a call may replace or close sys.stderr."""
     with contextlib.suppress(OSError), open(2, "wb", closefd=False) as stderr:
         stderr.write(text.encode(errors="replace"))

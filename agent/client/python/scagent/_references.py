@@ -1,8 +1,8 @@
-"""Lets a call refer to objects within parts that are pickled only once.
+"""Lets a call refer to objects inside a part that is pickled only once.
 
-In pool.map(self.f, self.rows), each item is also a part of the callable. The
-callable travels with a table of its objects, and the pickle of a call has
-their positions in that table. _state.load_with_table is the other side.
+In pool.map(self.f, self.rows), each item is also inside the callable. So the
+callable is sent with a table of its objects, and each call's pickle refers to
+them by position. _state.load_with_table resolves these on the worker.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from ._identity import Opaque, Repeated, lasting_objects_in
 
 
 class Table:
-    """The objects within some repeated parts, and their common pickle."""
+    """The objects inside some Repeated parts, pickled together with them."""
 
     def __init__(
         self, parts: Sequence[Repeated], pickle: Callable[[object], Any]
     ) -> None:
         originals = [part.original for part in parts]
 
-        # The list keeps the objects alive, so that no other gets their id.
+        # The list keeps the objects alive, so that their ids aren't reused.
         self._objects = [*originals, *lasting_objects_in(originals)]
         self._positions = {id(o): i for i, o in enumerate(self._objects)}
         self.pickled = pickle((originals, self._objects))

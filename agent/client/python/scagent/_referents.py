@@ -1,7 +1,8 @@
-"""The things that settings name: colour maps, modules and programs.
+"""Handles settings whose value names a colour map, a module or a program.
 
-A library accepts such a name at once, and fails when a call uses it. So the
-pickle of the setting brings the thing, or fails to load on a host without it.
+A library accepts such a name without checking it, and fails only when a call
+uses it. So the pickled setting either includes what it names, or fails to load
+on a host that lacks it.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ class _Checked(NamedTuple):
 
 
 def with_module(key: str, value: object) -> object:
-    """Is for a library whose settings choose engines, such as "pyarrow"."""
+    """Wraps a setting that selects a module, so that workers check for it.
+
+    An example is a pandas engine option with the value "pyarrow".
+    """
     if isinstance(value, str) and value.isidentifier() and _has_module(value):
         return _Checked(value, _need_modules, (value,))
     if key == "compute.use_numba" and value:
@@ -50,7 +54,11 @@ def of_matplotlib(key: str, value: Any) -> object:
 
 
 def _with_colour_map(name: str) -> object:
-    """Sends the colours, because a worker may have another matplotlib."""
+    """Wraps a colour map's name, with its colours if it isn't built in.
+
+    A worker may have a different matplotlib, so even built-in names are
+    checked.
+    """
     registry = _colour_maps()
     if name not in registry:
         return name
@@ -68,7 +76,7 @@ def _with_colour_map(name: str) -> object:
 
 
 def _colour_maps() -> Any:
-    """The registry exists since matplotlib 3.5."""
+    """Returns matplotlib's colour map registry, or {} before version 3.5."""
     return getattr(sys.modules["matplotlib"], "colormaps", {})
 
 
@@ -77,7 +85,7 @@ def _has_module(name: str) -> bool:
         return True
 
     spec = importlib.util.find_spec(name)
-    return bool(spec and spec.origin)  # any directory is a namespace package
+    return bool(spec and spec.origin)  # a mere directory has no origin
 
 
 # The rest runs in a worker process.
@@ -124,7 +132,11 @@ def _lend_colour_map(
 
 
 class _Register:
-    """Lets a later import register a lent name, which would be an error."""
+    """Wraps registry.register, so that it can replace a copied colour map.
+
+    The maps in lent were copied from the caller. Without this, a later import
+    that registers one of their names would fail.
+    """
 
     def __init__(self, registry: Any) -> None:
         self.lent: set[str] = set()

@@ -1,8 +1,8 @@
 """The script that adapts the caller's environment to its path on a worker.
 
-It arrives as .venv/.scagent/relocate.py, and uses only the standard library.
-The step "move" runs in the bare interpreter, and makes .venv/bin/python work.
-The step "complete" runs in that program.
+It is uploaded as .venv/.scagent/relocate.py, and uses only the standard
+library. The "move" step runs in the bare interpreter, and makes
+.venv/bin/python work. The "complete" step then runs in .venv/bin/python.
 """
 
 from __future__ import annotations
@@ -30,12 +30,13 @@ HERE = Path(os.path.abspath(__file__)).parent
 VENV = HERE.parent
 MODULES = VENV.parent / ".scagent-modules"  # as in _worker
 
-# conda builds with a prefix of this length, and pads a shorter one with zeros.
+# conda builds binaries with a placeholder prefix of this length, and pads the
+# real prefix with zero bytes.
 PLACEHOLDER_BYTES = 255
 MAX_SHEBANG_BYTES = 127
 MAX_COMPILERS = 8
 
-# Each Python of the environment imports this module when it starts.
+# The environment's Python imports this module each time it starts.
 HOOK_NAME = "_scagent_site"
 HOOK = """\
 import os, site, sys
@@ -83,7 +84,7 @@ Programs = tuple[list[str], list[str]]
 
 
 class Prefixes:
-    """Replaces the caller's directories in files."""
+    """Rewrites the caller's paths in files to their paths on this worker."""
 
     def __init__(self, paths: dict[str, Path]) -> None:
         self._new = {os.fsencode(old): bytes(paths[old]) for old in paths}
@@ -102,7 +103,7 @@ class Prefixes:
         data = file.read_bytes()
         if b"\0" not in data:
             _replace(file, _with_valid_shebang(self.in_text(data)))
-        elif platform.system() != "Darwin":  # it rejects a changed binary
+        elif platform.system() != "Darwin":  # macOS rejects modified binaries
             _replace(file, self.in_binary(data))
 
     def in_text(self, data: bytes) -> bytes:
@@ -133,7 +134,7 @@ class Prefixes:
 
 
 def _replace(file: Path, data: bytes) -> None:
-    """Makes a new file, since the old one may be running or hard-linked."""
+    """Replaces a file with a new one, as it may be running or hard-linked."""
     mode = file.stat().st_mode
     file.unlink()
     file.write_bytes(data)
@@ -141,7 +142,11 @@ def _replace(file: Path, data: bytes) -> None:
 
 
 def _with_valid_shebang(script: bytes) -> bytes:
-    """Lets PATH supply an interpreter whose path the kernel would misread."""
+    """Switches a shebang to /usr/bin/env if it is too long or has spaces.
+
+    The kernel would misread such a path, so PATH finds the interpreter
+    instead.
+    """
     line, newline, rest = script.partition(b"\n")
     start = b"#!" + bytes(VENV)
     is_valid = len(line) <= MAX_SHEBANG_BYTES and b" " not in start
@@ -182,7 +187,10 @@ def _prefixes_of(plan: Plan) -> Prefixes:
 
 
 def _drop_foreign_paths(file: Path, project: str | None) -> None:
-    """Disables editable installs, whose modules arrive in other ways."""
+    """Removes editable installs from a .pth file.
+
+    Their modules reach the worker in other ways.
+    """
     foreign = b"/", b"import __editable__"
     present = bytes(VENV), os.fsencode(project or VENV)
     kept = [
@@ -273,7 +281,7 @@ def _added_to_path(path: str) -> Programs:
 
 
 def _write_exports(variables: dict[str, str], path: str) -> None:
-    """Passes the variables on to the user's own setup."""
+    """Writes variables.sh, which passes the variables to the user's setup."""
     lines = [
         f"export {name}={shlex.quote(value)}\n"
         for name, value in variables.items()
@@ -298,7 +306,10 @@ def _has_root_certificates() -> bool:
 
 
 def _add_console_scripts() -> None:
-    """Adds the scripts that the caller has elsewhere, as in /usr/bin."""
+    """Creates the console scripts that are missing from the venv.
+
+    On the caller they may be elsewhere, such as in /usr/bin.
+    """
     for distribution in importlib.metadata.distributions():
         with contextlib.suppress(Exception):  # its metadata is damaged
             for entry in distribution.entry_points:
@@ -315,7 +326,7 @@ def _add_console_script(name: str, value: str) -> None:
 
 
 def _compile() -> None:
-    """Writes the bytecode, which each process would make again and discard."""
+    """Precompiles the bytecode, so that each process needn't do it again."""
     os.chdir(VENV.parent)
     compile_all = functools.partial(
         compileall.compile_dir,

@@ -12,16 +12,18 @@ from ._chunk_loop import SCALARS
 from ._identity import Repeated
 from ._pickling import Codec
 
-# Each object costs a further pickle if it turns out to be small.
+# How many objects to examine. Each one that turns out to be small has been
+# pickled for nothing.
 MAX_EXAMINED = 64
 
 Row = tuple[Any, ...]
 
 
 def rows_of(iterables: Sequence[Iterable[Any]], codec: Codec) -> Iterator[Row]:
-    """Is zip, but replaces such objects by a Repeated.
+    """Zips the iterables, replacing large repeated objects with a Repeated.
 
-    No code of the program may run while the iterables are read.
+    The iterables must be passive: reading them must run none of the user's
+    code.
     """
     if not any(map(_may_repeat, iterables)):
         return zip(*iterables)
@@ -29,7 +31,7 @@ def rows_of(iterables: Sequence[Iterable[Any]], codec: Codec) -> Iterator[Row]:
 
 
 def freeze_repeated(rows: Iterable[Row], codec: Codec) -> Iterator[Row]:
-    """Is rows_of for rows that exist already."""
+    """Replaces the large objects that recur in rows with a Repeated."""
     return map(Freezer(codec).replace, rows)
 
 
@@ -38,12 +40,13 @@ def _may_repeat(iterable: Iterable[Any]) -> bool:
 
 
 class Freezer:
-    """Examines the rows of one map, in their order."""
+    """Finds and pickles the repeated objects in one map's rows, in order."""
 
     def __init__(self, codec: Codec) -> None:
         self._codec = codec
 
-        # By id. The objects stay alive, so that no other gets their id.
+        # Both are keyed by id. They keep the objects alive, so that the ids
+        # aren't reused.
         self._seen: collections.OrderedDict[int, object]
         self._seen = collections.OrderedDict()
         self._frozen: dict[int, tuple[object, object]] = {}
@@ -52,7 +55,8 @@ class Freezer:
         if SCALARS.issuperset(map(type, row)):
             return row
 
-        # A call may rely on the identity of two equal strings or tuples.
+        # Leave a row alone if it contains the same object twice. The call may
+        # rely on that identity, even for strings and tuples.
         ids = [id(value) for value in row if type(value) not in SCALARS]
         if len(set(ids)) < len(ids):
             return row

@@ -1,4 +1,7 @@
-"""Pickles the short calls of a map. They leave all else to a preamble."""
+"""Pickles just the arguments (the row) of each short call in a map.
+
+The function and everything else that the calls share go into a preamble.
+"""
 
 from __future__ import annotations
 
@@ -15,20 +18,23 @@ from ._sink import Sink
 from ._spool import File
 from ._versions import Versions
 
-# Each group repeats the preamble. A larger function travels once, as a file.
-# Such a function, counted with its globals, gains nothing from chunks.
+# Each group repeats the preamble, so its size is limited. A larger function,
+# counted with its globals, is sent once as a file, and gains nothing from
+# chunks.
 MAX_PREAMBLE_BYTES = 64 << 10
 
 
 class RowEncoder:
-    """Encodes the arguments for one callable.
+    """Encodes the argument rows for one callable.
 
     Args:
-        function: a result of Codec.freeze_any, or None if there is none.
+        function: a result of Codec.freeze_any. If it is None, encode always
+            returns None.
 
     Attributes:
-        preamble: further segments for the first call of each group, in the
-            place of the values of futures. It only grows.
+        preamble: extra segments for the first call of each group, in the
+            position where other calls have the values of futures. Its contents
+            only grow.
     """
 
     def __init__(self, codec: Codec, function: object) -> None:
@@ -49,15 +55,15 @@ class RowEncoder:
             self._update_preamble()
 
     def forget_versions(self) -> None:
-        """The program has run, and may have changed its classes."""
+        """Drops cached hashes, as the user's code may have changed classes."""
         self._versions.clear()
 
     def accepts_plain(self, rows: list[tuple[Any, ...]]) -> bool:
-        """Reports whether rows can wait for their task without a pickle."""
+        """Reports whether pickling rows can wait until their task is sent."""
         return bool(self._encoded_function) and are_plain(rows)
 
     def encode(self, row: tuple[Any, ...]) -> str | None:
-        """Returns the segment of a call, or None if it needs Codec.encode."""
+        """Returns a row's pickle, or None if the call needs Codec.encode."""
         if not self._encoded_function or not are_apart(self._function, row):
             return None
 
@@ -69,7 +75,7 @@ class RowEncoder:
         pickler = self._pickler
         try:
             pickler.dump(value)
-        except Exception:  # it is large, or Codec.encode explains the error
+        except Exception:  # too large, or an error for Codec.encode to report
             self._pickler = _RowPickler(self._codec, self._versions)
             return None
 
@@ -82,7 +88,7 @@ class RowEncoder:
         return _base64(pickler.sink.take())
 
     def _extend_preamble(self, pickler: _RowPickler) -> bool:
-        """Adds what a pickle refers to, and reports whether that fits."""
+        """Adds what a pickle refers to, and reports whether that fitted."""
         if pickler.needs.futures:
             return False
 
@@ -98,7 +104,7 @@ class RowEncoder:
 
         try:
             self._files.update({str(file): _read(file) for file in files})
-        except OSError:  # only the agent still has it
+        except OSError:  # it was deleted after its upload to the agent
             return False
 
         self._free_bytes -= size
@@ -132,7 +138,7 @@ class _RowPickler(CallPickler):
         self.sink = Sink(LARGE_BYTES)
         self.needs = Pickled(codec, [], set(), {})
         self.definitions: dict[bytes, list[str]] = {}
-        self.is_plain = True  # it has seen only built-in types
+        self.is_plain = True  # True while it has seen only built-in types
         super().__init__(versions, self.needs, self.sink)
 
     def reducer_override(self, obj: Any) -> Any:

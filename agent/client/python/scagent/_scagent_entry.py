@@ -24,10 +24,10 @@ LAYOUT = "layout.json"  # as in _modules
 
 
 class Loader(SourceFileLoader):
-    """Loads a source from memory, as if it were the file at path.
+    """Loads a module from a source in memory, as if it were the file at path.
 
-    Its functions name the file at copy, which exists even if path does not.
-    Numba needs such a file for its cache.
+    The code objects give copy as their file name. That file exists even if
+    path doesn't, which Numba needs for its cache.
     """
 
     def __init__(self, name: str, path: str, source: bytes, copy: str) -> None:
@@ -45,13 +45,14 @@ class Loader(SourceFileLoader):
 
 
 class Finder:
-    """Finds modules among sources, whose keys are slash-separated paths.
+    """Finds modules in sources, a dict keyed by slash-separated paths.
 
     Attributes:
-        root: the directory in which the sources appear.
-        places: the paths of those that appear elsewhere.
-        copies: a directory with files for those that only appear to have one,
-            or else the zip with the sources. pkgutil can list both.
+        root: the directory that the modules' __file__ points into.
+        places: the __file__ of each module that belongs somewhere else.
+        copies: a directory with real files for the modules whose __file__
+            doesn't exist, or else the zip of the sources. pkgutil can list
+            both.
     """
 
     def __init__(self, sources: dict[str, bytes]) -> None:
@@ -98,7 +99,7 @@ def join(directory: str, name: str) -> str:
 
 def unpack(archive: zipfile.ZipFile, names: list[str]) -> str:
     """Writes files to a new temporary directory, and returns its path."""
-    import tempfile  # other processes start sooner without it
+    import tempfile  # imported late, so that other processes start faster
 
     directory = tempfile.mkdtemp(prefix="modules-")
     for name in names:
@@ -110,7 +111,10 @@ def unpack(archive: zipfile.ZipFile, names: list[str]) -> str:
 
 
 def link_inputs(inputs: str, copies: str) -> None:
-    """Shows the inputs beside the copies. They replace data, but no source."""
+    """Symlinks the inputs into the directory with the modules' copies.
+
+    An input replaces a data file of the same name, but never a source file.
+    """
     for name in os.listdir(inputs):
         original = join(inputs, name)
         link = join(copies, name)
@@ -127,7 +131,7 @@ def link_inputs(inputs: str, copies: str) -> None:
 
 
 def packages_with_own_files(names: list[str], inputs: str) -> set[str]:
-    """Returns the packages with data or compiled code that is no input."""
+    """Returns the packages with data or compiled files that aren't inputs."""
     return {
         name.partition("/")[0]
         for name in names
@@ -136,7 +140,11 @@ def packages_with_own_files(names: list[str], inputs: str) -> set[str]:
 
 
 def has_temporary_files(work: str) -> bool:
-    """Older workers may put TMPDIR where a recursive glob would find it."""
+    """Reports whether TMPDIR is inside the work directory.
+
+    Older workers may put it there, where a call's recursive glob would find
+    it.
+    """
     temporary = os.path.realpath(os.environ.get("TMPDIR", work))
     return (temporary + os.sep).startswith(os.path.realpath(work) + os.sep)
 
@@ -144,8 +152,11 @@ def has_temporary_files(work: str) -> bool:
 def enter_work_directory(
     archive: zipfile.ZipFile, layout: dict[str, Any], finder: Finder
 ) -> None:
-    """Lets modules appear beside the inputs, but adds no file to these."""
-    # A child that multiprocessing spawns inherits only the path.
+    """Makes modules appear to be in the work directory, beside the inputs.
+
+    Their files aren't actually written there.
+    """
+    # A child that multiprocessing spawns inherits sys.path, but no finder.
     sys.path.insert(0, os.path.abspath(MODULES))
     finder.copies = sys.path[0]
 
@@ -157,7 +168,8 @@ def enter_work_directory(
     link_inputs(finder.root, finder.copies)
     sys.path.insert(1, finder.copies)  # for compiled modules
 
-    # A package finds its own files only if it appears beside them.
+    # A package finds its data files through __file__, so that must point to
+    # the copy, where they are.
     apart = packages_with_own_files(names, finder.root)
     for name in archive.namelist():
         if name.partition("/")[0] in apart:
@@ -173,7 +185,7 @@ def make_directories(top: str, names: list[str]) -> None:
 def enter_project(
     archive: zipfile.ZipFile, layout: dict[str, Any], finder: Finder, top: str
 ) -> None:
-    """Leaves only the caller's files in the project."""
+    """Moves scagent's own files out of the project, and sets up sys.path."""
     finder.root = unpack(archive, layout["files"])
     finder.places = {f: join(top, p) for f, p in layout["places"].items()}
 
@@ -211,6 +223,6 @@ def start() -> Callable[..., list[object]]:
     return Worker(settings).call
 
 
-# The initializer runs during the import, because the worker removes the files
-# that a call creates.
+# The initializer runs here, during the import. If it ran in the first call,
+# the agent would remove the files that it creates when that call ends.
 call = start()

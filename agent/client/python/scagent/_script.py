@@ -1,8 +1,11 @@
-"""Loads the caller's script in a worker process, as the method spawn does.
+"""Loads the caller's script in a worker process, like the spawn start method.
 
-The functions and classes of its top then travel by name, and use the globals
-of the loaded script. All others travel by value, with a separate namespace.
-That has the caller's values of the globals that not only the top assigns.
+Functions and classes defined by the script's top-level code are then pickled
+by name, and use the loaded script's globals. All others are pickled by value,
+and use a separate namespace. There, a global has the caller's value, unless
+only top-level code assigns it.
+
+"Top-level code" here excludes the code under the __main__ guard.
 """
 
 from __future__ import annotations
@@ -28,14 +31,15 @@ NEEDS_GUARD = (
 
 
 class Script(NamedTuple):
-    """The script of the caller.
+    """The caller's script, as it is sent to workers.
 
     Attributes:
         place: its slash-separated path in the work directory.
-        package: the one that contains it, after python -m.
-        names: the globals that only its top assigns.
-        definitions: the functions and classes that only its top defines.
-        logs: the caller's log files, which the top may open again.
+        package: the package that contains it, if it was run with python -m.
+        names: the globals that only top-level code assigns.
+        definitions: the functions and classes that only top-level code
+            defines.
+        logs: the caller's log files, which top-level code may open again.
         relative_logs: some of these, by their path in the work directory.
     """
 
@@ -48,7 +52,7 @@ class Script(NamedTuple):
     relative_logs: dict[str, str]
 
     def defines(self, definition: Any) -> bool:
-        """Reports whether the top makes a function or class of the caller."""
+        """Reports whether top-level code defines this function or class."""
         name = getattr(definition, "__qualname__", "")
         first = name.partition(".")[0]
         if first not in self.names and first not in self.definitions:
@@ -70,7 +74,10 @@ _has_refused = False
 
 
 def check_guard() -> None:
-    """Keeps the top of a script from starting a pool on a worker."""
+    """Raises RuntimeError if the script is being loaded on a worker.
+
+    This keeps a script without a __main__ guard from starting a pool there.
+    """
     global _has_refused
     if _is_loading:
         _has_refused = True
@@ -79,7 +86,11 @@ def check_guard() -> None:
 
 @contextlib.contextmanager
 def loaded(script: Script | None, relay: _records.Relay) -> Iterator[None]:
-    """Surrounds the initializer, whose globals reach both namespaces."""
+    """Loads the script, and provides the context to run the initializer in.
+
+    Globals that the initializer assigns are copied to both namespaces: the
+    loaded script's, and the one for functions that are pickled by value.
+    """
     if not script:
         yield
         return
@@ -120,13 +131,16 @@ def _load(script: Script) -> types.ModuleType:
     finally:
         _is_loading = False
 
-    if _has_refused:  # the script has caught the error
+    if _has_refused:  # the script caught the error from check_guard
         raise RuntimeError(NEEDS_GUARD)
     return module
 
 
 def _import_package(package: str) -> None:
-    """A namespace package travels only if it has further modules."""
+    """Imports the script's package and its parents, as far as they exist.
+
+    A namespace package is only sent if it contains other modules.
+    """
     name = ""
     for part in filter(None, package.split(".")):
         name = f"{name}.{part}" if name else part
@@ -136,7 +150,11 @@ def _import_package(package: str) -> None:
 
 
 def _spec_of(script: Script, has_file: bool) -> ModuleSpec | None:
-    """A spawned child loads the script too, unless its name is __main__."""
+    """Returns the __spec__ that tells spawned children what to load.
+
+    A child of multiprocessing loads the script too, unless the spec's name is
+    __main__.
+    """
     if has_file and not script.package:
         return None
 
@@ -146,8 +164,11 @@ def _spec_of(script: Script, has_file: bool) -> ModuleSpec | None:
 
 
 def _write_copy(script: Script) -> str:
-    """Tracebacks, inspect and the cache of Numba need a file."""
-    import tempfile  # other processes start sooner without it
+    """Writes the script to a temporary file, and returns its path.
+
+    Tracebacks, inspect and Numba's cache need a real file.
+    """
+    import tempfile  # imported late, so that other processes start faster
 
     directory = tempfile.mkdtemp(prefix="script-")
     path = os.path.join(directory, os.path.basename(script.place))

@@ -19,7 +19,10 @@ DEFINITIONS = ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef
 
 
 def read_script(modules: Modules) -> Script | None:
-    """Also adds the modules that the script imports."""
+    """Reads the running script, and adds its imports to modules.
+
+    If no script is running, it warns and returns None.
+    """
     file = script_file()
     if not file:
         warn("import_main=True has no effect, because no script is running")
@@ -27,11 +30,12 @@ def read_script(modules: Modules) -> Script | None:
 
     source = Path(file).read_bytes()
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # the user has seen them
+        warnings.simplefilter("ignore")  # the user has already seen them
         tree = ast.parse(source, file)
         code = compile(tree, file, "exec", dont_inherit=True)
 
-    # Only a worker notices a guard that does not cover the pool.
+    # This catches a missing guard. If there is one but the pool is created
+    # outside it, check_guard notices that on a worker.
     if not _names_main(tree):
         raise RuntimeError(NEEDS_GUARD)
 
@@ -65,7 +69,7 @@ def _names_main(tree: ast.AST) -> bool:
 
 
 def _names_of_top(tree: ast.Module) -> frozenset[str]:
-    """Returns the globals that no guard and no function assigns."""
+    """Returns the globals that only unguarded top-level code assigns."""
     bindings = list(_bindings(tree, is_guarded=False))
     early = {name for name, is_guarded, _ in bindings if not is_guarded}
     late = {name for name, is_guarded, _ in bindings if is_guarded}
@@ -85,7 +89,7 @@ def _definitions_of_top(tree: ast.Module) -> frozenset[str]:
 def _bindings(
     node: ast.AST, is_guarded: bool
 ) -> Iterator[tuple[str, bool, bool]]:
-    """Yields a name, is_guarded, and whether def or class binds it."""
+    """Yields (name, under the guard?, bound by def or class?) per binding."""
     if isinstance(node, DEFINITIONS):
         yield node.name, is_guarded, True
         return

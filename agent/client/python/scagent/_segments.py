@@ -1,10 +1,13 @@
-"""Cuts pickles into segments, so that large values travel once.
+"""Cuts pickles into segments, so that a large value is uploaded only once.
 
-A large segment is a file that is named by its hash. So equal values share a
-file, and a mutated value gets a new one. Two rules give a value the same
-bytes in different calls. The pickler writes the contents of a large array or
-string in one piece, which becomes a segment. Other large values are pickled
-ahead of the call, by the same pickler: its memo preserves their identity.
+A large segment is a file named after its hash. So equal values share a file,
+and a mutated value gets a new one. Two rules give a value the same bytes in
+different calls:
+
+- The pickler writes the contents of a large array or string in one piece,
+  which becomes a segment.
+- Other large values are pickled ahead of the call, by the same pickler, whose
+  memo preserves their identity.
 """
 
 from __future__ import annotations
@@ -27,23 +30,27 @@ from ._versions import closure_of, globals_of
 # A larger argument becomes a file, which each worker receives only once.
 LARGE_BYTES = 16 << 10
 FRAME_BYTES = 64 << 10  # the pickler does not buffer contents of this size
-MAX_SEGMENTS = 32  # of one pickle
-MAX_LARGE_VALUES = 32  # of one call
-MAX_CHILDREN = 16  # of one container
+MAX_SEGMENTS = 32  # per pickle
+MAX_LARGE_VALUES = 32  # per call
+MAX_CHILDREN = 16  # per container
 
 
 NewPickler = Callable[[Sink], Any]
 
 
 class Cutter:
-    """Cuts pickles. The segments outside files have at most inline_bytes."""
+    """Pickles values into segments: base64 strings, or files in the spool.
+
+    One pickle's base64 segments hold at most inline_bytes in total.
+    """
 
     def __init__(self, spool: Spool, inline_bytes: int) -> None:
         self._spool = spool
         self._inline_bytes = inline_bytes
 
-        # How many pickles in a row had a large value, by its id. This decides
-        # only the order of the values, so a reused id does no harm.
+        # For each large value's id, how many consecutive pickles contained it.
+        # This only decides the order of the values, so a reused id is
+        # harmless.
         self._streaks: dict[int, int] = {}
 
     def cut(self, value: object, new_pickler: NewPickler) -> list[str]:
@@ -139,7 +146,10 @@ def _separate_contents(chunks: list[Chunk]) -> list[list[Chunk]]:
 
 
 def _is_contents(chunk: Chunk) -> bool:
-    """Tells contents from opcodes. A wrong guess only moves a cut."""
+    """Guesses whether a chunk is raw data rather than pickle opcodes.
+
+    A wrong guess only moves a segment boundary.
+    """
     starts = pickle.FRAME, pickle.PROTO + b"\x05" + pickle.FRAME
     if isinstance(chunk, bytes) and chunk.startswith(starts):
         return False

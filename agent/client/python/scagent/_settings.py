@@ -1,9 +1,10 @@
-"""The settings of Python and its libraries that a script gives its calls.
+"""Copies a script's Python and library settings to worker processes.
 
-The caller reads those that differ from their defaults. A worker process sets
-each when it changes, so what an initializer or a call sets there stays.
+The caller sends the settings that differ from their defaults. A worker process
+applies a setting only when the caller's value changes, so it keeps a value
+that an initializer or a call has set.
 
-The table of libraries grows no more: import_main serves all other settings.
+Don't add to the table of libraries: import_main covers all other settings.
 """
 
 from __future__ import annotations
@@ -27,9 +28,10 @@ Values = dict[str, Any]
 
 
 class Library(NamedTuple):
-    """read returns all settings of the module, and write sets one.
+    """How to access one library's settings.
 
-    pack returns what is pickled for a name and a value, see _referents.
+    read returns all of a module's settings, and write sets one. pack returns
+    the object to pickle for a setting's name and value; see _referents.
     """
 
     read: Callable[[Any], Mapping[str, Any]]
@@ -115,7 +117,7 @@ def _write_numpy(numpy: Any, name: str, value: Any) -> None:
 
 
 def _read_pandas(pandas: Any) -> Values:
-    """get_option would warn of each deprecated option."""
+    """Reads pandas' internal table, as get_option warns of deprecations."""
     values = {}
     groups = [("", pandas._config.config._global_config)]
     for prefix, group in groups:
@@ -132,12 +134,12 @@ def _defaults_of_pandas(pandas: Any) -> Values:
     return {name: option.defval for name, option in options.items()}
 
 
-# These depend on the screen of a host.
+# These matplotlib settings depend on the host's display, so they aren't sent.
 OF_SCREEN = "backend", "backend_fallback", "interactive"
 
 
 def _read_parameters(parameters: Any) -> Values:
-    """To look up the backend would choose one."""
+    """Reads rcParams without looking up "backend", which would select one."""
     if isinstance(parameters, dict):
         values = dict(dict.items(parameters))
     else:
@@ -148,7 +150,7 @@ def _read_parameters(parameters: Any) -> Values:
     return values
 
 
-# By the name of the module. Each counts only if the script has imported it.
+# Keyed by module name. A library is read only if the script has imported it.
 LIBRARIES = {
     "sys": Library(
         lambda module: {"recursion": module.getrecursionlimit()},
@@ -198,7 +200,7 @@ Changes = dict[str, dict[str, bytes]]
 
 
 class Snapshot(NamedTuple):
-    """Unpickles as a request to the worker process, see apply."""
+    """The pickled settings. Unpickling queues them for the next apply()."""
 
     pickled: bytes
 
@@ -207,10 +209,10 @@ class Snapshot(NamedTuple):
 
 
 class Settings:
-    """Follows the settings for the calls of one executor.
+    """Tracks the script's settings for the calls of one executor.
 
     Attributes:
-        snapshot: None as long as all settings have had their defaults.
+        snapshot: None until a setting first differs from its default.
     """
 
     def __init__(self, warn_once: Callable[[str, str], None]) -> None:
@@ -223,7 +225,12 @@ class Settings:
         self._log: _records.CallerLog | None = None
 
     def refresh(self) -> None:
-        """Other threads have their own settings, and keep the script's."""
+        """Reads the settings again, and updates snapshot if they changed.
+
+        Per-thread settings are read only in the main thread and in the thread
+        that created the executor. Calls from other threads get the same
+        values.
+        """
         threads = self._thread, threading.main_thread()
         is_of_script = threading.current_thread() in threads
 
@@ -232,7 +239,8 @@ class Settings:
             for name, library in LIBRARIES.items():
                 module = sys.modules.get(name)
                 if module and (is_of_script or not library.is_per_thread):
-                    # The module may be half imported, or be another one.
+                    # The module may be half imported, or an unrelated one with
+                    # the same name.
                     with contextlib.suppress(Exception):
                         self._read(name, library, module)
 
@@ -275,7 +283,7 @@ class Settings:
 def _equal(one: Any, other: Any) -> bool:
     try:
         return bool(one is other or one == other)
-    except Exception:  # such as an array
+    except Exception:  # for example, comparing arrays
         return False
 
 
@@ -288,7 +296,11 @@ _is_due = False
 
 
 def _request(pickled: bytes) -> None:
-    """Runs before the function is loaded, whose imports may open a log."""
+    """Records the settings for apply, while a call is being unpickled.
+
+    This runs before the function is loaded, as its imports may open a log
+    file.
+    """
     global _pickled, _wanted, _is_due
     _filters.mute()
 
@@ -299,7 +311,10 @@ def _request(pickled: bytes) -> None:
 
 
 def apply() -> None:
-    """Runs after these imports, as the settings of a script do."""
+    """Applies the requested settings, once the call has been unpickled.
+
+    As in a script, the settings then come after the imports.
+    """
     global _is_due
     _filters.unmute()
     if not _is_due:
@@ -327,7 +342,7 @@ def _apply_to(name: str) -> None:
             else:
                 value = library.defaults(module).get(key)
             _write_quietly(name, key, value)
-        except Exception as error:  # this host may have another version
+        except Exception as error:  # the library's version may differ here
             setting = f"{key} of {name}"
             _records.notify(
                 setting,
@@ -337,7 +352,7 @@ def _apply_to(name: str) -> None:
 
 
 def _write_quietly(name: str, key: str, value: object) -> None:
-    """The script has already seen the warning for a deprecated setting."""
+    """Writes a setting without deprecation warnings, which the script saw."""
     write = LIBRARIES[name].write
     if name == "warnings":
         write(warnings, key, value)

@@ -17,7 +17,11 @@ class Overflow(Exception):
 
 
 class Sink:
-    """A file for a pickler. It keeps up to max_buffers large buffers apart."""
+    """A file object for a pickler to write to.
+
+    It keeps up to max_buffers large buffers out of band, and raises Overflow
+    if the pickle exceeds limit_bytes.
+    """
 
     def __init__(
         self, limit_bytes: float = float("inf"), max_buffers: int = 0
@@ -38,14 +42,14 @@ class Sink:
         self.chunks.append(chunk)
 
     def take(self) -> bytes:
-        """Returns the chunks so far, and begins anew."""
+        """Returns the bytes written so far, and resets the sink."""
         data = b"".join(self.chunks)
         self.chunks.clear()
         self._free_bytes = self._limit_bytes
         return data
 
     def offer(self, buffer: pickle.PickleBuffer) -> bool:
-        """The buffer_callback of the pickler. True leaves it in the pickle."""
+        """The pickler's buffer_callback. True keeps the buffer in band."""
         raw = buffer.raw()
         is_full = len(self.buffers) == self._max_buffers
         if is_full or len(raw) < MIN_BUFFER_BYTES:

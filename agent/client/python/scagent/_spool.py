@@ -16,18 +16,20 @@ from typing import Any
 from ._files import Chunk
 from ._state import FILE_PREFIX
 
-# This many files outlive their calls, since the next calls may need them.
+# The most recently used files are kept after their calls end, since the next
+# calls may need them. These constants limit their number and total size.
 RECENT_FILES = 32
-RECENT_BYTES = 256 << 20  # unless they are among the last few
+RECENT_BYTES = 256 << 20  # but at least MIN_RECENT_FILES are kept
 MIN_RECENT_FILES = 4
 
-# From this size on a file stays, because comparing is faster than hashing.
+# A file of at least this size stays on disk after its upload, because
+# comparing a new value with it is faster than hashing the value.
 MIN_COMPARED_BYTES = 1 << 20
 BLOCK_BYTES = 256 << 10
 
 
 class File(str):
-    """The name of an input. The agent keeps it while this object lives."""
+    """An input file's name. The agent keeps the file while this is alive."""
 
     path: str
     size_bytes: int
@@ -37,7 +39,7 @@ class File(str):
 
 
 class Spool:
-    """Any thread may store files."""
+    """The temporary directory for one bridge's files. Thread-safe."""
 
     def __init__(self) -> None:
         self.dir = tempfile.mkdtemp(prefix="scagent-")
@@ -59,7 +61,7 @@ class Spool:
         with self._lock:
             file = self._by_sample.get(sample)
 
-        if sample and not file:  # it is new, and the agent hashes it anyway
+        if sample and not file:  # certainly new, so leave hashing to the agent
             file = self._store_as(os.urandom(16).hex(), chunks)
         elif not file or not _has_contents(file, chunks):
             file = self._store_as(_digest(chunks), chunks)
@@ -99,7 +101,7 @@ class Spool:
         return file
 
     def adopt(self, path: str) -> File:
-        """Takes over the file of a result, for calls that need it."""
+        """Takes ownership of a result file, so that other calls can use it."""
         name = FILE_PREFIX + os.path.basename(path)
         return self._new_file(name, path, os.path.getsize(path))
 
@@ -111,7 +113,7 @@ class Spool:
         return file
 
     def _forget(self, path: str) -> None:
-        if os.getpid() == self._pid:  # a fork drops its copy of the file
+        if os.getpid() == self._pid:  # a forked child must not delete the file
             self.remove(path)
             self._unused.append(path)
 
@@ -120,12 +122,12 @@ class Spool:
             self.remove(file.path)
 
     def remove(self, path: str) -> None:
-        """Removes a file. After its upload, the bridge still accepts it."""
+        """Deletes a file. If it was uploaded, calls can still refer to it."""
         with contextlib.suppress(OSError):
             os.remove(path)
 
     def take_unused(self) -> list[str]:
-        """Returns the paths that no call will name again."""
+        """Returns and forgets the paths that no call will use again."""
         return [self._unused.popleft() for _ in range(len(self._unused))]
 
     def close(self) -> None:
@@ -140,7 +142,10 @@ def _digest(chunks: list[Chunk]) -> str:
 
 
 def _sample(chunks: list[Chunk]) -> bytes:
-    """Returns a few bytes that tell most large values apart, or none."""
+    """Returns a cheap fingerprint of a large value, or b"" for a small one.
+
+    Most large values have different fingerprints.
+    """
     size = sum(map(len, chunks))
     if size < MIN_COMPARED_BYTES:
         return b""

@@ -13,7 +13,8 @@ from pathlib import Path
 from ._layout import Layout
 from ._notices import warn
 
-# Bytecode changes between runs, and -gitignore would obey the other file.
+# __pycache__ is omitted because bytecode changes between runs, and .gitignore
+# because the -gitignore flag would obey it.
 OMITTED_NAMES = "__pycache__", ".gitignore"
 
 # The bridge reads large files where they are, so they never need a copy.
@@ -29,10 +30,11 @@ LIBRARY = re.compile(r"\.so(\.\d+)*$")
 
 
 class Stage:
-    """A directory of hard links or copies. No symbolic link leaves it.
+    """A directory of hard links or copies. No symlink points outside it.
 
     Attributes:
-        direct: the paths of the files that are not in it, by their places.
+        direct: maps places to the paths of large files that are uploaded from
+            where they are, and so aren't in the directory.
         libraries: the paths of the shared libraries.
     """
 

@@ -1,9 +1,10 @@
 """The state of a worker process. Pickles from the caller call into it.
 
 cloudpickle gives each function a private copy of its globals, and resets a
-class each time it arrives. That would discard caches and the work of the
+class each time it is unpickled. That would discard caches and the work of the
 initializer. Here the functions of a module share one namespace, and a global
-or a class is assigned only if its version on the caller has changed.
+or a class is assigned only if its version (its hash) in the caller has
+changed.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from . import _files, _kept
 # A segment of a pickle is base64, or the name of an input with this prefix.
 FILE_PREFIX = ".scagent-part-"
 
-# The segments after this one are the buffers of the pickle.
+# This marker separates a pickle's segments from its out-of-band buffers.
 BUFFERS = "|"
 MAX_DEFINITIONS = 256
 MAX_CACHE_BYTES = 256 << 20
@@ -42,13 +43,14 @@ class _Loaded(NamedTuple):
     size_bytes: int
 
 
-# The tokens by which the caller knows its classes and sentinels, by their id.
+# Maps the id of a class or sentinel in this process to its token, the number
+# by which the caller identifies the original.
 tokens: dict[int, int] = {}
 
-# The values of the futures in the present call, by their number.
+# The values of the current call's future arguments, by their number.
 arguments: dict[int, object] = {}
 
-# The contents of the inputs that have come with the present group instead.
+# The contents of input files that were sent in the current group's preamble.
 inline_files: dict[str, bytes] = {}
 
 _classes: dict[int, tuple[bytes, type]] = {}
@@ -67,14 +69,14 @@ class _TableUnpickler(pickle.Unpickler):
 
 
 def load(segments: Sequence[str]) -> Any:
-    """Returns the last object of a series of pickles with a common memo."""
+    """Loads a series of pickles that share a memo, and returns the last."""
     if len(segments) == 1 and not segments[0].startswith(FILE_PREFIX):
         return pickle.loads(binascii.a2b_base64(segments[0]))
     return _load_series(segments, ())
 
 
 def load_with_table(table: tuple[Any, Any], segments: Sequence[str]) -> Any:
-    """Is load for pickles that refer to a table of _references."""
+    """Like load, for pickles that refer to a _references.Table by position."""
     _, objects = table
     return _load_series(segments, objects)
 
@@ -113,7 +115,7 @@ def path_of(name: str) -> str:
 
 
 def argument(number: int) -> object:
-    """Stands for a future among the arguments."""
+    """Returns the value of a future that was passed as an argument."""
     return arguments[number]
 
 
@@ -139,7 +141,7 @@ def _find_original(
 
 
 def _substitute(module_name: str, qualname: str, pickled: bytes) -> object:
-    """Prefers the class that this process has under the same name."""
+    """Returns this process's class of that name, or else unpickles a copy."""
     found: object = sys.modules.get(module_name)
     for name in qualname.split("."):
         found = getattr(found, name, None)
@@ -183,7 +185,8 @@ def definition(key: bytes, segments: list[str]) -> Any:
     _definitions.move_to_end(key)
     loaded = _definitions[key]
 
-    # Another call may have brought other versions of its globals.
+    # Replay the assignments, because another call may have installed other
+    # versions of the same globals.
     for assignment in loaded.assignments:
         assignment()
     return loaded.value
@@ -199,7 +202,7 @@ def _make_room(size_bytes: int) -> None:
 
 @functools.cache
 def module(name: str) -> types.ModuleType:
-    """Returns the module of the functions that arrive by value."""
+    """Returns the module that holds the globals of by-value functions."""
     return types.ModuleType(name)
 
 
@@ -217,7 +220,10 @@ def sentinel(token: int) -> object:
 
 
 def original(token: int, portable: Portable | None = None) -> Any:
-    """Stands for an object of the caller, which replaces this function."""
+    """Marks a reference to one of the caller's objects in a pickled result.
+
+    ResultUnpickler replaces this function with a lookup of the token.
+    """
     raise pickle.UnpicklingError("only the caller can load this result")
 
 
@@ -226,7 +232,7 @@ def cached(function: Any, parameters: dict[str, Any]) -> Any:
 
 
 def pin(module_name: str, name: str, value: object) -> None:
-    """Assigns a global that no value of the caller replaces."""
+    """Assigns a global, and keeps the caller's values from replacing it."""
     setattr(module(module_name), name, value)
     _pinned.add((module_name, name))
 

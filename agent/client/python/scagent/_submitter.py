@@ -1,4 +1,4 @@
-"""The methods that make calls."""
+"""Implements submit and map for Executor and for Executor.options()."""
 
 from __future__ import annotations
 
@@ -31,10 +31,12 @@ T = TypeVar("T")
 
 
 class Submitter(concurrent.futures.Executor):
-    # The agent applies retries and time limits to whole tasks.
+    # Whether several calls may share a task. They can't with retries or time
+    # limits, which the agent applies to whole tasks.
     _may_group = False
 
-    # Each call sees the project as it is at its submission, or newer.
+    # Whether each submission asks for a new scan of the project, so that the
+    # call sees the files as they are now, or newer.
     _scans = True
 
     def __init__(self, graph: Graph, lazy: bool, about: Message) -> None:
@@ -45,7 +47,10 @@ class Submitter(concurrent.futures.Executor):
         self._about = about  # further fields for the message of each call
 
     def _with_hints(self, **hints: object) -> Submitter:
-        """Returns a copy whose calls have hints, if the program knows them."""
+        """Returns a copy that adds scheduling hints to its calls.
+
+        Returns self if the scagent binary doesn't support hints.
+        """
         if not self._dispatcher.accepts_hints:
             return self
 
@@ -65,9 +70,9 @@ class Submitter(concurrent.futures.Executor):
     def submit(
         self, fn: Callable[..., T], /, *args: Any, **kwargs: Any
     ) -> Future[T]:
-        """Schedules fn(*args, **kwargs), with the values they have now.
+        """Schedules fn(*args, **kwargs), and pickles the arguments now.
 
-        A future of this executor among the arguments stands for its value.
+        If an argument is a future of this executor, the call gets its result.
         """
         future: Future[T]
         if _is_of_dask_scheduler(fn):
@@ -106,7 +111,10 @@ class Submitter(concurrent.futures.Executor):
         return self._dispatcher.submit_span(sweep, [call])
 
     def _is_submit_replaced(self) -> bool:
-        """A sweep would bypass the submit of a subclass, or a patched one."""
+        """Reports whether submit was overridden or patched.
+
+        If so, map must call it for each item, which a Sweep wouldn't do.
+        """
         return getattr(self.submit, "__func__", None) is not Submitter.submit
 
     def _try_freeze(self, fn: object) -> Any:
@@ -127,9 +135,9 @@ class Submitter(concurrent.futures.Executor):
     def _submit_rows(
         self, sweep: Sweep, fn: object, rows: Iterable[Any], is_passive: bool
     ) -> Iterator[Any]:
-        """Submits rows at each step, and yields their span or future.
+        """Returns an iterator that submits rows, yielding spans or futures.
 
-        Unless they are passive, each step reads and submits a single row.
+        Unless is_passive is set, each step reads and submits a single row.
         """
         sweep.about = self._describe(fn)
         if is_passive:
@@ -140,7 +148,7 @@ class Submitter(concurrent.futures.Executor):
     def _submit_for_chunks(
         self, fn: object, rows: Iterable[Any]
     ) -> Iterator[Any]:
-        """Is _submit_rows for passive rows that may travel in chunks."""
+        """Like _submit_rows for passive rows, but allows sending chunks."""
         sweep = Sweep()
         sweep.about = self._describe(fn)
         sweep.chunk_sizes = ChunkSizes()
@@ -185,7 +193,10 @@ class Submitter(concurrent.futures.Executor):
     def _submit_in_turn(
         self, sweep: Sweep, fn: object, rows: Iterable[Any]
     ) -> Iterator[Any]:
-        """The iterable may change fn, so each row checks its first pickle."""
+        """Submits one row at a time, for an iterable that may change fn.
+
+        Before each row, it checks that the first pickle of fn is still valid.
+        """
         is_frozen = isinstance(fn, Opaque)
         first = fn
         if not is_frozen:
@@ -223,8 +234,8 @@ class Submitter(concurrent.futures.Executor):
     ) -> Iterator[T]:
         """Schedules fn for all items, and yields the results in order.
 
-        One task makes chunksize calls. The timeout counts from now. Further
-        options are those of the base class, such as buffersize in Python 3.14.
+        Each task runs chunksize calls. The timeout starts when map is called.
+        Other options go to the base class, such as buffersize in Python 3.14.
         """
         if chunksize < 1:
             raise ValueError("chunksize must be >= 1.")
@@ -241,7 +252,8 @@ class Submitter(concurrent.futures.Executor):
         chunksize: int,
         options: dict[str, Any],
     ) -> Iterator[T]:
-        # A generator may change fn or an argument between two items.
+        # Pickle fn and repeated arguments just once, unless an iterable (such
+        # as a generator) could change them between two items.
         is_passive = are_passive(iterables)
         if is_passive:
             fn = self._pickle_once(fn, is_constant=True)
@@ -275,7 +287,7 @@ def _is_loaded_once(frozen: object) -> bool:
 
 
 def _columns(rows: Iterator[Any], count: int) -> list[Iterator[Any]]:
-    """Is the reverse of zip, and reads one row at a time."""
+    """Splits rows into one lazy iterator per column; the reverse of zip."""
     copies = itertools.tee(rows, count)
     return [map(operator.itemgetter(i), c) for i, c in enumerate(copies)]
 

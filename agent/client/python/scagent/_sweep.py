@@ -1,4 +1,8 @@
-"""The calls of one map. They need no futures, and short ones share a task."""
+"""Tracks the calls of one map without creating a future for each.
+
+A Sweep is the whole map. A Span holds the outcomes of consecutive calls, and a
+Slice is a part of a span that is queued or sent. Short calls share a task.
+"""
 
 from __future__ import annotations
 
@@ -24,26 +28,28 @@ _PENDING = object()
 
 
 class Raised(NamedTuple):
-    """The outcome of a call that has no value."""
+    """Wraps a call's exception, to tell it from a returned value."""
 
     error: Any
 
 
 class Sweep:
+    """The state that all calls of one map share."""
+
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.group_calls = 1
-        self.unsent = 0  # calls in the queue of the dispatcher, under its lock
+        self.unsent = 0  # calls in the dispatcher's queue; guarded by its lock
         self.about: dict[str, Any] = {}
         self.preamble: tuple[list[str], ...] = ()
         self.spans: collections.deque[Any] = collections.deque()  # or futures
 
-        # These are set if the calls may travel in chunks.
+        # These are set if the calls may be sent in chunks.
         self.chunk_sizes: ChunkSizes | None = None
-        self.is_stateless = False  # its calls need no copies of the function
+        self.is_stateless = False  # whether calls can share the function
 
     def record(self, sent: int, finished: int, seconds: float) -> None:
-        """Fits the size of groups to the answer for one."""
+        """Adjusts the size of later groups, given how one group went."""
         limit = 4 * self.group_calls if finished == sent else finished
         fitting = int(GROUP_SECONDS * finished / max(seconds, 1e-6))
         self.group_calls = max(1, min(limit, fitting, MAX_GROUP_CALLS))
@@ -52,7 +58,7 @@ class Sweep:
             self.chunk_sizes.record_group(finished, seconds)
 
     def results(self, deadline: float | None) -> Iterator[Any]:
-        """Keeps no reference to a result, so that the caller can free it."""
+        """Yields the results in order, keeping no reference to them."""
         try:
             while self.spans:
                 if type(self.spans[0]) is Span:
@@ -75,9 +81,10 @@ def _time_until(deadline: float | None) -> float | None:
 
 
 class Span:
-    """Consecutive calls of a sweep. Its condition guards their outcomes.
+    """Consecutive calls of a sweep. sweep.changed guards their outcomes.
 
-    With a first_index, its slices have plain rows in place of Encoded calls.
+    If first_index is set, its slices hold unpickled argument rows instead of
+    Encoded calls.
     """
 
     __slots__ = "sweep", "first_index", "outcomes", "_open", "_notify"
@@ -103,7 +110,7 @@ class Span:
         return self.outcomes[position] is not _PENDING
 
     def results(self, deadline: float | None) -> Iterator[Any]:
-        """Unlike a future, a span gives each result only once."""
+        """Yields the results in order. Each can be read only once."""
         for position in range(len(self.outcomes)):
             if not self.has_ended(position):
                 self._wait(position, _time_until(deadline))
@@ -130,12 +137,12 @@ class Span:
         return outcomes
 
     def cancel(self) -> None:
-        """A call that was sent may still run, but it is not sent again."""
+        """Cancels the calls. One already sent may run, but isn't resent."""
         cancelled = Raised(concurrent.futures.CancelledError())
         self.end(0, [cancelled] * len(self.outcomes))
 
     def end(self, start: int, outcomes: list[Any]) -> None:
-        """Ends some calls, unless they have ended before."""
+        """Sets the outcomes from start on, skipping calls that have ended."""
         with self.sweep.changed:
             if len(outcomes) == self._open == len(self.outcomes):
                 self.outcomes[:] = outcomes
@@ -156,7 +163,7 @@ class Span:
 
 
 class Slice:
-    """Calls of a span that wait or travel together. It acts as a future."""
+    """Calls of a span that are queued or sent together. Acts as a future."""
 
     __slots__ = "span", "start", "calls", "may_chunk"
 
@@ -167,7 +174,7 @@ class Slice:
         self.may_chunk = True
 
     def encoded(self, count: int) -> list[Encoded]:
-        """Returns the first calls."""
+        """Returns the first count calls, pickling their rows if needed."""
         calls = self.calls[:count]
         if self.span.first_index is None:
             return calls
@@ -176,7 +183,7 @@ class Slice:
         return [(index, _plain_segment((row,))) for index, row in rows]
 
     def chunk_part(self, count: int) -> tuple[list[Any], int]:
-        """Returns the first calls as _chunk_loop wants them, and its bytes."""
+        """Returns the first count calls as a chunk part, and its size."""
         calls = self.calls[:count]
         if self.span.first_index is None:
             return calls, sum(map(bytes_of, calls))
@@ -185,7 +192,7 @@ class Slice:
         return [self.span.first_index + self.start, segment], len(segment)
 
     def take(self, count: int) -> Slice:
-        """Splits off the first calls."""
+        """Splits off the first count calls as a new slice."""
         first = Slice(self.span, self.start, self.calls[:count])
         first.may_chunk = self.may_chunk
         self.start += len(first.calls)
@@ -209,7 +216,7 @@ class Slice:
 
 
 def bytes_of(call: Encoded) -> int:
-    """Returns the size of a call in a message, at most."""
+    """Returns an upper bound on a call's size in a message."""
     return sum(len(segment) + 3 for segment in call[1:]) + 24
 
 

@@ -13,7 +13,7 @@ from collections.abc import Container, Iterable
 
 from ._notices import inform, warn
 
-# These describe a host, or choose its devices.
+# These variables describe a host or select its devices, so they aren't sent.
 OF_HOST = re.compile(
     r"PATH|HOME|USERPROFILE|TMPDIR|TMP|TEMP|PWD|OLDPWD|SCAGENT_.*"
     r"|.*_VISIBLE_(DEVICES|CORES|CHIPS|MODULES)|CUDA_DEVICE_ORDER"
@@ -39,11 +39,11 @@ _AT_IMPORT = dict(os.environ)
 
 
 class Variables:
-    """The variables for the calls of one executor. Any thread may use it.
+    """Chooses the environment variables for an executor's calls. Thread-safe.
 
     Args:
-        given: the names that the options of the executor set.
-        inherited: what the calls get anyway, as from a private agent.
+        given: the names that the executor's options already set.
+        inherited: the variables that calls get anyway, as with local=True.
     """
 
     def __init__(
@@ -55,14 +55,14 @@ class Variables:
         self._last: tuple[object, dict[str, str]] = None, {}
 
     def for_project(self) -> dict[str, str]:
-        """Returns the variables that travel, and names the new ones."""
+        """Returns the variables to send, and tells the user of new ones."""
         variables = self._of_script()
         if names := self._take_unreported(variables):
             inform(f"note: passing environment variables to calls: {names}")
         return variables
 
     def warn_of_missing(self, named: Container[str]) -> None:
-        """Warns of the variables that stay here although code names them."""
+        """Warns about variables that the code mentions but calls won't get."""
         missing = [
             name
             for name, value in self._of_script().items()
@@ -80,7 +80,8 @@ class Variables:
         return ", ".join(sorted(new))
 
     def _of_script(self) -> dict[str, str]:
-        raw = getattr(os.environ, "_data", os.environ)  # it compares quickly
+        # Use the raw dict, which compares faster than os.environ.
+        raw = getattr(os.environ, "_data", os.environ)
         if raw != self._last[0]:
             self._last = dict(raw), self._find()
         return self._last[1]
@@ -95,7 +96,10 @@ class Variables:
 
 
 def names_set_by(values: Iterable[str]) -> set[str]:
-    """Returns the variables that values of -env set, by name or pattern."""
+    """Returns the names of the variables that these -env values set.
+
+    A value is NAME=VALUE, a name or a pattern.
+    """
     names = set()
     for value in values:
         name, has_value, _ = value.partition("=")
@@ -136,7 +140,8 @@ def _at_start() -> dict[str, str]:
         is_mac = sys.platform == "darwin"
         entries = _entries_on_mac() if is_mac else _entries_on_linux()
 
-    # setproctitle overwrites them.
+    # setproctitle overwrites the initial environment. If that has happened,
+    # use the copy made when this module was imported.
     if not entries or not all(b"=" in entry for entry in entries):
         return _AT_IMPORT
 
@@ -163,7 +168,11 @@ def _entries_on_mac() -> list[bytes]:
 
 
 def entries_after_arguments(data: bytes) -> list[bytes]:
-    """Parses a count, a padded program, its arguments and its variables."""
+    """Returns the environment entries in the data from KERN_PROCARGS2.
+
+    The data consists of argc, the program's path padded with NULs, the
+    arguments and the environment.
+    """
     count = int.from_bytes(data[:4], sys.byteorder)
     arguments = data[4:].partition(b"\0")[2].lstrip(b"\0")
     variables = arguments.split(b"\0", count)[-1]

@@ -1,4 +1,7 @@
-"""Hashes functions, classes and globals, to notice each change of them."""
+"""Hashes functions, classes and globals, to detect when they change.
+
+A value's hash is called its version.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ from ._hints import Hints
 CachedFunction = type(functools.cache(len))
 DEFINITION_TYPES = (types.FunctionType, type, CachedFunction)
 
-Global = tuple[str, str]  # the names of a module and of a variable
+Global = tuple[str, str]  # a module name and a variable name
 
 
 def is_importable(definition: Any) -> bool:
@@ -35,7 +38,10 @@ def is_importable(definition: Any) -> bool:
 
 
 def module_of(function: types.FunctionType) -> str | None:
-    """Returns the name of the module that has the function's globals."""
+    """Returns the name of the module that owns the function's globals.
+
+    Returns None if they don't belong to any imported module.
+    """
     name: str = function.__globals__.get("__name__", "")
     variables = getattr(sys.modules.get(name), "__dict__", None)
     return name if variables is function.__globals__ else None
@@ -57,7 +63,10 @@ def closure_of(function: types.FunctionType) -> list[object]:
 
 
 class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
-    """Adds type hints and the caches of functools. These arrive empty."""
+    """Extends cloudpickle to type hints and to the caches of functools.
+
+    The contents of the caches aren't pickled.
+    """
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -117,7 +126,7 @@ class Versions:
 
 
 class _Hash:
-    """A file that hashes a pickle, and the globals that the pickle omits."""
+    """A file object that hashes a pickle. It also lists omitted globals."""
 
     def __init__(self) -> None:
         self.globals: dict[Global, object] = {}
@@ -133,7 +142,10 @@ class _Hash:
 
 
 class _HashPickler(BasePickler):
-    """Describes a value faster than cloudpickle. Nothing loads the output."""
+    """Pickles a value for hashing only, which is faster than cloudpickle.
+
+    The output can't be loaded.
+    """
 
     def __init__(self, hashed: _Hash, script: _script.Script | None) -> None:
         super().__init__(hashed)
@@ -179,14 +191,17 @@ class _HashPickler(BasePickler):
 
 
 def reduce_by_name(obj: Any, script: _script.Script) -> Any:
-    """Returns None, unless workers get obj by loading the script."""
+    """Returns a __reduce__ value that looks obj up in the loaded script.
+
+    Returns None if the script's top-level code doesn't define obj.
+    """
     if issubclass(type(obj), DEFINITION_TYPES) and script.defines(obj):
         return _script.find, (obj.__qualname__,)
     return None
 
 
 def is_by_value(reduced: Any) -> bool:
-    """Reports whether cloudpickle sends a function or class with its state."""
+    """Reports whether cloudpickle reduced a function or class by value."""
     return isinstance(reduced, tuple) and len(reduced) == 6
 
 

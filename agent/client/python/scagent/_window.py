@@ -1,26 +1,28 @@
-"""Decides how many calls are sent and not yet answered.
+"""Sizes the window: how many calls may be sent but not yet answered.
 
-A call that was sent counts as running, and its future cannot be cancelled. So
-the window is one more than there are slots, as in ProcessPoolExecutor. Short
-calls widen it, because the workers would otherwise wait for round trips. So
-does a graph, so that a free worker can choose the call whose inputs it has.
+A call that was sent counts as running, and its future can't be cancelled. So
+the window is the number of slots plus one, as in ProcessPoolExecutor. It is
+wider for short calls, or workers would sit idle during round trips. It is also
+wider during a Dask graph, so that a free worker can choose a call whose inputs
+it already has.
 """
 
 from __future__ import annotations
 
 import collections
 
-AHEAD_SECONDS = 0.1  # the work that may wait for each slot
+AHEAD_SECONDS = 0.1  # how much work may be queued for each slot
 MAX_AHEAD = 2048
 
 
 class Window:
     def __init__(self, slots: int, limit: int | None) -> None:
         self.slots = slots
-        self.graphs: set[object] = set()  # the running ones
+        self.graphs: set[object] = set()  # the Dask graphs that are running
         self._limit = limit
 
-        # The durations of the latest calls that fit into AHEAD_SECONDS.
+        # The durations of the latest calls, up to a total of AHEAD_SECONDS for
+        # each slot.
         self._latest: collections.deque[float] = collections.deque()
         self._seconds = 0.0
 

@@ -1,17 +1,21 @@
-"""Makes calls in a worker process.
+"""Runs calls in a worker process.
 
-The arguments of a call are its index in the executor, its position in its
-task, and the segments of its pickle.
+Worker.call gets the call's index in the executor, its position in its task,
+and the segments of its pickle. It returns an answer in one of these forms:
 
-An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
-BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
-exception cannot be pickled. A large result is in a file or in _kept, and the
-answer has the tokens that it refers to in place of the pickle. A report of
-_inventory may follow a result.
+    [microseconds, RETURNED, pickle]
+    [microseconds, RAISED or BROKEN, pickle, traceback, summary]
 
-The only argument of a chunk is a dict, see _chunk_loop. Its answer looks like
-that of a group of two calls. The first stands for all calls but the last:
-[microseconds, RETURNED, pickle of the values and encoded of Loop, number].
+The pickle is base64. It is empty if the exception can't be pickled. A large
+result goes to a file or to _kept, and in place of its pickle, the answer lists
+the tokens that it refers to. A RETURNED answer may end with a report from
+_inventory.
+
+For a chunk, Worker.call gets a single dict; see _chunk_loop. The answer looks
+like the answer to a group of two calls. The second is the chunk's last call,
+and the first combines all the others:
+
+    [microseconds, RETURNED, pickle of (Loop.values, Loop.encoded), count]
 """
 
 from __future__ import annotations
@@ -49,29 +53,35 @@ RETURNED = "scagent-returned"
 RAISED = "scagent-raised"
 BROKEN = "scagent-broken"  # the initializer raised
 
-# The variable with which a worker allows a result in a file.
+# The agent sets this variable to a file name if it accepts a result in a file.
 RESULT_FILE = "SCAGENT_RESULT_FILE"
 
 # In base64 and with the rest of the answer, this fits a task's 256 MiB.
 MAX_RESULT_BYTES = 190 << 20
 
-# It precedes a traceback on standard error, as in tasks/opaque/call.go.
+# This line precedes a traceback on standard error. It must match
+# tasks/opaque/call.go.
 TRACEBACK_HEAD = "scagent: the call has raised an exception\n"
 
-# A larger class does not travel with each result of a detached sweep.
+# In a detached job, each result includes copies of the classes that it uses,
+# unless their pickle is larger than this.
 MAX_CLASS_BYTES = 256 << 10
 
 Call = tuple[Callable[..., Any], tuple[Any, ...], dict[str, Any]]
 
 
 class _Unwritten(Exception):
-    """Fails the task. It is no exception of the function."""
+    """A result couldn't be stored, which fails the task.
+
+    It isn't reported as an exception of the user's function.
+    """
 
 
 class _Failure(list[Any]):
     """An answer that fails its task. Older workers see only the list."""
 
-    scagent_failure = "", True  # one line; the function has started
+    # The error in one line, and whether the function has started.
+    scagent_failure = "", True
 
 
 class Worker:
@@ -97,7 +107,8 @@ class Worker:
         self._agent_main = sys.modules["__main__"]
         sys.modules["__main__"] = _state.module("__main__")
 
-        # Without a spec, a spawned child would run the caller's script.
+        # Without a spec, a child that multiprocessing spawns would run the
+        # caller's script.
         sys.modules["__main__"].__spec__ = ModuleSpec("__main__", None)
 
         project = self._directory if settings["project"] else None
@@ -116,7 +127,7 @@ class Worker:
         relay.is_initializing = False
 
     def call(self, *args: Any) -> list[object]:
-        if isinstance(args[0], list):  # an older worker knows no groups
+        if isinstance(args[0], list):  # an older worker doesn't unpack groups
             return [self.call(*args[0])]
         if isinstance(args[0], dict):
             return self._run_chunk(Loop(args[0]))
@@ -174,7 +185,10 @@ class Worker:
         return name and self._directory + name
 
     def _run_as(self, index: int, position: int, *segments: Any) -> list[Any]:
-        """Makes a call with its own index and id, see opaque.TaskOfCall."""
+        """Runs a call with its own SCAGENT_INDEX and SCAGENT_TASK_ID.
+
+        opaque.TaskOfCall, in the Go code, parses the id.
+        """
         task_id = os.environ[TASK_ID]
         task_index = os.environ[INDEX]
 
@@ -185,7 +199,8 @@ class Worker:
         try:
             return self._run(segments)
         finally:
-            # After a change, the worker's loop would set all variables again.
+            # Restore both, or the agent's loop.py would notice a change and
+            # set all variables again.
             os.environ[TASK_ID] = task_id
             os.environ[INDEX] = task_index
 
@@ -202,7 +217,8 @@ class Worker:
         except _Unwritten:
             raise
         except BaseException as error:
-            # An older worker fails a task only without a result.
+            # An older worker treats any returned answer as a success, so raise
+            # to make it retry the task.
             attempt = int(os.environ.get("SCAGENT_ATTEMPT", 1))
             if not path and attempt <= self._retry:
                 raise
@@ -215,7 +231,10 @@ def call_args(index: int, segments: Iterable[object]) -> list[object]:
 
 
 def _retire() -> None:
-    """Workers of all releases end a process that can print no more."""
+    """Makes the agent replace this process, by closing sys.stdout.
+
+    Workers of all releases stop a process that can no longer print.
+    """
     with contextlib.suppress(Exception):
         sys.stdout.flush()
 
@@ -231,7 +250,7 @@ def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
     has_started = is_loaded or not isinstance(error, ImportError)
     failure.scagent_failure = " ".join(summary.split()), has_started
 
-    with contextlib.suppress(Exception):  # the function may have closed it
+    with contextlib.suppress(Exception):  # the function may have closed stderr
         sys.stderr.flush()
         with open(2, "wb", closefd=False) as stderr:
             stderr.write((TRACEBACK_HEAD + trace).encode(errors="replace"))
@@ -239,9 +258,12 @@ def _fail(outcome: str, error: BaseException, is_loaded: bool) -> _Failure:
 
 
 def _load_call(segments: Sequence[Any]) -> Any:
-    """A call may begin with the settings of the script."""
+    """Unpickles a call into (function, args, kwargs), and applies settings.
+
+    The pickled tuple may begin with a snapshot of the script's settings.
+    """
     call = _load_with_futures(segments)[-3:]
-    if len(call) == 1:  # only the arguments, see _rows
+    if len(call) == 1:  # just the arguments, from _rows
         call = _preamble.function(), call[0], {}
 
     _settings.apply()
@@ -249,7 +271,10 @@ def _load_call(segments: Sequence[Any]) -> Any:
 
 
 def _load_with_futures(segments: Sequence[Any]) -> Any:
-    """The last segment may be a list: a pickle with the values of futures."""
+    """Unpickles segments, filling in the values of future arguments.
+
+    If the last segment is a list, it is the pickle of those values.
+    """
     if isinstance(segments[-1], str):
         return _state.load(segments)
 
@@ -265,9 +290,9 @@ def run_chunk(function: Callable[..., Any], rows: list[Any]) -> list[Any]:
 
 
 def run_batch(calls: list[Call], nesting_level: int) -> list[Any]:
-    """Runs a batch of joblib. Nested loops get the same backends as in loky.
+    """Runs a joblib batch. Nested loops get the same backends as in loky.
 
-    The caller's backend does not travel, because a worker may lack joblib.
+    The caller's backend isn't sent, because a worker may lack joblib.
     """
     context = contextlib.nullcontext()
     if joblib := sys.modules.get("joblib"):
@@ -286,7 +311,10 @@ def run_initializers(calls: list[Call]) -> None:
 
 
 def _initialize(function: Any, args: Any, kwargs: Any) -> None:
-    """Calls the initializer, and pins the globals that it assigns."""
+    """Runs the initializer, and protects the globals that it assigns.
+
+    Pinning them keeps the caller's values from overwriting them.
+    """
     main = vars(_state.module("__main__"))
     namespaces = [main, getattr(function, "__globals__", main)]
     snapshots = [dict(namespace) for namespace in namespaces]
@@ -350,7 +378,8 @@ def _encode(value: object, path: str | None) -> str | list[int]:
             with contextlib.suppress(OSError):
                 os.remove(path)
 
-            # For a value in JSON, the agent makes room or moves the task.
+            # Return the result inline instead. If the disk is full, the agent
+            # then frees space or moves the task.
             if size <= MAX_RESULT_BYTES:
                 return _encode(value, None)
             raise _Unwritten(f"cannot store the result: {error}") from None
@@ -368,14 +397,15 @@ def _base64(data: bytes) -> str:
 
 
 class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
-    tokens: set[int]  # those in the pickle
+    tokens: set[int]  # the tokens that the pickle refers to
     is_detached = False
 
     def reducer_override(self, obj: Any) -> Any:
         if id(obj) in _state.tokens and self.is_detached:
             return _state.original, (_state.tokens[id(obj)], _portable(obj))
 
-        # A class that returned by value would overwrite the caller's methods.
+        # Refer to the caller's class by its token. Pickled by value, it would
+        # overwrite the methods of the original.
         if id(obj) in _state.tokens:
             self.tokens.add(_state.tokens[id(obj)])
             return _state.original, (_state.tokens[id(obj)],)
@@ -397,7 +427,10 @@ class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 
 @functools.cache
 def _portable(obj: object) -> _state.Portable:
-    """Describes a class or sentinel for a process other than the caller."""
+    """Returns a class's or sentinel's name and pickle, for a detached job.
+
+    A process other than the caller can't resolve its token, and needs these.
+    """
     pickled = b""
     with contextlib.suppress(Exception):
         pickled = cloudpickle.dumps(obj)

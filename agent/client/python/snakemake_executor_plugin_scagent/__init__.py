@@ -1,8 +1,8 @@
-"""The plugin of `snakemake --executor scagent`. It needs no shared files.
+"""The plugin behind `snakemake --executor scagent`. It needs no shared disk.
 
-_executor receives the jobs. _task describes one as a `scagent submit`, and
-_submission runs that. On the worker, _command starts Snakemake again, with
-_guard as its executor.
+_executor receives Snakemake's jobs. _task turns each job into the flags of a
+`scagent submit` command, and _submission runs that command. On the worker, the
+command line from _command starts Snakemake again, with _guard as its executor.
 """
 
 import importlib

@@ -1,4 +1,4 @@
-"""The command line of Snakemake on the worker."""
+"""Builds the command line that runs Snakemake on the worker."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ import os
 import shlex
 from typing import Any
 
-# These options would name a directory of this host, or compute threads again.
+# These options aren't passed on. They would refer to a directory on this host,
+# or make the worker compute the number of threads again.
 HOST_OPTIONS = {"--directory", "--set-threads"}
 
 
@@ -22,7 +23,7 @@ def worker_command(
         "snakemake",
         "--mode=remote",
         "--executor=scagent-guard",
-        "--workflow-profile=none",  # the general options have its settings
+        "--workflow-profile=none",  # general_options includes its settings
         "--force-use-threads",
         f"--snakefile={os.path.relpath(snakefile)}",
         f"--allowed-rules={job.name}",

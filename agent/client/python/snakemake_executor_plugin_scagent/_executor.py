@@ -25,7 +25,10 @@ common_settings = settings.CommonSettings(
 
 
 class Executor(base.AbstractExecutor):  # type: ignore[misc]
-    """Reports each job when it ends. RemoteExecutor would poll every 10 s."""
+    """Submits jobs, and reports each one as soon as it ends.
+
+    It doesn't extend RemoteExecutor, which would poll every 10 s.
+    """
 
     def __init__(self, workflow: Any, logger: Any) -> None:
         super().__init__(workflow, logger)
@@ -52,7 +55,8 @@ class Executor(base.AbstractExecutor):  # type: ignore[misc]
             self.report_job_error(info)
             return
 
-        # The results would merge with an old output directory.
+        # Remove old outputs first, or the results would be merged into an old
+        # output directory.
         asyncio.run(job.check_protected_output())
         asyncio.run(job.remove_existing_output())
         job.register()
@@ -70,7 +74,8 @@ class Executor(base.AbstractExecutor):  # type: ignore[misc]
     def handle_job_success(self, job: Any) -> None:
         del self._submissions[job]
 
-        # Snakemake did this only on the worker, which has its own clock.
+        # Snakemake has touched and write-protected the outputs only on the
+        # worker, whose clock may differ.
         for file in filter(os.path.exists, job.output):
             file.touch()
         self.dag.handle_protected(job)
@@ -107,7 +112,7 @@ class Executor(base.AbstractExecutor):  # type: ignore[misc]
 
 
 def _project_of(workflow: Any) -> Project:
-    # In Snakemake 8, the factory omits the envvars of the Snakefile.
+    # In Snakemake 8, spawned_job_args_factory omits the Snakefile's envvars.
     envvars = {name: os.environ[name] for name in workflow.envvars}
     envvars.update(workflow.spawned_job_args_factory.envvars())
 

@@ -16,23 +16,25 @@ from scagent._bridge import find_program
 
 from ._task import Task
 
-# A terminal sends ^C to the commands too, and a second signal kills a task.
-# So they get this long to end by themselves.
+# How long stop waits before it sends SIGINT. After Ctrl-C, the terminal has
+# already signalled the submit commands, and a second signal kills a task.
 INTERRUPT_DELAY_SECONDS = 2
 
 
 class Submission:
-    """The running command. It prints to the streams of Snakemake."""
+    """A running `scagent submit`. It prints to Snakemake's own streams."""
 
     def __init__(
         self, task: Task, command: list[str], keep_incomplete: bool
     ) -> None:
-        # A file with this suffix that exists already may be the user's own.
+        # A failed task's outputs are downloaded as NAME.failed, and removed
+        # later. Spare any that exist already, as they may be the user's own.
         failed = {Path(f"{path}.failed") for path in task.outputs}
         new = {path for path in failed if not path.exists()}
         self._unwanted = set() if keep_incomplete else new - set(task.logs)
 
-        # The dot hides it from the placeholders if TMPDIR is in the project.
+        # The leading dot keeps this directory from getting placeholders if
+        # TMPDIR is inside the project.
         self._stage = tempfile.TemporaryDirectory(prefix=".scagent-")
         task.stage(Path(self._stage.name))
 
@@ -49,7 +51,7 @@ class Submission:
         threading.Thread(target=self._finish, args=[on_end]).start()
 
     def wait(self, seconds: float | None = None) -> bool:
-        """Reports whether a watched command has ended in time."""
+        """Waits for a watched command. Returns False on a timeout."""
         return self._ended.wait(seconds)
 
     def interrupt(self) -> None:

@@ -1,4 +1,4 @@
-"""Describes a job of Snakemake as the files and flags of `scagent submit`."""
+"""Translates a Snakemake job into the files and flags of `scagent submit`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from scagent._options import flags_of
 
 from ._guard import digests, placeholders
 
-# These directories of the usual layouts travel with each job.
+# These directories, from the usual workflow layouts, are uploaded with each
+# job.
 SOURCE_DIRS = ["workflow", "config", "scripts", "schemas"]
 
 # Snakemake looks for plugins here, so workers need not install the guard.
@@ -27,7 +28,11 @@ class Unsupported(Exception):
 
 
 class UpdatesOutput(Unsupported):
-    """Such a job must not fail, because Snakemake would remove its file."""
+    """A job updates an existing output, which can't be done on a worker.
+
+    This must abort the workflow: if the job failed, Snakemake would remove the
+    file.
+    """
 
 
 @dataclass
@@ -40,7 +45,7 @@ class Project:
 
 
 class Task:
-    """A job as a task. The constructor raises Unsupported."""
+    """One job's flags and files. The constructor may raise Unsupported."""
 
     def __init__(self, job: Any, project: Project) -> None:
         _check_supported(job)
@@ -54,7 +59,8 @@ class Task:
         named = _named_inputs(further)
         self._inputs = _files_to_send(job, project) | named
 
-        # A wildcard may be empty, and a name cannot end in a space.
+        # Normalize spaces: a wildcard may be empty, and a job name can't end
+        # in a space.
         words = " ".join([job.name, *map(str, job.wildcards)]).split()
 
         options = {
@@ -64,7 +70,8 @@ class Task:
             "in": sorted(self._inputs - named),
             "out": _patterns(self.outputs),
             "out-always": _patterns(self.logs),
-            "slots": str(job.threads),  # flags_of omits the number 0
+            # Pass a string, because flags_of would omit the number 0.
+            "slots": str(job.threads),
             "need": _needs(job.resources),
             "env": digests.variables_of(job),
             "secret-env": list(project.envvars),
@@ -72,7 +79,7 @@ class Task:
         self.flags = flags_of(options) + further
 
     def stage(self, directory: Path) -> None:
-        """Writes the files that the worker needs beside the project's."""
+        """Writes the guard plugin and any placeholders into directory."""
         shutil.copytree(
             Path(__file__).with_name("_guard"),
             directory / PLUGIN_DIR / "snakemake_executor_plugin_scagent_guard",
@@ -110,7 +117,10 @@ def _in_project(name: str) -> Path:
 
 
 def _local_paths(files: Iterable[Any]) -> list[Path]:
-    """Omits the files of storage plugins, which the worker transfers."""
+    """Returns the paths of files, leaving out those of storage plugins.
+
+    The worker transfers those itself.
+    """
     return [_in_project(str(file)) for file in files if not file.is_storage]
 
 
@@ -131,7 +141,7 @@ def _files_to_send(job: Any, project: Project) -> set[Path]:
     # An input with an absolute path must exist on the worker.
     paths.update(_local_paths(f for f in job.input if not os.path.isabs(f)))
 
-    # A directory brings its contents.
+    # Drop paths whose parent directory is sent anyway.
     return {path for path in paths if paths.isdisjoint(path.parents)}
 
 

@@ -1,6 +1,7 @@
 """The executor plugin on the worker, which checks a job and then runs it.
 
-This package travels with each task, so it must not import its parent.
+It is uploaded with each task, without its parent package, so it must not
+import the parent.
 """
 
 import importlib

@@ -1,7 +1,8 @@
-"""Compares a job on the worker with that on the submitting host.
+"""Checks that a job is the same on the worker as on the submitting host.
 
-The worker evaluates the Snakefile again, with only a part of the project.
-A job with other inputs or params there could succeed with a wrong result.
+The worker evaluates the Snakefile again, with only a part of the project. If
+that gave the job different inputs or params, it could succeed with a wrong
+result.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ SOURCE_CACHE = re.compile(r"/[^']*?/(snakemake-)?runtime-cache/[^/]+")
 
 
 def variables_of(job: Any) -> dict[str, str]:
-    """Returns the environment variables that describe a job."""
+    """Returns variables with the hashes of a job's inputs and params."""
     return {
         VARIABLES["inputs"]: _digest([str(name) for name in job.input]),
         VARIABLES["params"]: _digest(list(job.params)),
@@ -31,7 +32,7 @@ def variables_of(job: Any) -> dict[str, str]:
 
 
 def changed_part(job: Any, submitted: Mapping[str, str]) -> str | None:
-    """Returns "inputs" or "params" if the job differs from the variables."""
+    """Returns "inputs" or "params" if its hash differs, or else None."""
     own = variables_of(job)
     for part, name in VARIABLES.items():
         if own[name] != submitted[name]:

@@ -1,6 +1,7 @@
-"""Shows the worker the names of the project's files, for glob_wildcards.
+"""Creates placeholders, so that glob_wildcards on a worker sees all files.
 
-A placeholder is a broken link, so a rule that reads it fails.
+A placeholder stands in for a project file that isn't uploaded. It is a broken
+symlink, so a rule that reads it fails.
 """
 
 import os
@@ -20,7 +21,10 @@ def are_needed(snakefiles: list[str]) -> bool:
 
 
 def create(stage: Path, omitted: set[Path]) -> None:
-    """Mirrors the working directory in stage, except for hidden files."""
+    """Fills stage with placeholders for the working directory's files.
+
+    It skips hidden files and the paths in omitted.
+    """
 
     def visible(parent: str, names: list[str]) -> list[Path]:
         paths = [Path(parent, n) for n in names if not n.startswith(".")]
@@ -36,8 +40,9 @@ def create(stage: Path, omitted: set[Path]) -> None:
 def make_writable(command: str) -> None:
     """Lets a shell command create files with the names of placeholders.
 
-    The links stay broken, so that `cat texts/*` fails and omits no file.
-    Links that the command names are removed: cp and mv do not follow them.
+    Each link is pointed at an unused path in a scratch directory. It stays
+    broken, so `cat texts/*` fails instead of silently missing files. Links
+    that the command mentions are removed, because cp and mv don't follow them.
     """
     links = [path for path in Path().rglob("*") if path.is_symlink()]
     links = [path for path in links if path.readlink() == TARGET]
