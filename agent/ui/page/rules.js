@@ -54,7 +54,7 @@ export function runState(r) {
 	return failures(r) ? 'failed' : r.cancelled || r.interrupted ? 'cancelled' : 'done';
 }
 
-// isOnTime reports whether an -at or -every job is just waiting for its start time.
+// isOnTime reports whether an -at or -every job is just waiting for its start time, which needs no warning.
 export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code) && !waitOf(x).detail;
 
 // failedRuns returns how many runs of a schedule have failed. It is 0 for other jobs.

@@ -14,8 +14,8 @@ const { Child, flags, run } = require('./program');
 /** @import { Config, Role } from './config' */
 /** @typedef {{api: Api, id: string, child?: Child}} Agent */
 
-// A master takes any free port, leaving the standard one to other agents. A tracker must have the standard port, or nobody would
-// find it.
+// By default a master takes any free port, leaving the standard one to other agents. A tracker fails if the standard port is taken,
+// because nobody would find it on another.
 const DEFAULT_PORTS = { master: 0, worker: undefined, tracker: 44201 };
 
 /**

@@ -56,7 +56,7 @@ function toJSON(value, subject, replace = (part) => part) {
   try {
     return JSON.stringify(value, function (key, original) {
       const part = replace(original);
-      const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // check the original, as a Buffer's toJSON has already run
+      const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // a Buffer's toJSON has already run on part
       if (lossy) throw new TypeError(`found ${lossy}`);
       return part;
     });

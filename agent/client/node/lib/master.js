@@ -130,7 +130,7 @@ class Master extends PoolNode {
 
       const id = answer.worker_id ?? target.on?.[0] ?? result.worker;
       const worker = this._members.find(id) ?? { id, name: result.worker };
-      queueMicrotask(() => this.emit('workerTaskComplete', worker, { ...result, task })); // a microtask, so that it fires before the call resolves
+      queueMicrotask(() => this.emit('workerTaskComplete', worker, { ...result, task })); // fires before the call resolves
 
       const position = target.on?.findIndex((word) => word === worker.id || word === worker.name) ?? 0;
       ended.push({ position, result });

@@ -1,5 +1,5 @@
-// Runs a master's tasks. A function call for a single worker goes through `scagent calls`, and everything else through `scagent
-// submit`.
+// Runs a master's tasks. A function call for a single worker goes through `scagent calls`, and everything else through
+// `scagent submit`.
 'use strict';
 
 const fs = require('node:fs');

@@ -58,7 +58,7 @@ function encodeCall(f, args = []) {
   }
 
   const { json, chunks } = pack({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument');
-  return { type: 'function', json, chunks: chunks?.map((chunk) => Buffer.from(chunk)) }; // copied, as the caller may change the originals
+  return { type: 'function', json, chunks: chunks?.map((chunk) => Buffer.from(chunk)) }; // the caller may change the originals
 }
 
 /**

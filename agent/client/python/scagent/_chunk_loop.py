@@ -25,8 +25,8 @@ from ._chunk_watch import watch_files
 CHUNK_SECONDS = 0.05
 MAX_CHUNK_RESULT_BYTES = 256 << 10
 
-# Tuples of scalars and strings up to these lengths are immutable and small, so
-# such results are pickled together at the end of the chunk.
+# Up to these lengths, a tuple of scalars or a string is small and immutable,
+# so such results are pickled together at the end of the chunk.
 MAX_PLAIN_TUPLE = 16
 MAX_PLAIN_TEXT = 1024
 

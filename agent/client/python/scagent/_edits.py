@@ -102,8 +102,9 @@ def _without_special(variables: dict[str, Any]) -> list[Any]:
 def _values_of(name: str) -> list[object]:
     """Returns the values of a module's globals and class attributes.
 
-    The list is empty unless %autoreload is loaded. In IPython 9, that assigns
-    an edited constant without replacing any code, so comparing code misses it.
+    The list is empty unless %autoreload is loaded. In IPython 9, %autoreload
+    assigns an edited constant without replacing any code, so comparing code
+    would miss the edit.
     """
     if AUTORELOAD not in sys.modules:
         return []

@@ -6,8 +6,8 @@ two copies of it. Such a call refers to the objects inside the shared part
 instead; see _references. If the program may have changed the shared part
 since, the call pickles it again, and _segments usually sends it only once.
 
-That can be costly if an item is part of a repeated argument, as in map(f,
-towns, repeat(towns)). Passing an index instead avoids the cost.
+That can be costly if an item is part of a repeated argument, as in
+map(f, towns, repeat(towns)). Passing an index instead avoids the cost.
 """
 
 from __future__ import annotations

@@ -83,8 +83,8 @@ def _time_until(deadline: float | None) -> float | None:
 class Span:
     """Consecutive calls of a sweep. sweep.changed guards their outcomes.
 
-    If first_index is set, its slices hold unpickled argument rows instead of
-    Encoded calls.
+    If first_index is set, its slices hold argument rows that aren't pickled
+    yet, instead of Encoded calls.
     """
 
     __slots__ = "sweep", "first_index", "outcomes", "_open", "_notify"
