@@ -34,7 +34,8 @@ import (
 )
 
 // Config configures an Agent. Start from EmbeddedConfig or DefaultConfig, which set the defaults
-// given below; the zero Config is invalid. New copies the Config, so later changes have no effect.
+// given below; the zero Config is invalid. New makes a shallow copy, so setting a field later has
+// no effect, but don't modify the slices and maps that you have passed.
 type Config struct {
 	// Name is the node's display name, of at most 64 bytes. Default: the host name, with the suffix
 	// -2 for the second agent on a host, and so on.

@@ -69,9 +69,10 @@
 //
 // # Stored jobs and keepers
 //
-// By default, a job is stored by the agent that submitted it, and makes progress only while that
-// agent runs. A pool can instead have keepers: always-on hosts that store and manage the jobs of
-// Enqueue, Every and [Jobs] for all members. See docs/operate/keepers.md.
+// By default, a job is stored by the agent that submitted it, and its tasks start only while that
+// agent, or another copy of the program on the same host, is running. A pool can instead have
+// keepers: always-on hosts that store and manage the jobs of Enqueue, Every and [Jobs] for all
+// members. See docs/operate/keepers.md.
 //
 // # Trust
 //

@@ -218,15 +218,15 @@ const scheduleKeyPrefix = "every/"
 // Every makes the pool call f with the argument in on a schedule, and returns the schedule's ID.
 // The schedule is a duration such as "15m", or a five-field cron expression in this host's time
 // zone. The first call is made at o.At if that is in the future. A call is skipped if the previous
-// one is still running.
+// one is still waiting or running.
 //
 // The schedule is stored like a job of tasks.Func.Enqueue, and continues until it is cancelled, for
 // example with `scagent cancel`. Call Every each time the program starts. An existing schedule with
 // the same name is kept if its definition is unchanged, and is replaced otherwise.
 //
 // With keepers, the whole pool has one schedule for each name, no matter which programs call Every.
-// If an earlier call has left an identical schedule on this host, Every ends it. Without keepers,
-// each host has its own schedules (see Config.Program).
+// If the keepers have the schedule, Every ends any identical one that an earlier call has left on
+// this host. Without keepers, each host has its own schedules (see Config.Program).
 //
 // The error wraps tasks.ErrBadOptions if name or schedule is empty, if o.Key is set, or if the name
 // is in use for a different function of a different Config.Program. Nothing is changed then.

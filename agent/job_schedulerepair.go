@@ -9,9 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// endLocalTwins cancels the schedules on this host that duplicate the schedule kept, provided that
-// the keepers store kept. Such duplicates come from an earlier call of Every, made when the keepers
-// were unreachable or didn't exist yet. req is the request of the current call.
+// endLocalTwins cancels this host's duplicates of a schedule, if the keepers store that schedule.
+// kept is its ID, and req is the request of the current call of Every. Duplicates come from an
+// earlier call of Every, made when the keepers were unreachable or didn't exist yet.
 func (a *Agent) endLocalTwins(ctx context.Context, kept tasks.ID, req *api.SubmitRequest) {
 	pool, _ := jobs.PoolOf(a.pool.Members())
 	if isWithKeepers := pool.ID != "" && strings.HasPrefix(pool.ID, kept.Owner()); !isWithKeepers {

@@ -85,9 +85,9 @@ func (j Jobs) submit(ctx context.Context, spec JobSpec, items []BatchItem, send 
 	return job, err
 }
 
-// Retry reruns the tasks of a job that didn't succeed, with the changes in spec. For a schedule, it
-// starts a run now. The job keeps its ID, and must be stored by this agent or by the keepers. Retry
-// returns an error if no task needs a retry.
+// Retry reruns a job's unsuccessful tasks, with the changes in spec. For a schedule, it starts a
+// run now. The job keeps its ID, and must be stored by this agent or by the keepers. Retry returns
+// an error if no task needs a retry.
 func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 	options, err := sparseOptions(spec.Options)
 	if err != nil {

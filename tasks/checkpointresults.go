@@ -26,8 +26,8 @@ type CheckpointResults struct {
 	// Output is what the attempts have printed.
 	Output SavedOutput
 
-	// LayerFiles lists the files, but not the directories, that each of Layers provides. Older
-	// agents don't record it.
+	// LayerFiles lists the files, but not the directories, that each of Layers provides. It is
+	// missing in copies saved by release 6.
 	LayerFiles []FileNames `codec:",omitempty"`
 	// Lost lists the output files that belong to the checkpoint but are in no layer. The task fails
 	// unless it creates them again.
@@ -36,14 +36,14 @@ type CheckpointResults struct {
 	Outdated FileNames `codec:",omitempty"`
 }
 
-// FileNames is for scagent's own use. It is a list of output files that is cut off if it gets too
+// FileNames is for scagent's own use. It is a list of output files, which is cut off if it gets too
 // long. It must not be modified.
 type FileNames struct {
 	Names []string // sorted
-	More  bool     // the list was cut off, so there are more files
+	More  bool     // there are more files, whose names were cut off or never recorded
 }
 
-// IsEmpty reports whether there are no files, either listed or cut off.
+// IsEmpty reports whether there are no files, either listed or unlisted.
 func (f FileNames) IsEmpty() bool { return len(f.Names) == 0 && !f.More }
 
 // SavedOutput is for scagent's own use. It holds a task's standard output and standard error up to

@@ -39,7 +39,8 @@
 //
 // When a call fails, errors.Is tells you whether the function ran. The error matches
 // [ErrNeverStarted], [ErrFailed] or [ErrOutcomeUnknown]. For the details, use errors.As with a
-// [*RunError], or with a [*CodedError] if the function returned an error from Coded.
+// [*RunError], or with a [*CodedError] if the function returned an error from Coded. A few errors
+// match none of the three, for example if the agent isn't running or the result can't be decoded.
 //
 // # Delivery
 //

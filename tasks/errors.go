@@ -28,7 +28,8 @@ var (
 	ErrFull error = rejection("too many tasks are queued")
 	// ErrSealed means that a task was added to a batch after Seal.
 	ErrSealed error = rejection("the batch is sealed and accepts no more tasks")
-	// ErrDraining means that the agent is draining, and accepts no new tasks.
+	// ErrDraining means that the agent is draining, and accepts no new tasks. It corresponds to the
+	// HTTP API's code "draining". This version of the agent never returns it.
 	ErrDraining error = rejection("the agent is draining and accepts no new tasks")
 	// ErrDuplicate means that a job with the same Options.Key already exists. That job is returned
 	// along with the error.

@@ -43,8 +43,9 @@ type Func[In, Out any] struct {
 // pass the result to Agent.Handle before they start their agent. Programs that only call it don't
 // register it, and may pass a nil fn.
 //
-// A name consists of up to 128 letters, digits and the characters _ . / -. The prefix "scagent." is
-// reserved for the agent's own functions. Agent.Handle reports an invalid name.
+// A name consists of up to 128 letters, digits and characters from "_./-", and begins with a
+// letter, a digit or "_". The prefix "scagent." is reserved for the agent's own functions.
+// Agent.Handle reports an invalid name.
 func NewFunc[In, Out any](name string, fn func(context.Context, In) (Out, error)) Func[In, Out] {
 	return Func[In, Out]{name: name, fn: fn}
 }

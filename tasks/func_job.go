@@ -42,7 +42,7 @@ type JobOptions struct {
 	Metadata map[string]string
 }
 
-// Job is a stored call of a function, which continues even if its caller stops. Get one from
+// Job is a stored call of a function, which isn't cancelled when its caller stops. Get one from
 // Func.Enqueue or Func.Job.
 type Job[Out any] struct {
 	// ID identifies the job. Pass it to Func.Job, or to commands such as `scagent status` and

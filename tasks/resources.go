@@ -54,8 +54,9 @@ var resourceName = text.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
 // ParseResources parses a list such as "gpu=1,memory=8GB", the format of Options.Need. It returns
 // nil for an empty text.
 //
-// A name consists of lower-case letters, digits and _. Memory must be 0 or at least 1 MiB, and
-// other amounts range from 0 to 4096. Anything else is an error.
+// A name consists of up to 32 lower-case letters, digits and _, and begins with a letter. Memory
+// must be 0 or from 1 MiB to 1 EiB, and other amounts range from 0 to 4096. Anything else is an
+// error.
 func ParseResources(text string) (r Resources, err error) {
 	for part := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == ',' }) {
 		name, amount, _ := strings.Cut(part, "=")

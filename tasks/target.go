@@ -168,8 +168,8 @@ type Options struct {
 	// agent's name.
 	Owner string `codec:",omitempty"`
 	// ClientHalt is set only for older versions of `scagent map`; other clients use Pace. It is a
-	// condition on which the client itself halts a batch. The agent doesn't enforce it, and uses it
-	// only for Options.Search.
+	// condition on which the client itself halts a batch. The agent doesn't enforce it, but learns
+	// from it that the batch may be a search (see Options.Search).
 	ClientHalt *Halt `codec:",omitempty"`
 	// Sources is set only by scagent. It is the result of Sources.String for the job's files, so
 	// that a retry can report which of them have changed.

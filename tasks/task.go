@@ -87,7 +87,7 @@ type Task struct {
 	// binary if the task has none.
 	Ship string `json:"ship,omitempty"`
 	// Metadata is passed to the task. The agent adds the metadata of the submitter's context (see
-	// WithMetadata). Older agents ignore it.
+	// WithMetadata). Older workers ignore it.
 	Metadata map[string]string `json:"metadata,omitempty"`
 
 	Content     *Content `json:"-"`                     // the script of a File task, or a function's large argument
@@ -199,7 +199,7 @@ type Task struct {
 	// user of its host.
 	RunName string `json:"-"`
 	// FileValue is set only by scagent. It allows a function to return a value larger than
-	// MaxValueBytes as a file. Only some workers check it.
+	// MaxValueBytes as a file. Workers of this version don't check it.
 	FileValue bool `json:"-"`
 	// Awaited is set only by scagent. It says that the function's caller is waiting for the result,
 	// so the task is stopped if the caller is gone for longer than the lease (agent.Config.Lease).

@@ -20,9 +20,9 @@ import (
 
 var errNoLink = errors.New("the agent cannot share this file")
 
-// LinkBlob creates a file at the path to, as a hard link to one of the agent's blobs, which avoids
-// copying the data. The caller must not modify the file. LinkBlob needs the agent's rights and file
-// system; if it fails, use GetBlob.
+// LinkBlob creates a new file as a hard link to one of the agent's blobs, which avoids copying the
+// data. The parameter to is the file's path. The caller must not modify the file. LinkBlob needs
+// the agent's rights and file system; if it fails, use GetBlob.
 func (c *Client) LinkBlob(ctx context.Context, hash, to string) error {
 	resp, err := c.do(ctx, http.MethodHead, "/v1/blobs/"+hash, nil, nil)
 	if err != nil {

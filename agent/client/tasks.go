@@ -183,8 +183,8 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 	})
 }
 
-// Retry reruns the tasks of a job that didn't succeed, and returns the IDs of the new run and its
-// tasks. Fields that are set in r replace the job's settings.
+// Retry reruns a job's unsuccessful tasks, and returns the IDs of the new run and its tasks. Fields
+// that are set in r replace the job's settings.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 
