@@ -27,8 +27,9 @@ var roomPauses = backoff.Pauses{First: 20 * time.Millisecond, Max: roomEvery}
 // worker would fail each task at once, and be given the next one. It runs until ctx ends, and calls
 // shrink to remove cached contents when the disk is full.
 //
-// It checks the host by starting a test program. Because many hosts may start at once, the first
-// check comes a few seconds after the agent starts, or earlier if a task fails to start.
+// It checks the free disk space, and also starts a test program. Because many hosts may start at
+// once, that program first runs a few seconds after the agent starts, or earlier if a task fails to
+// start.
 func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes int64) int64) {
 	w := fitnessWatch{
 		checkRoom: func(was string) string { return fitness.Room(&h.Fitness, was) },

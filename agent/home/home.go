@@ -255,8 +255,8 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //
 // A worker replaces an entry that has lost "ready", "kept" or some of its files. To detect that, it
 // counts the files before each use if there are at most 1,000. It counts a larger entry only after
-// a restart and after a failed task, so a task may run into the damage first. After each count, it
-// pauses for 100 times as long as the count took.
+// a restart and after a failed task, so a task may run into the damage first. To limit the cost,
+// the next count comes only after 100 times as long as the last one took.
 //
 // Setups from release 4 have this format and are kept, though setups for -git run again. That
 // release's images (images/KEY) and mirrors (git/own, git/uid-N) are removed.

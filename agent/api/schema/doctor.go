@@ -32,7 +32,7 @@ const (
 	CauseStateGone   Cause = "state-gone"     // the state directory is missing, and the agent rejects tasks
 	CauseDraining    Cause = "draining"       // the worker rejects new tasks because of scagent drain
 	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
-	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is down or out of date
+	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is down or has an incomplete copy
 	CauseSplit       Cause = "pool-split"     // conflicting runs of scagent remove have split the pool
 	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret that scagent remove replaced
 	CauseNoImages    Cause = "no-images"      // the policy requires images, and this host cannot run any

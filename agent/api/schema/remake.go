@@ -18,7 +18,7 @@ type Remaking struct {
 	Wait *tasks.Wait `json:"wait,omitempty"`
 	// Waits is Wait as a sentence.
 	Waits string `json:"waits,omitempty"`
-	// Round is the number of the retry that is recreating the files. If the next request includes
+	// Round is the number of the retry that the client is waiting for. If the next request includes
 	// it and that retry has failed, the response is an error.
 	Round int `json:"round,omitempty"`
 }

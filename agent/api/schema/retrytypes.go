@@ -30,8 +30,8 @@ type RetryRequest struct {
 	Drafts map[uint32]DraftFiles `json:"drafts,omitempty"`
 
 	// Setup is a new setup command. SetupFiles adds files to the setup, replacing any with the same
-	// names. If the setup could see the task's inputs before, it then sees only SetupFiles. It also
-	// stops seeing the commit of a git task.
+	// names. If SetupFiles is set, the setup no longer sees the task's inputs, or the commit of a
+	// git task.
 	Setup      string      `json:"setup,omitempty"`
 	SetupFiles *RetryFiles `json:"setup_files,omitempty"`
 

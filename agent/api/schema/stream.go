@@ -21,7 +21,7 @@ const (
 	StreamAgain     = "again"  // the task is restarting after it had already written output
 	StreamResult    = "result" // the last event of a task
 	StreamNotice    = "notice" // a message for the user, in Text; sent only with NoticesHeader
-	StreamError     = "error"  // the last event of a stream that ends early; in a batch, it may end only the input
+	StreamError     = "error"  // the last event of a stream that ends early; in a batch, results can follow an error in the input
 )
 
 // NoticesHeader is a header, with any value, that requests notices in a stream. Agents

@@ -40,7 +40,7 @@ type InputSpec struct {
 const (
 	TypeDir     = "dir"
 	TypeSymlink = "symlink"
-	TypeTree    = "tree" // packed directories; only for outputs, with tasks.Task.PackOutputs
+	TypeTree    = "tree" // files packed into one tree; only for outputs, with tasks.Task.PackOutputs
 )
 
 // submitBody is a SubmitRequest as the agent parses it.
@@ -201,8 +201,8 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 // TaskSpec is the task in a request. Set either Task, which supports all features, or the other
 // fields, which are enough for simple tasks. The other fields are ignored if Task.Kind is set.
 type TaskSpec struct {
-	// Task is sent unchanged. Any contents that it refers to by hash must first be uploaded with
-	// Client.PutBlob.
+	// Task is sent unchanged. The agent must already have any contents that it refers to by hash.
+	// Client.PutBlob uploads them.
 	Task tasks.Task `json:"-"`
 
 	Kind          tasks.Kind        `json:"kind"`

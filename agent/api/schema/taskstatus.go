@@ -11,7 +11,7 @@ import (
 type TaskStatus struct {
 	ID             tasks.ID        `json:"id"`
 	Run            tasks.ID        `json:"run"`
-	Retry          tasks.ID        `json:"retry,omitzero"`   // with job=1: the retried task that produced this result
+	Retry          tasks.ID        `json:"retry,omitzero"`   // with job=1: if a retry produced this result, the ID of the task in that retry
 	Rounds         []tasks.ID      `json:"rounds,omitempty"` // in lists with job=1: the retries that repeated this task, as in RunSummary
 	Index          int             `json:"index"`
 	Worker         string          `json:"worker"`

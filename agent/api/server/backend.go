@@ -28,12 +28,13 @@ type Backend interface {
 	// SendEvent sends an event on the bus. If it returns an error, nothing was sent.
 	SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error)
 	// RequestEvent sends an event that asks for replies. It calls reply once for each node, never
-	// concurrently, with the node's reply or the reason why there is none. It stops early and
-	// returns the cause if ctx ends or reply fails. Any other error means that nothing was sent.
+	// concurrently, with the node's reply or the reason why there is none. If ctx ends or reply
+	// fails, it stops early and returns context.Cause(ctx) or reply's error. Any other error means
+	// that nothing was sent.
 	RequestEvent(ctx context.Context, r schema.SendRequest, reply func(schema.Reply) error) error
 
-	// Bench benchmarks the pool, and calls report with each measurement as soon as it is taken. It
-	// stops early and returns the cause if ctx ends or report fails.
+	// Bench benchmarks the pool, and calls report with each measurement as soon as it is taken. If
+	// ctx ends or report fails, it stops early and returns context.Cause(ctx) or report's error.
 	Bench(ctx context.Context, r schema.BenchRequest, report func(schema.Figure) error) error
 }
 

@@ -89,7 +89,7 @@ type Options struct {
 	// name, if it has been renamed. Default: none.
 	FirstHost func() string
 	// Refused is called, possibly concurrently, for each request that fails the token or origin
-	// checks. It is optional.
+	// checks, or sends an invalid code. It is optional.
 	Refused func()
 }
 

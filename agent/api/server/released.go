@@ -17,8 +17,9 @@ func OwnersOf(members []membership.Member, id tasks.ID) (owners []string, known 
 	return jobs.OwnersOf(members, id)
 }
 
-// PoolOf returns the member "pool", through which the keepers accept new jobs. That member may have
-// failed. kept reports whether members includes any keepers.
+// PoolOf returns the member "pool", through which the keepers accept new jobs. If there are
+// several, it returns the one that gets the new jobs. That member may have failed. kept reports
+// whether members includes any keepers.
 func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
 	return jobs.PoolOf(members)
 }
