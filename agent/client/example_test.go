@@ -94,7 +94,8 @@ func Example_errors() {
 
 	_, err := c.ForceLeave(context.Background(), "omega")
 
-	if rejected, ok := errors.AsType[*api.Error](err); ok && rejected.Code == api.CodeNoMember {
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeNoMember {
 		fmt.Println("there is no such member")
 	}
 	// Output: there is no such member
