@@ -3,7 +3,8 @@ package tasks
 import "slices"
 
 // A master of release 5 keeps only the text of an outcome, so it records missing results only as
-// EarlierResultsMissingText.
+// EarlierResultsMissingText. Copies saved by release 5 have no Results, and those saved by release 6
+// have no LayerFiles.
 
 // EarlierResultsMissingText is for scagent's own use. It is the text of Cause.Omission if
 // CheckpointResults.LacksFiles is set. Older agents keep only this text.
@@ -27,7 +28,7 @@ type CheckpointResults struct {
 	Output SavedOutput
 
 	// LayerFiles lists the files, but not the directories, that each of Layers provides. It is
-	// missing in copies saved by release 6.
+	// missing in copies saved by older agents.
 	LayerFiles []FileNames `codec:",omitempty"`
 	// Lost lists the output files that belong to the checkpoint but are in no layer. The task fails
 	// unless it creates them again.

@@ -174,8 +174,9 @@ func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, s
 
 // PutBlock is for scagent's own commands. It is like PutBlob, but uploads the standard input of one
 // task in a batch with InMemory. The agent may keep the data in memory, under a name that isn't a
-// hash. Only workers from release 7 on can run the task then.
+// hash. Older workers can't run the task then.
 func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
+	// Workers accept such names from release 7 on.
 	return c.withHeader(schema.BlockHeader, "1").PutBlob(ctx, r)
 }
 
