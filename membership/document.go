@@ -29,7 +29,7 @@ const documentPath = "/scagent/v1/document/"
 var ErrDocumentTooLarge = poolerr.ErrDocumentTooLarge
 
 // Document contains the user's data about a member, facts about its host, and the kinds of work
-// that it can run. The member's agent sets every field but Data itself.
+// that it can run. The member's agent fills in every field except Data.
 //
 // A small document arrives with the member, by gossip. A larger one is fetched from the member
 // afterwards, and Member.DocumentKnown is false until then.

@@ -15,8 +15,9 @@ const (
 	// node starts a push/pull. A single member may just have received news that is still on its way
 	// here.
 	syncDisagreements = 2
-	// futileSyncs is how many push/pulls in a row may bring no news before the syncer gives up. Two
-	// nodes' lists can differ permanently, because one of them rejects an address.
+	// futileSyncs is how many push/pulls in a row may bring no news before the syncer ends its run
+	// and backs off. Two nodes' lists can differ permanently, because one of them rejects an
+	// address.
 	futileSyncs = 3
 
 	// gossipIntervals is how long gossip is given to close a gap that an ack has revealed, in units

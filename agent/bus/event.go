@@ -30,8 +30,8 @@ type Event struct {
 	Data    Data
 	Request bool // the sender waits for a reply
 
-	// Boot identifies the sender's current process, and changes when the sender restarts. Number is
-	// the event's position among the events that this process has sent, starting at 1. Direct is
+	// Boot identifies the process that sent the event, and changes when the sender restarts. Number
+	// is the event's position among the events that this process has sent, starting at 1. Direct is
 	// true unless the event was broadcast; the two kinds are numbered separately. All three fields
 	// are set only in events from other nodes.
 	Boot   string

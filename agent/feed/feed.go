@@ -47,7 +47,7 @@ type Head struct {
 // Origin identifies an event from another node. It stays the same if this agent restarts and
 // receives the event again. This agent's own events have the zero Origin.
 type Origin struct {
-	Node, Boot string // the sender's id, and the id of its current process
+	Node, Boot string // the sender's id, and the id of the process that sent the event
 	Direct     bool   // true unless the event is a broadcast; the two kinds are numbered separately
 	Number     uint64 // position among the sender's events, from 1
 }

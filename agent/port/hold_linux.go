@@ -20,8 +20,9 @@ import (
 // reservedAddr is the otherwise unused address to which reservePort binds.
 var reservedAddr = netip.AddrFrom4([4]byte{127, 44, 20, 1})
 
-// reservePort opens a UDP socket without SO_REUSEADDR, which keeps other programs from binding the
-// same port. It returns nil if that fails, and the Port then works without this protection.
+// reservePort opens a second UDP socket on the port, and clears its SO_REUSEADDR once it is bound.
+// That keeps other programs from binding the same port. It returns nil if it fails, and the Port
+// then works without this protection.
 func reservePort(ctx context.Context, number uint16) net.PacketConn {
 	config := net.ListenConfig{Control: control(func(fd uintptr, _ bool) error {
 		return unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) // to bind beside our own socket

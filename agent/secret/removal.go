@@ -103,9 +103,9 @@ func (r *Removal) SignedBy(c Chain) bool {
 	return false
 }
 
-// SignedByBaseOf reports whether r was signed by one of the secrets that the removal trusted
-// replaces. It uses only the public keys in trusted, so it works after the node has forgotten these
-// secrets.
+// SignedByBaseOf reports whether r was signed by one of the secrets in trusted.Bases, which an
+// already trusted removal replaces. It uses only their public keys, so it works after the node has
+// forgotten these secrets.
 func (r *Removal) SignedByBaseOf(trusted *Removal) bool {
 	if len(r.Signatures) != len(r.Bases) || len(r.Bases) > maxLines {
 		return false
