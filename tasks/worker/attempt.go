@@ -174,10 +174,10 @@ func (w *Worker) dropLocked(a *attempt) {
 	}
 }
 
-// giveUpLocked stops or removes an attempt that its master no longer wants, and reports whether the
-// worker still keeps it. It keeps a running attempt with a checkpoint until the master has
-// responded to the saved copies, because the master may have ended the task and a retry would
-// resume from them. Any other attempt is handled by dropLocked.
+// giveUpLocked stops or removes an attempt that its master no longer wants. A running attempt with
+// a checkpoint stays until the master has responded to the saved copies, because the master may
+// have ended the task and a retry would resume from them. giveUpLocked reports whether a stays for
+// that reason. Any other attempt is handled by dropLocked.
 func (w *Worker) giveUpLocked(a *attempt) (stays bool) {
 	maySave := a.phase == wire.Running && a.checkpoints != nil
 	if !maySave || a.stop.isDropped() {

@@ -45,8 +45,9 @@ type stop struct {
 //     its outcome keeps its files.
 //   - Only tasks.StopKill cuts the grace period short, because a master repeats its request on each
 //     new link.
-//   - byGiveUp and byDrop reduce what is sent to the master. byClose sends nothing either, unless
-//     the attempt was stopped for the worker's sake, in which case it undoes an earlier drop.
+//   - After byGiveUp, the master gets at most the checkpoint. After byDrop or byClose, it gets
+//     nothing. However, if the attempt was stopped for the worker's sake, byClose undoes an earlier
+//     drop instead.
 func (s *stop) add(cause stopCause, reason tasks.StopReason) {
 	cancelsTask := cause == byCancel && reason != tasks.StopSuperfluous
 	switch {

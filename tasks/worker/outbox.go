@@ -254,7 +254,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	o.Cost = rec.Cost
 	o.Fault = rec.Fault
 	if o.Fault == tasks.FaultRestart {
-		o.Fault = tasks.FaultUnknown // the agent has restarted, as the task intended
+		o.Fault = tasks.FaultUnknown // the task stopped this agent, and the agent is running again
 	}
 
 	a := &attempt{

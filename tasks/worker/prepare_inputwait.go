@@ -38,7 +38,7 @@ type receipt struct {
 	missing    map[string]int64 // the sizes of the inputs that the runner has not got, by hash
 	totalBytes int64
 
-	first  sample // the baseline for the speed, since these bytes may be from an earlier download
+	first  sample // the baseline for the speed; its bytes may be from an earlier download, and don't count
 	latest sample // the last sample that showed progress
 }
 

@@ -149,8 +149,8 @@ type noMatch string
 func (e noMatch) Error() string { return string(e) }
 func (e noMatch) Unwrap() error { return tasks.ErrNoMatch }
 
-// possession describes m in words that can follow "the worker has". It returns "" for mismatches
-// that are phrased with "the worker is".
+// possession describes a mismatch of slots, policy or amount in words that can follow "the worker
+// has". It returns "" for any other mismatch.
 func possession(m tasks.Mismatch) string {
 	switch m.Code {
 	case tasks.MismatchSlots:
