@@ -30,7 +30,7 @@ const DefaultPort = 44201
 // These limits on messages and on the pool are for scagent's own use.
 const (
 	MaxSendBytes      = 1200  // largest message for Pool.Send, so that it fits into one datagram
-	MaxBroadcastBytes = 1000  // largest message for Pool.Broadcast, which shares gossip packets
+	MaxBroadcastBytes = 1000  // largest message for Pool.Broadcast; it must fit into a gossip packet
 	MaxMembers        = 10000 // largest pool; further nodes are rejected
 
 	// MaxVersionBytes is the maximum length of Config.Version. Nodes reject a member that announces

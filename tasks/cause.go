@@ -58,8 +58,8 @@ type Cause struct {
 	// DiscardedFile is the first file that a successful task created or changed, although it had no
 	// output patterns to return it. Outcome.Text doesn't mention it.
 	DiscardedFile string `json:"discarded_file,omitempty"`
-	// MissingOutputDir is a directory for an output that didn't exist, and that the failed program
-	// mentioned. Outcome.Text doesn't mention it.
+	// MissingOutputDir is a missing directory in which an output file was to be created. It is set
+	// if the failed program named that directory. Outcome.Text doesn't include it.
 	MissingOutputDir string `json:"missing_output_dir,omitempty"`
 
 	// NotReusable says why this successful result isn't kept for Options.Reuse. Outcome.Text

@@ -224,7 +224,7 @@ const (
 	FaultStart   Fault = 3 // the worker couldn't start the task, so none of it has run
 	FaultStopped Fault = 4 // nobody is to blame: the worker was stopped while it ran the task
 	FaultFinal   Fault = 5 // the task reports that every retry would fail too; see NoRetry
-	FaultRestart Fault = 6 // not a failure: the task stopped its worker's agent, and is done once that is back
+	FaultRestart Fault = 6 // not a failure: the task restarted its worker's agent, and is done when the agent is back
 )
 
 var faultNames = []string{"unknown", "task", "worker", "start", "stopped", "final", "restart"}

@@ -44,9 +44,9 @@ type Project struct {
 	// Joblog is the absolute path of the job log that `scagent map` writes, or empty.
 	Joblog string `json:"joblog,omitempty"`
 
-	// OwnRepositories lists the .git paths that tasks can't create, change or remove: the one at
-	// the top of the project, the one of its checkout, and those of their submodules, whether or
-	// not they exist. If it is empty, this applies to every .git.
+	// OwnRepositories lists the .git paths that tasks can't create, change or remove, whether or
+	// not they exist. They belong to the project's top directory, to the git checkout that the job
+	// was submitted from, and to their submodules. If the list is empty, every .git is protected.
 	OwnRepositories []string `json:"own_repositories,omitempty"`
 	// RebuiltRepositories lists the other .git directories whose copy doesn't have the same files
 	// as the original, such as a shallow copy. A task can remove one, but can't change it.

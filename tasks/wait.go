@@ -71,7 +71,7 @@ type Wait struct {
 	Bound       bool   `json:"bound,omitempty"`        // only Worker may run the task, which hasn't been assigned to it yet
 	Matching    int    `json:"matching,omitempty"`     // how many workers could get the task
 	Avoided     int    `json:"avoided,omitempty"`      // how many others match, but are avoided because the task or its program failed there
-	SetupFailed bool   `json:"setup_failed,omitempty"` // the task's setup failed on avoided workers
+	SetupFailed bool   `json:"setup_failed,omitempty"` // workers are avoided because the task's setup failed there
 
 	Slots    int          `json:"slots,omitempty"`     // how many slots the task needs, if more than one
 	AllSlots bool         `json:"all_slots,omitempty"` // the task needs a whole worker

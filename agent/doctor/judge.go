@@ -303,7 +303,8 @@ func openThere(p *Peer) string {
 	return "open the port in that host's firewall with: " + OpenPortElsewhere(p.At.Port())
 }
 
-// forGood extends remedy with how to remove p for good, if p is a failed member.
+// forGood returns the text remedy. If p is a failed member, it appends advice on removing p
+// permanently.
 func forGood(p *Peer, remedy string) string {
 	if p.Failed && p.Name != "" && !p.Pool { // the member "pool" needs no removal: the next leader restarts it
 		return remedy + "; if it's gone for good, remove it with: scagent force-leave " + tasks.QuoteWord(p.Name)

@@ -29,9 +29,9 @@ func (c *checkpoints) setSaving(isSaving bool) {
 	c.sweepPartsLocked()
 }
 
-// sweepPartsLocked discards the blobs that no waiting copy refers to. It does nothing while a copy
-// is being saved, or after Close if a copy is in the journal, because the worker will need its
-// blobs after a restart.
+// sweepPartsLocked discards the blobs that no checkpoint in c.waiting refers to. It does nothing
+// while a checkpoint is being saved. After Close, it also does nothing if the journal has a
+// checkpoint, because the worker will need the blobs after a restart.
 func (c *checkpoints) sweepPartsLocked() {
 	if c.parts.isSaving || c.a.w.closed && c.recorded != "" {
 		return

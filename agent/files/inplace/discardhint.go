@@ -81,8 +81,8 @@ func discardPatterns(names, wanted []string) []string {
 	return best
 }
 
-// patternsByGroup returns one pattern for each group. If that pattern would match a wanted file or
-// everything in the project, it lists the group's names instead.
+// patternsByGroup returns one pattern for each group of file names. A group whose pattern would
+// match a wanted file, or everything in the project, gets one pattern for each file instead.
 func patternsByGroup(groups [][]string, wanted []string) (patterns []string) {
 	for _, group := range groups {
 		if len(group) > 1 {

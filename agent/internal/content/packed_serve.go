@@ -62,7 +62,7 @@ type packedAnswer struct {
 	refer func(catalog.Packed) string
 
 	to    *bufio.Writer
-	flush func() error // flushes the writer underneath that buffer
+	flush func() error // flushes the underlying HTTP response
 }
 
 func (a *packedAnswer) write(ctx context.Context) error {

@@ -221,8 +221,8 @@ func pickNodes(ids []string, n int) []string {
 }
 
 // visitAbsent contacts a few members that aren't responding to gossip, since they may have a
-// different secret from this node. Unless heardOtherKey reports a packet encrypted with an unknown
-// key, only a random subset of a large pool does this.
+// different secret from this node. In a large pool, only a few randomly chosen nodes make these
+// visits. A node that has received a packet with an unknown key (heardOtherKey) always makes them.
 func (r *Remover) visitAbsent(alive int, heardOtherKey bool) {
 	absent := slices.DeleteFunc(r.reachable(), func(id string) bool {
 		m, _ := r.conns.Pool.Member(id)

@@ -33,7 +33,7 @@ type Service struct {
 type request struct {
 	schema.SessionRequest
 	Task   tasks.ID `json:"task"`
-	Retry  tasks.ID `json:"retry,omitzero"` // the id of the task in its newest round
+	Retry  tasks.ID `json:"retry,omitzero"` // the task's ID in its latest retry, if it was retried
 	Caller string   `json:"caller"`         // USER@HOST
 }
 

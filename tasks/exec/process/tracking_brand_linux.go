@@ -160,7 +160,8 @@ func (b brand) of(number int) brand {
 	return b
 }
 
-// use makes a process start with the brand, if the brand is a group.
+// use marks a new process by adding the brand's Unix group to its supplementary groups. It does
+// nothing for a brand without a group.
 func (b brand) use(attr *syscall.SysProcAttr) {
 	if b.group != 0 && attr.Credential != nil {
 		c := *attr.Credential
