@@ -9,7 +9,8 @@
 // is derived from the secret. Its holder may join the pool and run tasks, but not submit any.
 //
 // A secret file has mode 0600. Its first line is the current secret or token. The following lines
-// are replaced secrets, each with the time until which it is still accepted:
+// are replaced secrets, each with the time until which it is still accepted, according to each
+// node's own clock:
 //
 //	sck1-…
 //	sck1-… until 2026-11-25T09:00:00Z

@@ -24,7 +24,8 @@ func (f *Follower) StoreEnd() {
 }
 
 // storeSummary records a successful batch that wasn't stored in the journal. It writes the same
-// records as for an ended durable batch, but no blocks of tasks.
+// records as for an ended durable batch, but no blocks of tasks. map -pipe uses such a batch. The
+// command also limits the blocks in flight, so its stream can have any length.
 func (b *Batch) storeSummary() {
 	m := b.m
 	summary := b.summarize()

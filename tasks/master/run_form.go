@@ -28,7 +28,8 @@ type form struct {
 	pacesLimit  bool // Batch.Add does not wait, so the pacing enforces the limit
 }
 
-// All runs of single submissions share these forms, since there may be millions.
+// All runs of single submissions share these forms, since there may be millions. Such a run is
+// sealed at once, which means that no tasks can be added to it.
 var (
 	memoryForm = &form{set: fixedSet{}, ledger: noLedger{}, attempts: unrecordedAttempts{}, delivery: replay{}}
 

@@ -6,7 +6,7 @@ import (
 )
 
 // halt explains why the master itself stopped a run. It is copied into the results of the run's
-// cancelled tasks.
+// cancelled tasks. Only the master decides to halt a run, and commands merely report it.
 type halt struct {
 	text  string
 	cause *tasks.Cause

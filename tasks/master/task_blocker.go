@@ -10,8 +10,25 @@ import (
 // it is cancelled. Blockers aren't stored in the journal, because a restored task runs into the
 // same reason again.
 //
-// The blockers are pacing, lookups, limitWait, retryDelay, setupDelay, recovery, holderWatch,
-// inquiry, quarantine, clientAbsence and lastTurns. Master.mu guards them.
+// Master.mu guards all blockers. These are their types, and what their tasks wait for:
+//
+//   - pacing: a run that is pending, on hold or at its concurrency limit (run_pacing.go)
+//   - lookups: the search for a result to reuse (reuse_lookup.go)
+//   - limitWait: capacity under each -limit of the job (limit.go)
+//   - retryDelay: the delay before the next attempt (task_backoff.go)
+//   - setupDelay: the next retry of the job's setup, after a restart (prepare_setupretry.go)
+//   - recovery: a lost temporary file to be recreated (temp_recovery.go)
+//   - holderWatch: an answer from a worker that may still have the files that the task would
+//     recreate (temp_holderwatch.go)
+//   - inquiry: answers from the workers that may have an attempt, after a crash
+//     (journal_inquiry.go)
+//   - quarantine: the check whether another host uses a copy of the state directory
+//     (journal_quarantine.go)
+//   - clientAbsence: the batch's client to reconnect after a restart (batch_rejoin.go)
+//   - lastTurns: the last attempts of other Go functions that were lost together with the task
+//     (attempt_lastturn.go)
+//
+// To add a blocker, follow the steps in docs/internals/architecture.md#phases.
 type blocker interface {
 	// add and remove are called by task.move, and must not move the task.
 	add(*task)

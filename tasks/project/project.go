@@ -8,6 +8,10 @@
 // edit changes only one part, and a worker can find a file without reading the other parts. The
 // task's other inputs override entries of the same name in the parts.
 //
+// Because the files are packed, the journal, the keepers and the caches handle only a few blobs per
+// job, however many files it has. Listings affect only the transfer: the receiver rebuilds the same
+// parts and checks their hashes, so older agents can read the same jobs.
+//
 // The result is a tree with the new and changed entries. It begins with a tree.Former for each
 // uploaded entry that the task has replaced or removed, so the receiver needs no record of what it
 // sent.

@@ -8,8 +8,9 @@ import (
 // workers can prefetch the inputs. A worker prefetches for two queued tasks per task that it has.
 // The inputs of tasks that -j holds back aren't prefetched.
 //
-// An announced task stays in its queue. It therefore delays no task that comes before it, and an
-// idle worker can get it at once, without a recall.
+// Sending such a task ahead would also let the worker prefetch, but a long task in a worker's queue
+// would delay more urgent ones. An announced task stays in the master's queue. It therefore delays
+// no task that comes before it, and an idle worker can get it at once, without a recall.
 //
 // A worker with room skips the tasks that were announced to others, as long as their class has
 // other tasks of the same priority.

@@ -12,6 +12,8 @@
 //   - task.go: the encoding of a task, called its spec, and the pipes of shipped programs
 //   - outcome.go: the values of functions
 //
+// For speed, frames are encoded by hand rather than with a serialization library.
+//
 // # Goroutines
 //
 // Each link has a reader and a writer. The reader calls Events.Up, then the frames' handlers in

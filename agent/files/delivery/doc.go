@@ -15,4 +15,8 @@
 //     can finish them after a crash (project.go).
 //  4. It passes the delivery to package ledger, which syncs the files and then records them.
 //  5. It sends the agent a receipt, which allows the agent to delete its copies (receipt.go).
+//
+// All callers use the same Receiver, and say what they need it for with a decide.Purpose.
+// command/internal/scenarios/testdata/deliveries.txt records the outcome for each caller, kind of
+// result and state of the local file.
 package delivery

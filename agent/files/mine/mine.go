@@ -6,6 +6,11 @@
 // user's cache directory, in large files called packs. Package catalog defines the format. The
 // agent hard-links the packs, which never change, so later changes on this host don't affect a
 // submitted job.
+//
+// The snapshot covers the whole system, and workers download its files on demand (package lazyfs).
+// Guessing the necessary files from libraries, packages or a traced run would miss those that the
+// next input needs. Serving the live system instead of a frozen copy would turn an outage of this
+// host into missing files.
 package mine
 
 import (

@@ -23,6 +23,19 @@ import (
 // A master addresses one node, and appends dialMark. Up to release 7, a master may address many
 // nodes in a broadcast, and dials only after 150 ms. Workers of those releases read the mark as
 // just another node.
+//
+// An announcement can only make a worker dial, and never starts or stops a task. The master sends
+// it while dialing the worker itself, and its offer uses whichever link opens first. A worker that
+// is known to accept no connections dials at once, and any other waits for headStart. A worker
+// ignores a master that it doesn't know yet, or that accepts no connections.
+//
+// A run is announced to each worker at most once, and runs that share a dial share its announcement
+// (see worker.dialFor in package master). So a map of a million tasks on 1,000 workers sends at
+// most 1,000 packets, and other members receive none.
+//
+// Nothing is announced while a link is open. The offer on that link identifies the same run, and
+// can't be lost or reordered. An announcement would only ask for a link that already exists, and
+// cost every function call an extra message.
 const (
 	announceMaster = 17 // offset of the master's id
 	announceHead   = 33

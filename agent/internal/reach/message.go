@@ -6,6 +6,10 @@ import (
 )
 
 // The first byte of a gossip user message is its type. Numbers are appended and never reused.
+//
+// Any of these messages may be lost. Announcements and meetings go to one member, MessageRotated to
+// all, and calls and MessageBus to either. An open link replaces an announcement and the first try
+// of a call. The other messages use gossip even if there is a link.
 const (
 	MessageAnnounce = 1 // a master needs a link to a worker; layout in announce.go
 	MessageRotated  = 2 // there may be a newer secret

@@ -17,6 +17,11 @@
 // Of the files that a task creates, only the compiled modules of a Python environment can stay
 // (bytecode.go).
 //
+// Repairing a directory needs no mounts, and a task can't tell the result from a new directory. The
+// code that fills a new directory also writes the missing files, so the same rules apply to both.
+// An overlay would also reveal what a task has touched, but without root, a task couldn't rename a
+// directory in it.
+//
 // The cost of a task depends on what it touches. Entries that tasks share are planned once
 // (Plan.SetBase), and each step visits only the names that differ (Dir.pending). On Linux, the
 // kernel reports what a task has touched, through package changes.

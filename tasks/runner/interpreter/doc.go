@@ -6,8 +6,9 @@
 //
 // A process starts as a command would: in a work directory with the shared inputs, in its setup,
 // clone or image, and with the same user and limits. It loads the task's file once, and then serves
-// all calls with the same key (key.go). Package children keeps it between calls. The time and
-// output of loading count toward the first call.
+// all calls with the same key (key.go). Package children keeps it between calls. It also keeps its
+// work directory, because loaded modules record their paths. The time and output of loading count
+// toward the first call.
 //
 // A process ends after a call that was stopped, crashed, or changed a shared file. Any other files
 // that a call creates are removed after it (see workdir.Resident). In an image, this applies to

@@ -5,8 +5,8 @@
 // stay compatible.
 //
 // Each Cache can list its entries and remove one. The Budget sees the entries of all caches, and
-// removes the least recently used first. Entries that are in use are never removed, and don't count
-// towards the limit.
+// removes the least recently used first, so an unused image can make room for an input. Entries
+// that are in use are never removed, and don't count towards the limit.
 //
 // Trim keeps the unused entries within the limit. MakeRoom removes more of them when the disk is
 // full.

@@ -3,10 +3,11 @@
 // It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
 // stay compatible.
 //
-// A master has one Table, in memory. Its scheduler sends tasks to the workers that already have
-// their inputs, and its content store offers those workers as sources for downloads. Nobody reports
-// evictions, so any hint may be wrong, and a wrong hint must cost no more than a little time. A
-// worker that has lost a content costs one request. A silent worker costs 1.5 s, once a minute.
+// A master has one Table, which is kept in memory and is neither gossiped nor written to the
+// journal. Its scheduler sends tasks to the workers that already have their inputs, and its content
+// store offers those workers as sources for downloads. Nobody reports evictions, so any hint may be
+// wrong, and a wrong hint must cost no more than a little time. A worker that has lost a content
+// costs one request. A silent worker costs 1.5 s, once a minute.
 //
 // The Table lists up to 8 workers for each of the latest 32,768 contents of at least 128 KiB. A new
 // master learns up to 4,096 of a worker's contents when it first sends that worker a task with an

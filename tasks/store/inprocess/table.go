@@ -10,6 +10,10 @@
 // store when another process or host asks for it. That also happens before its process ends
 // gracefully, or makes a call outside of a graph.
 //
+// The only call that needs such a value is free to change it, so no copy is made. A value that
+// several calls need is stored as an ordinary hashed file instead. If that file is lost and
+// recomputed, the hash tells the caller whether its contents have changed.
+//
 // A value is lost if its process crashes, or if the disk has no space for it. The caller then
 // repeats the call, as it would after losing a worker.
 package inprocess
