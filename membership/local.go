@@ -15,8 +15,9 @@ import (
 // gossip that a busy node causes.
 const updateInterval = time.Second
 
-// busyDelay is how long a change to the figures (busy slots and load) must last before it is
-// announced. Without it, a short task on all nodes would make every node gossip to every other.
+// busyDelay is how long a node waits after its figures (busy slots and load) have changed. It
+// announces them only if they still differ then. Without the delay, a short task on all nodes would
+// make every node gossip to every other.
 const busyDelay = updateInterval / 2
 
 // local is the metadata and document of this node.

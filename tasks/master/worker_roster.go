@@ -153,7 +153,7 @@ func (ro *roster) suggestNameLocked(name string) string {
 		return "hint: did you mean " + names[i] + "?"
 	}
 
-	// Names that differ only in their digits belong to a series, and aren't typos.
+	// A name with different digits probably belongs to a series, and isn't a typo.
 	near := text.Nearest(name, names)
 	sameDigits := slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1))
 	if near != "" && len(name) > 3 && sameDigits && !tasks.IsNamePattern(name) {

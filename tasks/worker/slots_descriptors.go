@@ -11,7 +11,7 @@ import (
 
 // Each running task uses some of the agent's file descriptors. With many slots and a low limit, a
 // task waits in its slot until enough are free, instead of failing halfway. Open descriptors are
-// only counted when the estimates for the running tasks come near the limit.
+// only counted when the estimates, including an idle interpreter for each slot, exceed half the limit.
 
 const (
 	// Estimates of the peak number of descriptors that an attempt has open.

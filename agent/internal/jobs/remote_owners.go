@@ -41,8 +41,9 @@ type Owners struct {
 	// AwaitSearch blocks until this node knows whether its pool has keepers, or has given up
 	// searching. If deadline isn't zero, it returns some time before it. It may be nil.
 	AwaitSearch func(ctx context.Context, deadline time.Time)
-	// Pool is used instead of Transport for the keepers' node, which responds to a submission only
-	// once it has copied the files.
+	// Pool carries submissions to the keepers' node, and other requests that aren't about one existing
+	// job. Unlike Transport, it has no response timeout, because that node responds to a submission
+	// only once it has copied the files.
 	Pool Peers
 	// Blobs has the contents of this node. It may be nil.
 	Blobs *blob.Store

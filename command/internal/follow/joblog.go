@@ -18,8 +18,9 @@ import (
 // JoblogHead is the first line of a joblog, with the columns of GNU parallel.
 const JoblogHead = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
 
-// Joblog wraps a Printer, and adds a row to the -joblog file for each task that it prints. A row is
-// written only after the task's output, so that -resume never skips a task whose output is missing.
+// Joblog wraps a Printer, and adds a row to the -joblog file for each printed task that was
+// registered with Expect. A row is written only after the task's output, so that -resume never skips
+// a task whose output is missing.
 type Joblog struct {
 	Printer
 	File io.Writer

@@ -133,7 +133,7 @@ func unreadOutcome(a *tasks.Attempt, err error) tasks.Outcome {
 	return out
 }
 
-// showInstallationsInProject mounts the snapshot's installations, such as .venv, that are inside
+// showInstallationsInProject makes box mount the snapshot's installations, such as .venv, that are in
 // the project directory but weren't uploaded with it. The mount points exist only while the program
 // runs, so that they aren't treated as changes to the project.
 func (img *image) showInstallationsInProject(t *tasks.Task, box *sandbox.Box) (removeMountPoints func()) {

@@ -239,7 +239,7 @@ func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, e
 		return do(j.dir, s), nil
 	}
 
-	if !j.hasLargeFiles { // LFS pointers may remain, and each task must get that warning
+	if !j.hasLargeFiles { // with LFS, pointers may remain, and each task must get that warning
 		j.r.clones.remember(j.a, s.Dir)
 	}
 
