@@ -52,7 +52,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		a.id.ID = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
 	}
 
-	if !a.access.Submits() { // this node has only a worker token
+	if !a.access.Submits() { // this node has a worker token or a worker's certificate
 		a.cfg.Roles = slices.DeleteFunc(slices.Clone(a.cfg.Roles), func(r membership.Role) bool { return r == membership.RoleMaster })
 		if len(a.cfg.Roles) == 0 {
 			return ErrWorkerToken

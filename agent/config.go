@@ -144,7 +144,8 @@ type Config struct {
 	//
 	// The default is only a minimum: the master waits longer for a task that has already run for a
 	// long time, and exec and forward sessions and detached at-most-once tasks survive an outage.
-	// Any other value is applied exactly.
+	// Any other value is applied exactly, except that an interrupted transfer of result files gets
+	// up to 30s to resume.
 	Lease time.Duration
 	// FixedLease makes the agent apply Lease exactly, even if it has its default value. Default:
 	// false.
@@ -499,5 +500,6 @@ func (a *Agent) SetHooks(hooks []hook.Hook, timeout time.Duration) error {
 	return a.setHooks(hooks, timeout, a.feed.Last())
 }
 
-// hasFixedLease reports whether the user has chosen the lease, in which case it is never extended.
+// hasFixedLease reports whether the user has chosen the lease. If so, it isn't extended for
+// long-running tasks, at-most-once tasks or sessions.
 func (c *Config) hasFixedLease() bool { return c.FixedLease || c.Lease != defaultLease }

@@ -94,8 +94,8 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 	parts.WriteTo(w) // after an error, the other node requests it again
 }
 
-// contentType is the media type of all request and response bodies. Direct events are rejected
-// without it, because a browser doesn't let another site's page send this type without permission.
+// contentType is the media type of events and replies. Direct events are rejected without it,
+// because a browser doesn't let another site's page send this type without permission.
 const contentType = "application/octet-stream"
 
 // serveEvent receives a direct event.

@@ -16,8 +16,8 @@ import (
 )
 
 // Submit submits a job, and returns the IDs of the job and its tasks without waiting for them to
-// end. ctx limits only the wait for workers, so the tasks continue after it ends. If no worker
-// matches, the error has the code schema.CodeNoMatch.
+// end. ctx limits the request, including the wait for workers, but submitted tasks continue after
+// it ends. If no worker matches, the error has the code schema.CodeNoMatch.
 func (c *Client) Submit(ctx context.Context, s schema.SubmitRequest) (schema.Submitted, error) {
 	return ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
 }

@@ -89,8 +89,8 @@ func (d *Doctor) withZone(at netip.AddrPort) netip.AddrPort {
 	return at
 }
 
-// warnOfRemoved adds a caveat to every remedy that advises sharing the secret, because a removed
-// host isn't always recognized.
+// warnOfRemoved adds a caveat to the findings about different secrets, because their remedy may
+// advise sharing the secret, and a removed host isn't always recognized.
 func (d *Doctor) warnOfRemoved(findings []api.Finding) {
 	for i, f := range findings {
 		if d.RemovedAt != nil && f.Cause == api.CauseSecret {

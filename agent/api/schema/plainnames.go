@@ -15,9 +15,9 @@ type openObject struct {
 }
 
 // hasPlainNames is a fast check of the field names in body, which must be valid JSON. It returns
-// true if every name is unique in its object, and is lower case unless it is below one of the free
-// fields. False isn't final: the caller then runs the walker, which takes longer than the decoding
-// itself.
+// true only if every name is unique in its object, and is lower case unless it is below one of the
+// free fields. False isn't final: the caller then runs the walker, which takes longer than the
+// decoding itself.
 func hasPlainNames(body []byte, free []string) bool {
 	names := make([][]byte, 0, maxPlainNames) // the names in all open objects
 	open := make([]openObject, 0, 8)

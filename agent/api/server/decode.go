@@ -51,9 +51,10 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	return b, err
 }
 
-// checkType returns an error unless the body's content type is want, which is JSON or NDJSON. Over
-// a unix socket, it also accepts the type for HTML forms, because that is curl's default. It
-// doesn't over TCP, because pages from other sites can make a browser submit forms.
+// checkType checks that the body's content type is want, which is JSON or NDJSON. An empty body
+// needs no type. Over a unix socket, it also accepts a missing type, and the type for HTML forms,
+// which is curl's default. It doesn't over TCP, because pages from other sites can make a browser
+// submit forms.
 func (h *handler) checkType(r *http.Request, want string) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
 		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Encoding %q; hint: send the body unencoded", e), Status: http.StatusUnsupportedMediaType}

@@ -92,7 +92,7 @@ func (f *Filter) Survey(dir Dir) *Walk {
 }
 
 // Omits reports whether a file is left out. below is its path relative to the walk's directory.
-// After an error from git, every file is left out, so check Err.
+// With -gitignore, every file is left out after an error from git, so check Err.
 func (w *Walk) Omits(below string) bool {
 	omitted := matchesAny(w.placed, path.Join(w.dir.Name, below))
 	for i := range w.patterns {

@@ -43,7 +43,7 @@ type Packer struct {
 	Stdin      *LiveInput   // the input to stream while the task runs, or nil
 	Note       func(string) // receives messages about changed content
 
-	Cache *FileCache // if nil, every file is uploaded
+	Cache *FileCache // if nil, files are uploaded even if the agent already has them
 
 	// Script is the name of the input that the task runs. It is never packed into the tree, and is
 	// converted as by PackScript.

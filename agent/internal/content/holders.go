@@ -63,8 +63,8 @@ func canSupply(m *membership.Member) bool {
 	return isDirect && !m.Self && m.Status == membership.Alive
 }
 
-// silentHolders remembers the holders that recently failed to respond, so that each delays only one
-// download.
+// silentHolders remembers the holders that recently failed to respond, so that they don't delay
+// every download.
 type silentHolders struct {
 	mu    sync.Mutex
 	until map[string]time.Time

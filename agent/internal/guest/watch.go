@@ -58,8 +58,8 @@ func (w *Watch) Update(now time.Time, r Reading) (reason string) {
 	return ""
 }
 
-// steady is a debounced bool. It changes only after every observation for settleTime has disagreed
-// with it.
+// steady is a debounced bool. The observe method changes its value only after every observation for
+// settleTime has disagreed with it.
 type steady struct {
 	value  bool
 	agreed time.Time // when an observation last agreed with value

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// Every sync during a delivery goes through one of these functions. Only tests replace them.
+// Deliveries sync their results through these functions. Only tests replace them.
 var (
 	// SyncFiles makes files and directories durable, with all directories above them.
 	SyncFiles = fsutil.SyncGroup

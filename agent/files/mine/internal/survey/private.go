@@ -38,7 +38,7 @@ func isCredential(path string) bool {
 	return slices.Contains(credentialNames, name) || strings.HasPrefix(name, ".env.") || slices.ContainsFunc(credentialEndings, hasEnding)
 }
 
-// privatePaths returns the paths that every scan skips.
+// privatePaths returns the paths that scans skip by default.
 func (c *choice) privatePaths() []string { return slices.Concat(hostFiles, c.agentDirs()) }
 
 // agentDirs returns the default directories in which scagent keeps its state, settings and caches.

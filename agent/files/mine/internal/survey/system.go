@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
-// systemDirOf returns the system directory that contains path, or "". Files in the home directory
-// never belong to the system.
+// systemDirOf returns the system directory that contains path, or "". If the home directory is
+// inside a system directory, its files don't belong to the system.
 func (c *choice) systemDirOf(path string) string {
 	at := slices.IndexFunc(c.system, func(dir string) bool { return filename.Within(path, dir) })
 	if at < 0 || filename.Within(path, c.home) && filename.Within(c.home, c.system[at]) {
