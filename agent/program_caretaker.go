@@ -45,8 +45,9 @@ func (s *siblings) needsCare(d home.ProgramDir) bool {
 		return false
 	}
 
-	// The directory that stores the program's job keys gets a caretaker only when a key is looked
-	// up. Older keys in other directories can be found only if those have a caretaker already.
+	// If the directory that stores the program's job keys has no jobs, it gets a caretaker only
+	// when a key is looked up. Older keys in other directories can be found only if those have a
+	// caretaker already.
 	isNeeded := state.HasJobs(d.Path) || !d.HasKeys && state.HasForgottenKeys(d.Path)
 	if isNeeded && d.IsLegacy {
 		isNeeded = s.a.fitOf(d.Path) == home.HasItsJobs

@@ -202,7 +202,7 @@ func (h *heldBlobs) holdNamed(text []byte) {
 	const hashLength = 2 * sha256.Size
 
 	for {
-		_, text, _ = bytes.Cut(text, []byte(`blob":`)) // every field that contains a hash has a name ending in "blob"
+		_, text, _ = bytes.Cut(text, []byte(`blob":`)) // the name of a field that refers to a blob ends in "blob"
 		text = bytes.TrimLeft(text, ` "`)
 		if len(text) < hashLength {
 			return

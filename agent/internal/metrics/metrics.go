@@ -2,7 +2,7 @@
 // metrics. It keeps no counters of its own, but reads them from the agent's components on each
 // request.
 //
-// Labels have only a few possible values, and never contain ids, names or commands, because
+// Labels have only a few possible values, and never identify a job, a host or a command, because
 // Prometheus keeps a time series for each value.
 package metrics
 

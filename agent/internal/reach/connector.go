@@ -61,7 +61,7 @@ type Connector struct {
 	tether  *Tether          // Watch starts it only in a pool with a secret
 
 	Client, Bulk *http.Client    // take node ids as URL hosts; Bulk is for large contents
-	Submitters   *http.Client    // only connects to members that prove that they may submit
+	Submitters   *http.Client    // in a secured pool, members must prove that they may submit
 	Keepers      *http.Transport // like Submitters, but with no response timeout
 	Raft         *http.Transport // for the messages among keepers
 	Trackers     *http.Client    // to trackers, by URL

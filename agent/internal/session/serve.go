@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// maxRequestBytes is enough for the largest local API request, even if every byte of it is escaped.
+// maxRequestBytes is enough for the largest session request that the local API accepts, even if
+// every byte of it is escaped.
 const maxRequestBytes = 8 << 20
 
 // ServeNode serves a session that another node has requested, until it ends. The router has already

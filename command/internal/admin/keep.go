@@ -127,7 +127,8 @@ func complete(k *api.Keepers, n int) bool {
 }
 
 // confirmRecovery checks that this host is a keeper and that the keepers have lost their majority.
-// It then asks the user to accept that recovery may lose jobs, and returns nil only if they do.
+// It then asks the user to accept that recovery may lose jobs, and returns nil if they do. With
+// -yes, it warns instead of asking.
 func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *client.Client, k *api.Keepers) error {
 	info, err := cl.Info(ctx)
 	i := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.ID == info.ID })

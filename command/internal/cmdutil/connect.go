@@ -17,7 +17,7 @@ func (e *Env) Connect(o *Common) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.ByJob(), nil // in every command, a job's first ID also covers its retries
+	return c.ByJob(), nil // so that a job's first ID also covers its retries
 }
 
 // Find returns a client for the agent at addr. It calls e.FindAgent if that is set, and client.Find

@@ -40,8 +40,9 @@ func (o *Job) NewReach() *Reach {
 	return &Reach{o: o, finder: o.Finder(), Sent: outside.NewPaths(), Written: outside.NewPaths()}
 }
 
-// Values returns the flag values to examine. These are all values from the -options file, plus any
-// from the command line whose paths the file can change, for example by setting -out-dir.
+// Values returns the flag values to examine. These are the values from the -options file, plus any
+// from the command line whose paths the file can change, for example by setting -out-dir. Values
+// that refer to the files of an earlier job are left out.
 func (r *Reach) Values() []FlagValue {
 	file := &r.o.preset
 
