@@ -43,8 +43,8 @@ type figures struct {
 	load     Load
 }
 
-// smallPool is the size of the largest pool whose members gossip every change to their figures. At
-// this size, gossip costs a member about 2 KB a second, and nobody has to wait for answers.
+// smallPool is the size of the largest pool whose members gossip changes to their figures. At this
+// size, gossip costs a member about 2 KB a second, and nobody has to wait for answers.
 const smallPool = 8
 
 // announcementsPerSecond limits how often all members together announce their figures. It applies

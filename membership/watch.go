@@ -43,7 +43,7 @@ type Change struct {
 }
 
 // Watch is for scagent's own use; programs call Agent.WatchMembers. It yields [MemberJoined] for
-// each present member, including this node, and then every change to the members, until ctx ends or
+// each present member, including this node, and then the changes to the members, until ctx ends or
 // the Pool is closed. Each loop over the result starts a new watch.
 //
 // The Pool never waits for the reader. Instead, it merges each member's unread changes, so a slow

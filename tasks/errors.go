@@ -212,8 +212,8 @@ func (e *RunError) outcome() error {
 }
 
 // Fault is set only by scagent. It says whether the task or the worker is to blame for a failed
-// attempt. The runner sets it once for each failure. Failures that the worker caused do not count
-// against the task.
+// attempt. The runner usually sets it, and the worker may fill it in or correct it. Failures that
+// the worker caused do not count against the task.
 type Fault uint8
 
 // The values of Fault. These numbers are sent over the network, so never change one; only append.

@@ -19,13 +19,13 @@ import (
 // An id belongs to the address that sent it first, until that address falls silent. A beacon keeps
 // at most 1,000 services, and reads at most 1,000 maps a second.
 //
-// A node also sends a map of its own Services, one for each role, with the id ROLE:NODE. It adds
-// "scagent":"NODE" to each service, which makes other nodes ignore it. The node sends maps for the
-// first 10 s after it starts, and for a minute after it receives any map from an sc-discovery host,
-// even an empty one. A network without such hosts therefore carries no maps, and a network with
-// them carries one small datagram per node every 3 s. A node's map is at most 1,400 bytes long, and
-// data that doesn't fit is omitted. If a beacon can't receive, other hosts see its services only
-// for the first 17 s.
+// A node without Keys also sends a map of its own Services, one for each role, with the id
+// ROLE:NODE. It adds "scagent":"NODE" to each service, which makes other nodes ignore it. The node
+// sends maps for the first 10 s after it starts, and for a minute after it receives any map from an
+// sc-discovery host, even an empty one. A network without such hosts therefore carries maps only
+// just after a node starts, and a network with them carries one small datagram per node every 3 s.
+// A node's map is at most 1,400 bytes long, and data that doesn't fit is omitted. If a beacon can't
+// receive, other hosts see its services only for the first 17 s.
 
 // MaxMapBytes is the maximum size of a received map of services.
 const MaxMapBytes = 8 << 10

@@ -218,7 +218,8 @@ func (o *mapOptions) markOwnJobInputs(t *tasks.Task) {
 	t.Callee = &own
 }
 
-// flagError is an error that would occur for every input, because a flag is wrong.
+// flagError is an error that stops the submission instead of failing one input's task. It usually
+// means that a flag is wrong, so the other inputs would fail too.
 type flagError struct{ error }
 
 // outsideError returns the error for a path outside the current directory, which has no name in the

@@ -35,7 +35,7 @@ func newTaskMaker(o *mapOptions, template *taskTemplate) taskMaker {
 }
 
 // itemOf returns the item from which the builder makes an input's task. If it fails with a
-// flagError, every other input will fail too.
+// flagError, the caller must not go on to the other inputs.
 func (m *taskMaker) itemOf(job *openJob) (item taskbuild.Item, err error) {
 	in, each := &job.Input, &m.o.each
 	if item.Task, err = m.bareTask(in); err != nil {

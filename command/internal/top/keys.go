@@ -113,7 +113,8 @@ func (m *model) pressPane(k string, now time.Time) {
 	}
 }
 
-// chooseTab switches the tasks pane to tabs[i], so that it lists only the tasks in that state.
+// chooseTab switches the tasks pane to tabs[i]. The first tab lists tasks in any state, and each of
+// the others lists the tasks in one state.
 func (m *model) chooseTab(i int, now time.Time) {
 	m.tab = i % len(tabs)
 	m.focus = paneTasks

@@ -39,7 +39,8 @@ var (
 // or abandon Pass.Dir. The Pass is nil if the inputs are small or c is nil.
 //
 // Sizes are only estimates, so they can delay an attempt but never reject it. An attempt is
-// admitted regardless of space if no other attempt has a pass, or if it uses no slot.
+// admitted regardless of space if no other attempt has a pass, or if it uses no slot. An optional
+// request gets ErrNoSpace instead of waiting for space.
 func (c *Cache) Admit(ctx context.Context, r Request) (*Pass, error) {
 	if c == nil || r.weight() < minWeight {
 		return nil, nil

@@ -98,7 +98,8 @@ func (e *editor) watchIfScannedOften(isSameList bool) {
 	}
 }
 
-// noteTrace adds a changed name to e.traces, unless only its mode or its hard links have changed.
+// noteTrace adds a changed name to e.traces if it is new, or is a regular file that the task wrote.
+// A change to the mode or the hard links alone doesn't count.
 func (e *editor) noteTrace(c changes.Change) {
 	had := e.has[c.Name]
 	isWritten := had == nil || c.Kind == changes.Changed && had.Mode.IsRegular() && e.snapshot.IsWritten(e.root, c.Name)

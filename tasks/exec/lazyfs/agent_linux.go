@@ -176,8 +176,8 @@ func (v *view) supply(thread int, c catalog.Packed) message {
 	return answerWith(path, err)
 }
 
-// refuse handles a file that can't be supplied. It kills the task that the thread belongs to, and
-// returns the error only once the thread can no longer act on it.
+// refuse handles a file that can't be supplied. If the thread belongs to a task, it kills that
+// task, and returns the error only once the thread can no longer act on it.
 func (v *view) refuse(thread int, err error) message {
 	u, isOfTask := v.useOf(thread)
 	switch {

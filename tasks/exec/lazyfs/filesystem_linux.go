@@ -129,8 +129,8 @@ func (f *fileSystem) loader(thread uint32) catalog.Load {
 	}
 }
 
-// failed handles a request that failed with err. It returns EIO only once the requesting thread can
-// no longer act on the error.
+// failed handles a request that failed with err. It returns EIO, but to a task's thread only once
+// that thread can no longer act on the error.
 func (f *fileSystem) failed(thread uint32, err error) fuse.Status {
 	if !errors.Is(err, errRefused) {
 		f.agent.call(message{Kind: askKill, Thread: int(thread), Failure: err.Error()})

@@ -238,9 +238,9 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 }
 
 // hasTerminal reports whether this process has a controlling terminal. If so, each task needs its
-// own session to keep it off that terminal. Otherwise tasks share the agent's session, because
-// Linux may divide the processor equally among sessions (sched_autogroup), and an agent with 200
-// tasks would get only 1/201 of it.
+// own session to keep it off that terminal. Otherwise tasks normally share the agent's session,
+// because Linux may divide the processor equally among sessions (sched_autogroup), and an agent
+// with 200 tasks would get only 1/201 of it.
 var hasTerminal = sync.OnceValue(func() bool {
 	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC, 0)
 	if err == nil {

@@ -14,9 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
-// Nets tracks the processes that an agent's tasks start, so that none escapes being killed. It uses
-// the best method that the system allows: cgroups, else brands, else only process groups and marks.
-// A nil *Nets uses only the last method.
+// Nets tracks the processes that an agent's tasks start, so that they can be found and killed. It
+// uses the best method that the system allows: cgroups, else brands, else only process groups and
+// marks. A nil *Nets uses only the last method.
 type Nets struct {
 	brood   Brood       // constant
 	cgroups *cgroups    // nil: none

@@ -115,10 +115,12 @@ func (d *Dir) openAgain() (*os.Root, error) {
 //
 // Whether a last copy is saved depends on how the program ends:
 //
-//   - After exit status 0, it is saved only if an output is missing or unreadable. If the outputs
-//     don't reach the agent, as on a full disk, the next attempt starts from the previous copy.
+//   - After exit status 0, it is saved if an output is missing or unreadable, or if the worker will
+//     run the program again (see doubtingSaver). If the outputs don't reach the agent, as on a full
+//     disk, the next attempt starts from the previous copy.
 //   - After any other status, or if a stopped program exits by itself, it is saved unless the
-//     status is 137 or a process that had a checkpoint file open had to be killed.
+//     status is 137, the task ran out of memory, or a process that had a checkpoint file open had
+//     to be killed.
 //   - If the worker's SIGTERM or SIGINT ends the program, it is saved unless a file was open for
 //     writing, or was last changed in place before the signal.
 //   - After any other signal, and after a stop on Windows, it isn't saved.

@@ -366,7 +366,7 @@ func (l *layout) end(ctx context.Context, a *tasks.Attempt, out tasks.Outcome) (
 	return nil
 }
 
-// abandon releases the layout of an attempt whose directory was never created.
+// abandon releases a layout that won't be used, as when its directory couldn't be prepared.
 func (l *layout) abandon() {
 	l.filled()
 	l.closeSource()

@@ -44,7 +44,7 @@ func (p *Program) End() { p.hasEnded.Store(true) }
 type Claim struct {
 	Programs []*Program // usually one, or none
 
-	// CPUTime is the processor time that the process had used, and is set only if Programs is
+	// CPUTime is the processor time that the process had used, and matters only if Programs is
 	// empty. Once the process has used more, its environment may have changed.
 	CPUTime time.Duration
 }
