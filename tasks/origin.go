@@ -7,8 +7,8 @@ import (
 )
 
 // Origin is set only by scagent. It records what is needed to download a task's results or to retry
-// it later, such as its input and where its files belong. It is used for tasks of `scagent map` and
-// `scagent submit -detach`.
+// it later, such as its input and where its files belong. For example, it is used for tasks of
+// `scagent map` and `scagent submit -detach`.
 //
 // In JSON, a string that isn't valid UTF-8 is written as a NUL, "base64:" and its bytes in base64;
 // see Unescaped.

@@ -12,8 +12,8 @@ import (
 
 // inquiry asks workers after a crash which tasks of a batch they received. Under a reservation,
 // first attempts are sent before they are recorded (journal_reservation.go). The inquiry blocks the
-// batch's tasks until every worker has answered. Attempts that no worker has don't count. Master.mu
-// guards it.
+// batch's tasks until every reachable worker has answered, or at most for Config.Grace. Attempts
+// that no worker has don't count. Master.mu guards it.
 type inquiry struct {
 	b        *Batch
 	last     tasks.ID          // the last reserved task; if zero, any task may have been sent, as in release 6

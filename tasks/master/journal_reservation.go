@@ -15,7 +15,7 @@ import (
 const minReserved = 64
 
 // reservation records in advance that a range of a rejoinable batch's tasks may be sent, so that
-// free slots never wait for the disk. It can't say which worker will get which task, so after a
+// free slots needn't wait for the disk. It can't say which worker will get which task, so after a
 // crash the master asks them all (journal_inquiry.go). Master.mu guards it.
 type reservation struct {
 	isNeeded bool // the opposite of record.Run.AllRecorded

@@ -43,7 +43,7 @@ type Event struct {
 	Failed   bool            // for EventAgain, true if the previous attempt failed and Options.Retry applies
 }
 
-// Follower receives all output and results of a run's tasks. The events of each task arrive in
+// Follower receives the output and results of a run's tasks. The events of each task arrive in
 // order.
 //
 // If the submitter's follower stops calling Next, tasks have to wait once they have filled their

@@ -236,8 +236,8 @@ func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 }
 
 // watchJob returns the state of a job, and a channel that is closed when that state may have
-// changed. The channel is nil unless the job is open and in memory. For such jobs, the summary may
-// contain only the counts.
+// changed. The channel may be nil, for example if the job has ended or is on another node. For an
+// open job in memory, the summary may contain only the counts.
 func (cn *conditions) watchJob(ctx context.Context, id tasks.ID) (Summary, <-chan struct{}, error) {
 	if s, changed := cn.watchInMemory(id); changed != nil {
 		return s, changed, nil

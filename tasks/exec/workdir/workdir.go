@@ -34,7 +34,7 @@ type Dir struct {
 	parts    []*tasks.Content // the project parts that the directory started with
 	baseline *projectBaseline // nil unless changes to a project are returned
 	caches   *homeLinks       // may be nil
-	view     *view            // nil unless RunIn created the directory
+	view     *view            // set if RunIn created the directory; may be nil
 	ofCall   bool             // the Dir receives one call's inputs, in a Resident's directory
 	unlisted string           // a name at the top that a topWalk skips; may be empty
 

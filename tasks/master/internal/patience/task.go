@@ -49,7 +49,7 @@ type Task struct {
 	Open []Attempt
 
 	Lease      time.Duration // the shortest silence before an additional attempt
-	FixedLease bool          // always wait for Lease, regardless of the attempt's age
+	FixedLease bool          // don't wait longer for an older attempt, unless it has files in transit
 
 	Once     bool // it runs at most once
 	Call     bool // it is a call, which its worker stops when the lease ends
