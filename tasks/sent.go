@@ -10,16 +10,14 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
-// Sent is set only by scagent's own commands. It records when and where the submitter read a task's
-// input files, so that the command that downloads the results can recognize files that were edited
-// since.
+// Sent is set only by scagent. It records when and where the submitter read a task's input files,
+// so that the command that downloads the results can recognize files that were edited since.
 type Sent struct {
 	At      time.Time `json:"at"` // by the submitter's clock, before it read the first input
 	Sources []Source  `json:"sources"`
 }
 
-// Source is set only by scagent's own commands. It is a file or directory that was uploaded with a
-// task; see Sent.
+// Source is set only by scagent. It is a file or directory that was uploaded with a task; see Sent.
 type Source struct {
 	Name string `json:"name"` // its path in the work directory, where "." is that directory itself
 	Path string `json:"path"` // its absolute path on the submitter's host

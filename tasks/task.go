@@ -184,7 +184,7 @@ type Task struct {
 	// `scagent map` sets it to the task's input.
 	InputText string `json:"input_text,omitempty"`
 	// Origin is set only by scagent, for the commands that download the task's results or retry it.
-	// Workers ignore it.
+	// It can also bind a task of a batch to one worker (see Origin.On).
 	Origin *Origin `json:"origin,omitempty"`
 	// Draft is set only by scagent's own commands, for a task that lacks its files and so can't
 	// run.

@@ -174,7 +174,7 @@ func (s *Scheduler) Barred(t *Task) (ws []*Worker) {
 }
 
 // OnlyBarredLeft reports whether some workers match t, but Bar has excluded it from every one that
-// it could otherwise use.
+// it could otherwise use. It is false while the run waits for a worker to return (see returnWait).
 func (s *Scheduler) OnlyBarredLeft(t *Task) bool {
 	if s.barsOf(t) == nil || s.HasWorker(t, Refused, nil) {
 		return false

@@ -9,8 +9,8 @@ func (w *Worker) hasWindows() bool {
 	return facts["os"] == "windows"
 }
 
-// mayAvoidWindows reports whether AvoidWindows applies to t. It is always false in a pool without
-// Windows workers, so that the feature costs nothing there.
+// mayAvoidWindows reports whether AvoidWindows applies to t. It is false until the scheduler has
+// seen a Windows worker, so that the feature costs nothing in pools without one.
 func (s *Scheduler) mayAvoidWindows(t *Task) bool {
 	return s.hasSeenWindows && t.Bound == nil && s.unixRuns[t.Group]
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // attempt is one execution of a task that the worker has accepted. Worker.mu guards its fields,
-// unless their comments say otherwise.
+// unless they are atomic or their comments say otherwise.
 type attempt struct {
 	// These fields are constant once the attempt has started.
 	w                  *Worker

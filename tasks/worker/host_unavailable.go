@@ -11,8 +11,8 @@ import (
 const unavailableText = "the worker is unavailable"
 
 // SetAvailable sets whether the worker takes new work. An unavailable worker starts only forced
-// attempts, and rejects the others in its queue. Running attempts continue. Masters learn the state
-// from Load.
+// attempts and calls that its own functions are waiting for, and rejects the others in its queue.
+// Running attempts continue. Masters learn the state from Load.
 func (w *Worker) SetAvailable(available bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -22,8 +22,8 @@ func (w *Worker) SetAvailable(available bool) {
 	w.rejectExcludedLocked()
 }
 
-// SetPaused sets whether the worker is paused because the host's own user needs the machine. Like
-// an unavailable worker, a paused one starts only forced attempts. SetPaused and SetAvailable are
+// SetPaused sets whether the worker is paused because the host's own user needs the machine. A
+// paused worker rejects the same attempts as an unavailable one. SetPaused and SetAvailable are
 // independent, so neither undoes the other.
 func (w *Worker) SetPaused(paused bool) {
 	w.mu.Lock()
@@ -34,7 +34,8 @@ func (w *Worker) SetPaused(paused bool) {
 	w.rejectExcludedLocked()
 }
 
-// onlyForcedLocked reports whether the worker starts only forced attempts.
+// onlyForcedLocked reports whether the worker is unavailable or paused, so that it starts only
+// forced attempts and calls that its own functions are waiting for.
 func (w *Worker) onlyForcedLocked() bool { return w.unavailable || w.paused }
 
 // rejectExcludedLocked rejects the queued attempts that must not start.

@@ -98,8 +98,8 @@ func (j *job) update(m *mirror) error {
 	return root.Rename(fresh, name)
 }
 
-// refresh fetches all refs into the directory name below root. It creates the fetching file there
-// first, and renames it to fetched on success.
+// refresh fetches the branches, the tags and HEAD into the directory name below root. It creates
+// the fetching file there first, and renames it to fetched on success.
 func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 	mark := filepath.Join(name, fetching)
 	// O_EXCL: a task may have put a pipe there, which would block.

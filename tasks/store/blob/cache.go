@@ -9,9 +9,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// SingleUseStdin is a key in a task's metadata. With any value, it says that no other task reads
-// the same standard input, so the worker does not cache it. It is only a hint: an older worker
-// caches the input within its budget.
+// SingleUseStdin is a key in a task's metadata. With any non-empty value, it says that no other
+// task reads the same standard input, so the worker does not cache it. It is only a hint: an older
+// worker caches the input within its budget.
 const SingleUseStdin = "scagent-single-use-stdin"
 
 // DefaultCacheBytes returns the default limit for the results that a master retains in dir: 10 GiB,

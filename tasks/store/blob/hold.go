@@ -138,7 +138,7 @@ func (s *Store) expireLocked(hash string, e *entry) {
 
 // Withdraw cancels one Put, when its caller will submit no more tasks that use the blob. Once every
 // Put of the blob has been cancelled, it is removed as soon as nobody holds it, without waiting for
-// Grace.
+// Grace. A retained or temporary blob moves to the cache instead.
 func (s *Store) Withdraw(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,7 +43,8 @@ func (c *driveCache) syncBatch(paths []string) []error {
 }
 
 // syncInDir makes files and their directory dir durable, and returns an error for each file. An
-// error from syncing dir is reported for every file.
+// error from syncing dir is reported for every file, unless dir can't be synced at all (see
+// cannotSync).
 func (c *driveCache) syncInDir(dir string, paths []string) []error {
 	errs := c.syncBatch(append([]string{dir}, paths...))
 
