@@ -20,7 +20,7 @@ type Start struct {
 	At time.Time // the earliest time at which the job starts
 	// Every makes the job a schedule, which starts a copy of the job each time that it is due. It
 	// is a duration such as "15m", or a five-field cron expression. If At is set, the first copy
-	// starts then.
+	// starts then, or with a cron expression at the first matching time from then on.
 	Every string
 	Zone  string // the time zone for Every, such as Europe/Berlin; default: the agent's
 

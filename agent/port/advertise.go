@@ -62,8 +62,8 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 
 	lan, others := addressSources(interfaces, name)
 
-	// In each group, list one address per interface before the addresses of any additional
-	// networks.
+	// In each group, list one address per interface and address family before the addresses of any
+	// additional networks.
 	for _, group := range [][]iface{lan, others} {
 		var further []netip.Addr
 		for _, ipv6 := range families(bound) {

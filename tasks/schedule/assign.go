@@ -369,8 +369,8 @@ func (s *Scheduler) passingBound(w *Worker) *Task {
 }
 
 // shouldSave reports whether w should reserve its free slots for t, which needs more than are free.
-// Without this, small tasks could take each slot as it becomes free, and t would wait forever. Only
-// one worker reserves slots for a class at a time.
+// Without this, small tasks could take each slot as it becomes free, and t would wait forever. If
+// the class's saver is already reserving slots for t, w doesn't.
 func (s *Scheduler) shouldSave(w *Worker, t *Task) bool {
 	c := t.Class
 	if c.key.slots == tasks.NoSlot && c.key.need == "" { // t needs no slot, and is already first in line for the next place for such tasks

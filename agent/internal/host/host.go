@@ -21,8 +21,8 @@ type Config struct {
 	Temporary bool     // the state directory is removed when the agent ends
 	Private   []string // files and directories that must never be mounted into an image
 
-	// Network is port.Machine, or a test network. With a test network, the real machine isn't
-	// measured.
+	// Network is port.Machine, or a test network. With a test network, free disk space isn't
+	// measured, and features that need helper processes are off.
 	Network port.Network
 
 	Policy    *policy.Policy

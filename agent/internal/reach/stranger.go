@@ -26,7 +26,7 @@ const (
 	maxJoinPause = 5 * time.Second
 	// joinPauseReset is the time without a join after which the pause is short again.
 	joinPauseReset = 3 * maxJoinPause
-	// joinPatience is the longest that one join delays the next, since a firewall may silently drop
+	// joinPatience is how long to wait for the result of a join, since a firewall may silently drop
 	// its connection.
 	joinPatience = time.Second
 )

@@ -12,7 +12,8 @@ import (
 )
 
 // readDelivered returns the joblog rows of the tasks whose changes were applied to the project in
-// earlier runs with this joblog, by input number. Call it before opening the joblog.
+// earlier runs with this joblog, by input number. Without -resume, it deletes the stored rows
+// instead. Call it before opening the joblog.
 func readDelivered(o *mapOptions, p *tasks.Project) (map[int]string, error) {
 	if p == nil {
 		return nil, nil

@@ -81,7 +81,7 @@ func (e *buildError) Unwrap() error { return e.error }
 // showOutput writes the build's output to a's standard error. Only the first call does so.
 func (e *buildError) showOutput(a *tasks.Attempt) {
 	if wasShown := e.shown.Swap(true); !wasShown && a.Stderr != nil {
-		a.Stderr.Write(e.output) // fails only if nobody is reading the output
+		a.Stderr.Write(e.output) // the worker's writer never fails
 	}
 }
 

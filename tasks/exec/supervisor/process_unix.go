@@ -64,7 +64,7 @@ func (s *Supervisor) startChild() (wait func() error, err error) {
 
 	// The order is written before the start, since the agent may be killed just after it. Tasks
 	// may already run, if this process replaces another. The order fits into the pipe.
-	w.Write(append(text, '\n')) // if this fails, the process finds the pipe empty, and exits
+	w.Write(append(text, '\n')) // if this fails, the process waits until the agent ends, and cleans up nothing
 	if err := cmd.Start(); err != nil {
 		w.Close()
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 )
 
-// retention is how long a bin is kept after a file was last added to it.
+// retention is how long a bin is kept after a file was last added to it, size limits permitting.
 const retention = 7 * 24 * time.Hour
 
 // pruneEveryBytes is how many bytes can be added to a bin before the size limits are checked again.
