@@ -38,7 +38,8 @@ class ForwardingTest(unittest.TestCase):
             self.addCleanup(os.chdir, os.getcwd())
             os.chdir(project)
             values = {"MPLCONFIGDIR": os.path.join(project, "mpl")}
-            with mock.patch.dict(os.environ, values), self.assertLogs("scagent"):
-                passed = Variables((), {}).for_project()
+            with mock.patch.dict(os.environ, values):
+                with self.assertLogs("scagent"):
+                    passed = Variables((), {}).for_project()
 
         self.assertIn("MPLCONFIGDIR", passed)
