@@ -173,3 +173,19 @@ func TestOwnUVSettingsStay(t *testing.T) {
 		})
 	}
 }
+
+func TestProjectCanCopyItsOwnCacheIntoHome(t *testing.T) {
+	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
+		if w.kind.image {
+			t.Skip("the image has only a shell, and no cp")
+		}
+		w.print(writing(sharedFiles))
+
+		a := w.attempt("cp -r .cache/. ~/.cache || exit; " + existing(".cache/pip/wheel .cache/uv/x"))
+		a.Task.Inputs = []tasks.Input{input(".cache/pip/wheel", "w")}
+
+		if got, _ := w.run(a, func() {}); got != ".cache/pip/wheel .cache/uv/x" {
+			t.Errorf("the task sees %q, want the project's wheel and the shared cache of uv", got)
+		}
+	})
+}

@@ -82,7 +82,7 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 		l.shown = sandbox.CachesDir
 		sharedShown = sandbox.SharedCachesDir
 	}
-	held.linkShared(sharedShown, d.cfg.User)
+	held.linkShared(sharedShown, d.path, d.cfg.User)
 
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)

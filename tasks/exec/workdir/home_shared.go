@@ -5,7 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"runtime"
+	"strings"
 
 	"github.com/scagent/scagent/tasks/exec/process"
 )
@@ -48,8 +50,8 @@ func userCacheDir() string {
 
 // linkShared links the shared caches into the project's entry. Every task does that, because an earlier one
 // may have deleted a link or its target. After an error, the project gets a cache of its own.
-// shown is the path at which the task sees the shared entry's files.
-func (h *heldCaches) linkShared(shown string, u *process.User) {
+// shown is the path at which the task sees the shared entry's files, and dir is the task's directory.
+func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()
 
@@ -68,8 +70,23 @@ func (h *heldCaches) linkShared(shown string, u *process.User) {
 
 	giveToUser(u, shared, ".")
 	for _, c := range sharedCaches() {
-		c.link(project, shared, path.Join(shown, c.name()), u)
+		if !c.isBroughtBy(dir) {
+			c.link(project, shared, path.Join(shown, c.name()), u)
+		}
 	}
+}
+
+// isBroughtBy reports whether the project in dir contains its own copy of the cache, such as
+// .cache/pip. Such a project doesn't share that cache, because "cp -r .cache/. ~/.cache" refuses to
+// copy a directory onto a symlink.
+func (c sharedCache) isBroughtBy(dir string) bool {
+	name, isInUserCache := strings.CutPrefix(c.inProject, "cache/")
+	if !isInUserCache {
+		return false
+	}
+
+	info, err := os.Lstat(filepath.Join(dir, ".cache", name))
+	return err == nil && info.IsDir()
 }
 
 // link makes the cache's path in the project's entry a symlink to target.
