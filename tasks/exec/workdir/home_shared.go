@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -55,7 +56,14 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()
 
-	// Tasks can write to both directories, so all access goes through a Root.
+	missing := slices.DeleteFunc(sharedCaches(), func(c sharedCache) bool {
+		return h.isLinked(c, path.Join(shown, c.name())) || c.isBroughtBy(dir)
+	})
+	if len(missing) == 0 {
+		return
+	}
+
+	// Tasks can write to both directories, so all changes go through a Root.
 	project, err := os.OpenRoot(h.files())
 	if err != nil {
 		return
@@ -69,11 +77,23 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	defer shared.Close()
 
 	giveToUser(u, shared, ".")
-	for _, c := range sharedCaches() {
-		if !c.isBroughtBy(dir) {
-			c.link(project, shared, path.Join(shown, c.name()), u)
-		}
+	for _, c := range missing {
+		c.link(project, shared, path.Join(shown, c.name()), u)
 	}
+}
+
+// isLinked reports whether the project's link to the cache is intact. It takes far fewer system
+// calls than link, which matters in a list of short tasks.
+func (h *heldCaches) isLinked(c sharedCache, target string) bool {
+	if current, _ := os.Readlink(filepath.Join(h.files(), c.inProject)); current != target {
+		return false
+	}
+	if c.isLock {
+		return true
+	}
+
+	info, err := os.Lstat(filepath.Join(h.sharedFiles(), c.name()))
+	return err == nil && info.IsDir() && info.Mode()&0o700 == 0o700
 }
 
 // isBroughtBy reports whether the project in dir contains its own copy of the cache, such as
