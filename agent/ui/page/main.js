@@ -68,7 +68,8 @@ function linked() {
 function named() {
 	const { info } = store.now;
 	const alive = [...store.members.values()].filter((m) => m.status === 'alive').length;
-	if (!byId('node').firstChild) setTimeout(() => [views.tasks, views.queue, views.events].forEach((f) => f()), 500);
+	// Preloading fails if the user leaves the page meanwhile, which is no error.
+	if (!byId('node').firstChild) setTimeout(() => Promise.allSettled([views.tasks(), views.queue(), views.events()]), 500);
 	fill(byId('node'), `${info.name} · ${plural(alive, 'member')}`);
 	byId('node').title = visible(`${info.cluster}: ${info.trust}`);
 }
