@@ -176,16 +176,17 @@ func TestOwnUVSettingsStay(t *testing.T) {
 
 func TestProjectCanCopyItsOwnCacheIntoHome(t *testing.T) {
 	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
-		if w.kind.image {
-			t.Skip("the image has only a shell, and no cp")
+		line, want := "cp -r .cache/. ~/.cache", ".cache/pip/wheel .cache/uv/x"
+		if w.kind.image { // the image has no cp, so only check that no link would be in its way
+			line, want = "[ ! -h ~/.cache/pip ]", ".cache/uv/x"
 		}
 		w.print(writing(sharedFiles))
 
-		a := w.attempt("cp -r .cache/. ~/.cache || exit; " + existing(".cache/pip/wheel .cache/uv/x"))
+		a := w.attempt(line + " || exit; " + existing(".cache/pip/wheel .cache/uv/x"))
 		a.Task.Inputs = []tasks.Input{input(".cache/pip/wheel", "w")}
 
-		if got, _ := w.run(a, func() {}); got != ".cache/pip/wheel .cache/uv/x" {
-			t.Errorf("the task sees %q, want the project's wheel and the shared cache of uv", got)
+		if got, _ := w.run(a, func() {}); got != want {
+			t.Errorf("after %s, the task sees %q, want %q", line, got, want)
 		}
 	})
 }
