@@ -33,7 +33,7 @@ func (c *Config) access() (a reach.Access, err error) {
 		err = errors.New("-insecure can't be used with a secret; hint: remove one of them")
 	case c.PKI != nil && c.SecretFile == "":
 		err = errors.New("-tls-ca, -tls-cert and -tls-key also need a secret, for gossip and discovery; hint: create one with: scagent secret new")
-	case !c.Insecure && c.SecretFile == "" && c.Network == port.Machine: // other networks are for tests
+	case !c.Insecure && c.SecretFile == "" && c.Network == port.Machine: // a custom network has no known LAN
 		a.LAN = port.NewNeighbours(c.Iface)
 	}
 	return a, err

@@ -49,7 +49,7 @@ type Agent struct {
 	lifetime
 	events
 	queue
-	cfg       Config // constant after New
+	cfg       Config // constant once Start has returned
 	unlisted  bool   // the caller set both Config.Temporary and StateDir; New then clears cfg.Temporary
 	functions *function.Registry
 
@@ -62,10 +62,10 @@ type Agent struct {
 	port    *port.Port
 	conns   *reach.Connector // opens connections to other members
 	history *history.Log     // nil without Config.History
-	journal *journal.Journal // nil if the agent stores no tasks on disk
-	clock   *uptime.Clock    // measures the age of journal records; nil without a journal
+	journal *journal.Journal // nil if cfg.Temporary is set, as in the keepers' pool member
+	clock   *uptime.Clock    // measures the age of journal records; nil if journal and term are both nil
 
-	keeper       *keeper.Keeper // nil if the pool can't have keepers, and in the keepers' pool member
+	keeper       *keeper.Keeper // nil without the full secret, with Config.PKI, and in the keepers' pool member
 	keeperMemory *keeperMemory  // nil if keeper is nil
 	fence        fence
 	term         *keeper.Term // set only in the keepers' pool member (see runPool)
@@ -230,7 +230,7 @@ func (a *Agent) Use(m ...tasks.Middleware) error {
 }
 
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended and their
-// files have been fetched. If ctx ends first, it returns ctx's error. The worker accepts tasks
+// files have been fetched. If ctx ends first, the error wraps its cause. The worker accepts tasks
 // again after SetAvailable(true) or a restart.
 func (a *Agent) Drain(ctx context.Context) error {
 	if err := a.running(); err != nil {
@@ -259,8 +259,10 @@ func (a *Agent) Interrupt(ctx context.Context) error {
 	return a.worker.Stop(ctx)
 }
 
-// LongestGrace returns how long Interrupt may take. That is the longest tasks.Options.Grace of the
-// tasks running on this node, plus the time to upload the checkpoint if the task has one.
+// LongestGrace returns how much time to allow Interrupt for the tasks' grace periods. That is the
+// longest tasks.Options.Grace of the tasks running on this node, plus the time to upload the
+// checkpoint if the task has one. The default grace period counts only for a task that has a
+// checkpoint, or that was already cancelled or has timed out.
 func (a *Agent) LongestGrace() time.Duration {
 	if a.running() != nil || a.worker == nil {
 		return 0
@@ -293,7 +295,7 @@ const (
 // Stop shuts the agent down gracefully. It rejects new tasks, and lets running tasks finish until
 // ctx ends. It then interrupts the remaining tasks, which run again elsewhere, leaves the pool and
 // closes the agent. Interrupted functions get half a second to return, and processes get one second
-// plus their grace period.
+// plus any grace period that their task has asked for (see LongestGrace).
 //
 // Stop returns the error of Close, which lists any functions that are still running. To perform the
 // steps separately, call BeginStop, Drain, Interrupt, Leave and Close.
@@ -348,10 +350,11 @@ const closeTimeout = 10 * time.Second
 // other members see this node as failed.
 //
 // Tasks that were submitted here and stored on disk continue on other nodes, and the next start
-// restores them. Tasks that exist only in memory, such as calls, are cancelled.
+// restores them. Tasks that exist only in memory, such as calls, are cancelled, and so is a batch
+// that is neither detached nor rejoinable.
 //
-// After Close returns, nothing of the agent is still running, except what the error lists. Calling
-// it again does nothing.
+// After Close returns, nothing of the agent is still running, except what the error lists and any
+// unfinished calls of the functions passed to On and Answer. Calling it again does nothing.
 func (a *Agent) Close() error {
 	switch a.state.Swap(closed) {
 	case closed:

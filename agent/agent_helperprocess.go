@@ -27,8 +27,9 @@ func init() { helper.Serve(helpers) }
 // preferably at the top of main, if the program runs commands or JavaScript as a worker. A helper
 // is a second process of the same binary, in which packages are initialized but main never runs.
 //
-// An agent also works without helpers, with two limitations: more of its tasks' processes survive
-// if the program is killed, and JavaScript runs inside the program with no memory limit.
+// An agent also works without helpers, but with limitations. For example, it can't run tasks in
+// images or sandboxes, more of its tasks' processes survive if the program is killed, and
+// JavaScript runs inside the program with no memory limit.
 //
 // After the call, child processes no longer inherit the open files that the program was started
 // with, apart from standard input, output and error.

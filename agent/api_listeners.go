@@ -30,7 +30,7 @@ type localAPI struct {
 	token, tokenFile string
 }
 
-// listen opens the port of Config.HTTP. The server starts when the agent is up.
+// listen opens the port of Config.HTTP. startAPI starts its server.
 func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 	addr, err := api.ParseTCP(at)
 	if err != nil {

@@ -60,7 +60,8 @@ type Config struct {
 	// a port that is in use is an error.
 	Bind string
 	// Advertise is the address at which other nodes reach this one, as ADDR or ADDR:PORT. Default:
-	// the address of the default route's interface, and the port that the agent listens on.
+	// the address in Bind, or else the host's addresses, starting with the default route's
+	// interface. The port defaults to the one that the agent listens on.
 	Advertise string
 	// Iface is the name of the network interface to advertise and to use for multicast. Default:
 	// all interfaces.
@@ -78,7 +79,8 @@ type Config struct {
 	SecretFile string
 	// NewSecretFile is where an agent without a secret saves the secret that it receives through an
 	// invitation. The agent then closes Done, and the program must create it again with this path
-	// as SecretFile. Default: empty, so the agent rejects invitations.
+	// as SecretFile. Invitations also require KeepSettings. Default: empty, so an agent without a
+	// secret rejects invitations.
 	NewSecretFile string
 	// PKI provides certificates from your own certificate authority, and requires SecretFile.
 	// Default: nil, so certificates are derived from the secret.
@@ -87,7 +89,7 @@ type Config struct {
 	// combined with SecretFile. Default: false.
 	Insecure bool
 	// NoRelay stops this node from relaying traffic between nodes that cannot connect to each
-	// other; see docs/operate/security.md. Nodes without a secret never relay. Default: false.
+	// other; see docs/operate/networks.md. Nodes without a secret never relay. Default: false.
 	NoRelay bool
 	// Profile adapts failure detection to the network: "lan", "wan" for slow or lossy paths, or
 	// "local" if all nodes are on one host. Default: "lan".
@@ -136,8 +138,8 @@ type Config struct {
 	// precedence over the saved ones. Default: false.
 	KeepSettings bool
 	// StopsWithin is the longest time that the program needs from Leave or BeginStop to the end of
-	// Close, not counting the tasks' grace periods. `scagent leave` and a restarted agent wait this
-	// long for the state directory to become free. Default: 0, meaning unknown.
+	// Close, not counting the tasks' grace periods. `scagent leave` and a restarted `scagent agent`
+	// wait this long for the state directory to become free. Default: 0, meaning unknown.
 	StopsWithin time.Duration
 	// Lease is how long a worker may be silent before its tasks are restarted elsewhere. It must be
 	// at least 100ms. Default: 3s.
@@ -151,7 +153,7 @@ type Config struct {
 	// false.
 	FixedLease bool
 	// Grace is how long the agent waits after it has asked a process to end, before it kills the
-	// process. Default: 5s.
+	// process. A task can set its own period with tasks.Options.Grace. Default: 5s.
 	Grace time.Duration
 	// IdleExit makes the agent leave the pool and close Done once it has had no work for this long,
 	// and stores nothing that is still needed; see docs/operate/borrowed-hosts.md. Default: 0,
@@ -223,9 +225,10 @@ type Config struct {
 	// time, and a panic is logged. To keep track of the current members, Agent.WatchMembers is
 	// easier. Default: nil.
 	//
-	// A change of role has a type such as membership.WorkerAvailable, and any other change has the
-	// type membership.MemberUpdate. Agents can disagree about the members for a few seconds, or for
-	// as long as the network is partitioned.
+	// If a member becomes available or unavailable in a role, for example by joining or leaving,
+	// the event has a type such as membership.WorkerAvailable. Any other change has the type
+	// membership.MemberUpdate. Agents can disagree about the members for a few seconds, or for as
+	// long as the network is partitioned.
 	OnEvent func(membership.Event)
 
 	// Logger receives the agent's log as lines that begin with a level, such as [INFO], which
@@ -247,8 +250,9 @@ const (
 	defaultRetainTasks = 100_000
 )
 
-// DefaultConfig returns the configuration that `scagent agent` has without flags. It lets members
-// run any command on this host, so most programs should use EmbeddedConfig instead.
+// DefaultConfig returns the configuration that `scagent agent` starts from. Unlike that command, it
+// uses no secret (see DefaultSecretFile) and leaves KeepSettings off. It lets members run any
+// command on this host, so most programs should use EmbeddedConfig instead.
 func DefaultConfig() Config {
 	return Config{
 		Roles:       []membership.Role{membership.RoleWorker, membership.RoleMaster},

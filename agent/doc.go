@@ -22,10 +22,10 @@
 // [Agent.WatchMembers] to see them come and go. If the agent can't join through Config.Join,
 // [Agent.JoinError] says why.
 //
-// Always end an agent with Stop. The agent catches no signals, so the program must handle SIGTERM,
-// which docker stop and systemctl stop send. Stop lets running tasks finish until its context ends,
-// hands the rest to other workers, and leaves the pool. Give it a new context with a timeout, not
-// one that a signal has already cancelled. A stopped agent cannot start again.
+// Always end an agent with Stop. The agent doesn't catch termination signals, so the program must
+// handle SIGTERM, which docker stop and systemctl stop send. Stop lets running tasks finish until
+// its context ends, hands the rest to other workers, and leaves the pool. Give it a new context
+// with a timeout, not one that a signal has already cancelled. A stopped agent cannot start again.
 //
 // # Call, Enqueue or Submit
 //
@@ -48,8 +48,9 @@
 //	run, err := a.Submit(ctx, tasks.Submission{Task: task, Target: tasks.All(), Options: tasks.DefaultOptions()})
 //	for result := range run.Results(ctx) { … }
 //
-// With all three, a task whose worker is lost runs again elsewhere. Make functions safe to repeat,
-// or set tasks.CallOptions.AtMostOnce.
+// With all three, a task whose worker is lost runs again elsewhere, unless its target ties it to
+// that worker, as tasks.All does. Make functions safe to repeat, or set
+// tasks.CallOptions.AtMostOnce (with Submit, set tasks.Options.Attempts to 1).
 //
 // # Further uses
 //
@@ -100,8 +101,8 @@ package agent
 // the keepers or to this agent's queue.
 //
 // Members of the pool become workers of the master (pool_members.go). If a worker has no link yet,
-// the master announces the job to it by gossip (agent/internal/reach). Large files and values are
-// transferred over HTTP on the same port (agent/internal/content).
+// the master announces the job to it with a single packet (agent/internal/reach). Large files and
+// values are transferred over HTTP on the same port (agent/internal/content).
 //
 // # Parts
 //

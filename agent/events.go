@@ -303,16 +303,16 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 	}, nil
 }
 
-// Events yields the events whose names match one of the patterns, or all events if there are no
-// patterns. It starts with the next event, and ends when ctx ends or the agent is closed. A pattern
-// is a name that may have wildcards, as in "build.*" (see bus.Pattern). An invalid pattern is an
-// error.
+// Events yields the events whose names match one of the patterns. Without patterns, it yields all
+// events except api.EventReceived and api.EventComplete. It starts with the next event, and ends
+// when ctx ends or the agent is closed. A pattern is a name that may have wildcards, as in
+// "build.*" (see bus.Pattern). An invalid pattern is an error.
 //
 // A slow reader loses the oldest events, and instead gets one event whose Missed field says how
 // many.
 //
-// In a pool of more than eight members, the agent polls the workers' busy slots and load only if
-// one of the patterns is "update".
+// In a pool of more than eight members, changes in the workers' busy slots and load may be reported
+// late or not at all, unless one of the patterns is "update", which makes the agent poll them.
 func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event], error) {
 	ps := make([]bus.Pattern, len(patterns))
 	for i, p := range patterns {

@@ -12,8 +12,8 @@ import (
 )
 
 // SetData replaces this node's data (see Config.Data), which can be any JSON. Other members see the
-// change within seconds. If the data is too large, SetData returns membership.ErrDocumentTooLarge
-// and changes nothing.
+// change within seconds. If the data is too large, SetData changes nothing, and its error wraps
+// membership.ErrDocumentTooLarge.
 func (a *Agent) SetData(data json.RawMessage) error {
 	if err := a.running(); err != nil {
 		return err

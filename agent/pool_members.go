@@ -25,7 +25,7 @@ import (
 // the current members, use WatchMembers.
 //
 // In a pool of more than eight members, Members first asks the workers for their Busy and Load
-// values, which takes a network round trip. It does so at most once a second.
+// values, which takes a network round trip. It does so at most about once a second.
 func (a *Agent) Members() []membership.Member {
 	a.awaitFigures(a.ctx)
 	return a.KnownMembers()
@@ -176,8 +176,9 @@ func words[To, From ~string](list []From) []To {
 }
 
 // APIMembers is for scagent's HTTP API; programs use Members. It returns the members in the API's
-// format, followed by nodes with a copied identity, and hosts that speak only the sc-discovery
-// protocol. Like KnownMembers, it doesn't refresh the busy slots and the load.
+// format, followed by nodes with a copied identity, former members that haven't been invited since
+// the pool got its secret, and hosts that speak only the sc-discovery protocol. Like KnownMembers,
+// it doesn't refresh the busy slots and the load.
 func (a *Agent) APIMembers() []api.Member {
 	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.invitations.Uninvited(), a.directory.Externals())
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// WatchMembers yields the current members of the pool, and then every change. It starts with a
+// WatchMembers yields the current members of the pool, and then their changes. It starts with a
 // membership.MemberJoined for each present member, including this node. Joins, updates, leaves and
 // failures follow in the order in which this node learns of them. A member that restarts first
-// leaves or fails, and then joins again.
+// leaves or fails, and then joins again. Changes that affect only Busy, BusyGPUs and Load aren't
+// reported.
 //
 // The agent never waits for the caller's loop. While the loop is busy, several changes of one
 // member are merged into one, which keeps the position of the first. A slow loop therefore skips
