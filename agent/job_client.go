@@ -18,9 +18,10 @@ import (
 
 // Jobs offers scagent's job commands, such as submit, retry and fetch, as methods. Get one from
 // Agent.Jobs. It is safe for concurrent use. New jobs are stored by the keepers if the pool has
-// any, and otherwise by this agent.
+// any. Otherwise this agent stores them, though a job with a key or a limit may go to another copy
+// of the program (see Config.Program).
 //
-// The methods accept the ID of any job in the pool, or of a single task. An ID covers the job
+// Most methods accept the ID of any job in the pool, or of a single task. An ID covers the job
 // together with its retries, so each task has its newest result. Errors for an unknown ID wrap
 // tasks.ErrUnknown. Warnings about files go to the agent's log.
 type Jobs struct{ a *Agent }
@@ -62,12 +63,12 @@ type JobFilter struct {
 	Owner string
 }
 
-// ErrIncompleteList is returned by Jobs.List if the keepers don't answer. List still returns the
-// jobs that are stored elsewhere.
+// ErrIncompleteList is returned by Jobs.List if the keepers or another copy of the program don't
+// answer. List still returns the jobs that are stored elsewhere.
 var ErrIncompleteList = errors.New("the list is incomplete, because the keepers aren't responding; hint: check them with: scagent keep")
 
 // List returns the jobs stored by this agent, by other copies of the program and by the keepers,
-// oldest first. If the keepers don't answer, it returns the other jobs together with
+// oldest first. If one of them doesn't answer, it returns the other jobs together with
 // ErrIncompleteList. The error wraps tasks.ErrBadOptions if f.Limit is out of range.
 func (j Jobs) List(ctx context.Context, f JobFilter) ([]api.RunSummary, error) {
 	if f.Limit < 0 || f.Limit > jobs.MaxListed {

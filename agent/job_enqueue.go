@@ -217,8 +217,9 @@ const scheduleKeyPrefix = "every/"
 
 // Every makes the pool call f with the argument in on a schedule, and returns the schedule's ID.
 // The schedule is a duration such as "15m", or a five-field cron expression in this host's time
-// zone. The first call is made at o.At if that is in the future. A call is skipped if the previous
-// one is still waiting or running.
+// zone. If o.At is in the future, the first call is made then, or with a cron expression at the
+// first matching time from then on. A call is skipped if the previous one is still waiting or
+// running.
 //
 // The schedule is stored like a job of tasks.Func.Enqueue, and continues until it is cancelled, for
 // example with `scagent cancel`. Call Every each time the program starts. An existing schedule with

@@ -53,9 +53,9 @@ func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus
 }
 
 // Output copies the standard output and standard error of a job's tasks to the writers, until the
-// tasks have ended. It starts with the output stored so far. A slow writer slows the tasks down,
-// and a nil writer discards its stream. Output returns an error if the agent that stores the job
-// goes down.
+// tasks have ended. It starts with the output stored so far. The tasks of a stored job don't wait
+// for a slow writer. A nil writer discards its stream. Output returns an error if the agent that
+// stores the job goes down.
 func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer) error {
 	writers := map[string]io.Writer{"stdout": stdout, "stderr": stderr}
 
@@ -100,9 +100,9 @@ func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []strin
 	return j.FetchMatching(ctx, id, dir)
 }
 
-// FetchMatching is like Fetch, but downloads only the files whose name or path matches one of the
-// patterns, as in path.Match. The files of tasks.Task.OutputsTemp are downloaded only if a pattern
-// matches them. An invalid pattern is an error.
+// FetchMatching is like Fetch, but downloads only the files whose name, path or parent directory
+// matches one of the patterns, as in path.Match. The files of tasks.Task.OutputsTemp are downloaded
+// only if a pattern matches them. An invalid pattern is an error.
 func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil {

@@ -29,7 +29,8 @@ type ScheduleFailure struct {
 	// Reason says why the first of the failed tasks failed.
 	Reason string `json:"reason"`
 	// Host is the name of that task's worker. If the task never got a worker, Host lists the
-	// workers that the schedule asks for, separated by commas, or is empty.
+	// unavailable workers among those that the schedule names, separated by commas, or all of them
+	// if none is unavailable. It is empty if the schedule names no workers, or the run never started.
 	Host string `json:"host"`
 
 	// Job is the ID that was printed when the schedule was submitted. It differs from Schedule if each run has a single task.

@@ -100,8 +100,8 @@ type RetrySpec struct {
 	Setup string   // a new shell command for the setup
 	// Image is a new container image.
 	Image ImageSource
-	// Options replace the job's options where they are not zero. Start, Pace and Key can't be
-	// changed.
+	// Options replace the job's options where they are not zero. Start, Pace, Limits and Key can't
+	// be changed.
 	Options tasks.Options
 
 	// Project uploads the job's project (see JobSpec.Project) again, in its current state. Only the

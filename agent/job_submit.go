@@ -32,8 +32,8 @@ func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
 }
 
 // SubmitBatch submits one background job with a task for each item, as `scagent map -detach` does.
-// Each task runs on one of the workers that spec.Target allows. Fetch writes each task's files to a
-// directory named after the task's number, counted from 1.
+// Each task runs on one of the workers that spec.Target allows. Unless the job has a Project, Fetch
+// writes each task's output files to a directory named after the task's number, counted from 1.
 //
 // If SubmitBatch returns an error, none of the tasks runs. The error wraps tasks.ErrBadTask if
 // items is empty.

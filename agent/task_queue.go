@@ -115,7 +115,7 @@ func (q *queue) submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 }
 
 // SubmitMany is like Submit, but takes up to 10,000 submissions (master.MaxMany). It accepts either
-// all of them or none, and takes hardly longer than one Submit.
+// all of them or none, and takes hardly longer than one Submit. None of them may set Options.Key.
 func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*master.Run, error) {
 	if err := q.maySubmit(); err != nil {
 		return nil, err
@@ -215,7 +215,8 @@ func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, 
 // wraps tasks.ErrBadOptions. The batch exists only in memory, unless options.Durable is set.
 //
 // Batch.Add waits while limit tasks are unfinished or have unread results. A limit of 0 means
-// 10,000, or 1,000,000 for a batch that is both Durable and Detached.
+// 10,000. A batch that is both Durable and Detached differs: Add doesn't wait for earlier tasks,
+// limit is how many tasks may run at once, and 0 means 1,000,000.
 func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int) (*Batch, error) {
 	if err := cmp.Or(q.maySubmit(), refuseLimits(&options)); err != nil {
 		return nil, err
@@ -264,9 +265,12 @@ func (q *queue) APIBatch(target tasks.Target, options tasks.Options, limit int) 
 // reconnected can add tasks to it.
 func (q *queue) APIBatchOf(b *master.Batch) api.Batch { return &Batch{Batch: b, q: q} }
 
-// Call runs t on one worker that the target allows, with the default options, and waits for the
+// Call runs t on the worker that the target selects, with the default options, and waits for the
 // result. Nothing is stored. If ctx ends first, the task is cancelled, and the error is a
 // *tasks.RunError. Use Result.Err to find out whether the task succeeded.
+//
+// The target should select a single worker, so set Target.N to 1 with Where. Otherwise t runs on
+// all selected workers, and Call returns the first result.
 //
 // To call a Go function, tasks.Func.Call is more convenient.
 func (q *queue) Call(ctx context.Context, t tasks.Task, target tasks.Target) (res tasks.Result, err error) {
@@ -431,14 +435,15 @@ func (q *queue) needs(t *tasks.Task) ([]string, error) {
 const MaxBlobBytes = content.MaxBytes
 
 // PutBlob stores the data from r as a blob, and returns the hash by which tasks can refer to it
-// (see tasks.Content). A blob that no task uses is removed after a few minutes. The size limit is
+// (see tasks.Content). A blob that no task uses is removed after 10 minutes. The size limit is
 // MaxBlobBytes. Call PutBlob only after Start.
 func (q *queue) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	return q.contents.Put(ctx, r)
 }
 
 // DropBlob undoes one PutBlob. Call it when no further tasks will use the blob. The blob is removed
-// once the last task that uses it has ended, unless another PutBlob has stored it too.
+// once the last task that uses it has ended, unless it is kept for a retry or another PutBlob has
+// stored it too.
 func (q *queue) DropBlob(hash string) { q.contents.Withdraw(hash) }
 
 // OpenBlob opens the blob with the given hash, and also returns its size. The caller must close it.

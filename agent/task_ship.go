@@ -28,8 +28,9 @@ var programFile = "/proc/self/exe"
 //
 // In an ordinary run of the program, RunShipped returns at once. When a worker starts the uploaded
 // binary, RunShipped serves the functions and never returns. Package initializers and init
-// functions therefore run on each worker, with an empty environment, but the rest of main does not.
-// That process handles one call at a time, keeps its variables between calls, and has no agent.
+// functions therefore run on each worker, but the rest of main does not. They see only the
+// environment variables in the worker's Config.TaskEnv. That process handles one call at a time,
+// keeps its variables between calls, and has no agent.
 //
 // RunShipped panics if Agent.Handle would reject one of the functions.
 func RunShipped(fs ...tasks.Registered) {
