@@ -31,16 +31,16 @@ type Attempt struct {
 	MayDecline bool
 
 	Node             string // the worker's name
-	Caller, CallerID string // the name and ID of the node that submitted the task
+	Caller, CallerID string // the name and ID of the task's master, which is usually its submitter
 	Logger           *slog.Logger
 
 	Stdin  io.Reader // nil if standard input is closed
 	Stdout io.Writer // Write blocks while the reader at the other end is slow
 	Stderr io.Writer
 
-	// Go functions have no files and cannot be killed, so the fields below are nil for them. There
-	// are two exceptions: Open is set if the arguments are too large to be sent inside the task,
-	// and both Open and Kill are set if Task.Ship is.
+	// Go functions have no files and cannot be killed, so the fields below, apart from the timeouts,
+	// are usually nil for them. However, Open is set if the arguments are too large to be sent inside
+	// the task, and both Open and Kill are set if Task.Ship is.
 
 	// Open opens a blob that the task refers to, and downloads it first if necessary.
 	Open func(context.Context, *Content) (io.ReadCloser, error)
@@ -48,7 +48,7 @@ type Attempt struct {
 	// in the Outcome.
 	Keep func(path string) (Content, error)
 	// KeepTemp is like Keep, but for a file that matches Task.OutputsTemp. It is set only if the
-	// task has such patterns.
+	// task has such patterns, or if its return value stays on the worker (see package tasks/opaque).
 	KeepTemp func(path string) (Content, error)
 	// Checkpoints saves the task's checkpoints. It is set only if Task.Checkpoint is.
 	Checkpoints CheckpointSaver
@@ -66,12 +66,13 @@ type Attempt struct {
 	Preparing func(step string)
 	// Waiting reports that the attempt is waiting for a resource of its worker, as in "waits for
 	// disk space". This counts as a step of Preparing, but a call with "" returns to the previous
-	// step. Waiting is set for tasks with files, and may be nil otherwise.
+	// step. Waiting is set for programs that have blobs as inputs, or a Setup, Image, Checkpoint or
+	// Project. It may be nil otherwise.
 	Waiting func(step string)
 	// Postpone frees the attempt's slots while it waits for something. After this call, the runner
 	// must return without running anything, and is called again once Postponement.Ready is closed.
 	// To keep its files cached meanwhile, it may wait for Ready before it returns. Postpone is nil
-	// if the attempt can't be restarted, for example because it reads live input.
+	// if Waiting is, or if the attempt can't be restarted because it reads live input.
 	Postpone func(*Postponement)
 	// Entering sets the Phase of the preparation steps that follow. The initial phase is
 	// PhaseInputs. Entering is set whenever Preparing is.

@@ -36,7 +36,7 @@ type Checkpoint struct {
 	From []CheckpointCopy
 
 	// Work is set only by scagent, and must be empty in a submission. It is a digest of the command
-	// and the inputs, and is set if the master keeps CheckpointResults for the task.
+	// and the inputs, by which a worker tells whether saved CheckpointResults are outdated.
 	Work string
 }
 

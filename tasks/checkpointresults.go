@@ -6,7 +6,7 @@ import "slices"
 // EarlierResultsMissingText. Copies saved by release 5 have no Results, and those saved by release 6
 // have no LayerFiles.
 
-// EarlierResultsMissingText is for scagent's own use. It is the text of Cause.Omission if
+// EarlierResultsMissingText is for scagent's own use. It is part of Cause.Omission if
 // CheckpointResults.LacksFiles is set. Older agents keep only this text.
 const EarlierResultsMissingText = "it has continued from a checkpoint that lacks files or output of earlier attempts; logs -attempt prints their output"
 

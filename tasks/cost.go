@@ -2,14 +2,14 @@ package tasks
 
 import "time"
 
-// Cost reports what an attempt used besides its running time; see Outcome.Cost. Short attempts have
-// no Cost, nor do attempts on older agents.
+// Cost reports what an attempt used besides its running time; see Outcome.Cost. Most short attempts
+// have no Cost, nor do attempts on older agents.
 type Cost struct {
 	Fetching time.Duration // the time spent fetching inputs and the image before the program started
 	Setup    time.Duration // the time spent on the setup before the program started
 
 	// MemoryBytes is the highest sampled memory use of all the attempt's processes together. It is
-	// 0 if there was only one process.
+	// 0 if no sample found more than one process, and on systems other than Linux.
 	MemoryBytes int64
 
 	// StartsEarly says that Outcome.Started may be before the end of the preparation, as with a git
@@ -31,8 +31,9 @@ func (c *Cost) OrZero() Cost {
 // PeakMemoryBytes returns the highest known memory use of the attempt's processes together.
 func (o *Outcome) PeakMemoryBytes() int64 { return max(o.MaxRSS, o.Cost.OrZero().MemoryBytes) }
 
-// RunTime returns how long the program or function ran. known is false if it didn't run, or if its
-// worker was lost.
+// RunTime returns how long the program or function ran. known is false if the result was reused,
+// or if no worker reported the times, for example because it was lost. An attempt that failed before
+// its program started can have a known time, such as 0.
 func (o *Outcome) RunTime() (_ time.Duration, known bool) {
 	if o.Reused || o.Started.IsZero() || o.Finished.IsZero() {
 		return 0, false

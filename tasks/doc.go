@@ -32,7 +32,7 @@
 // Target and with [Options], which should start from [DefaultOptions]. Pass it to
 // agent.Agent.Submit, or use agent.Jobs to upload files too.
 //
-// Each Submission creates one job, which the API calls a run. A run consists of either a single
+// Each Submission creates one job, which the API calls a run. That job consists of either a single
 // task on any worker, or one task on each selected worker. Each task ends with a [Result].
 //
 // # Errors
@@ -61,7 +61,7 @@
 // # The rest of the package
 //
 // Most other names are shared by scagent's own packages. They stay compatible, but programs rarely
-// need them, and their comments begin by saying so. They use these terms:
+// need them, and their comments often begin by saying so. They use these terms:
 //
 //   - The master is the agent that stores a job and assigns its tasks. It is usually the one that
 //     submitted the job.
@@ -71,7 +71,7 @@
 //   - A blob is a file in an agent's store, named by its hash. A tree is a blob that packs many
 //     files, like an archive.
 //
-// The packages below this one transport and run tasks:
+// The packages below this one transport and run tasks. The main ones are:
 //
 //	tasks/query     the expressions that select workers
 //	tasks/policy    the limits that a worker sets

@@ -54,7 +54,7 @@ const (
 	Cancelled     Code = 4  // stopped on request
 	NotFound      Code = 5  // the program doesn't exist (status 127)
 	NotExecutable Code = 6  // the program isn't executable (status 126)
-	Failed        Code = 7  // a function returned an error or threw an exception
+	Failed        Code = 7  // a function returned an error or threw an exception, or a program's results are incomplete
 	Panic         Code = 8  // a function panicked
 	Refused       Code = 9  // rejected by the worker
 	NeverReached  Code = 10 // no attempt was ever started
@@ -67,7 +67,7 @@ const (
 	Draining      Code = 17 // rejected: the worker accepts no new tasks
 	Poison        Code = 18 // several workers died while they ran the task
 	Stopped       Code = 19 // the worker was stopped while it ran an at-most-once task
-	SetupFailed   Code = 20 // not started: the worker couldn't run the setup or unpack the image
+	SetupFailed   Code = 20 // not started: the worker couldn't prepare the setup, image, mounts, repository or interpreter
 )
 
 var codeNames = []string{
@@ -120,7 +120,8 @@ func (c *Code) UnmarshalText(b []byte) error {
 var (
 	// ErrNeverStarted means that the task didn't run, so it is safe to submit it again.
 	ErrNeverStarted = errors.New("never started")
-	// ErrFailed means that the task ran and didn't succeed.
+	// ErrFailed means that the task ran and didn't succeed. It also covers some failures to start
+	// on a worker, such as a program that is missing or isn't executable.
 	ErrFailed = errors.New("ran and failed")
 	// ErrOutcomeUnknown means that the task may or may not have run, because its worker was lost or
 	// the caller stopped waiting.
@@ -212,8 +213,8 @@ func (e *RunError) outcome() error {
 }
 
 // Fault is set only by scagent. It says whether the task or the worker is to blame for a failed
-// attempt. The runner usually sets it, and the worker may fill it in or correct it. Failures that
-// the worker caused do not count against the task.
+// attempt. The runner usually sets it, and the worker may fill it in or correct it. After FaultStart
+// or FaultStopped, the task can usually start again without using up a retry.
 type Fault uint8
 
 // The values of Fault. These numbers are sent over the network, so never change one; only append.
@@ -223,7 +224,7 @@ const (
 	FaultWorker  Fault = 2 // the worker failed after the task had started
 	FaultStart   Fault = 3 // the worker couldn't start the task, so none of it has run
 	FaultStopped Fault = 4 // nobody is to blame: the worker was stopped while it ran the task
-	FaultFinal   Fault = 5 // the task reports that every retry would fail too; see NoRetry
+	FaultFinal   Fault = 5 // the task must not be retried, for example because it used NoRetry
 	FaultRestart Fault = 6 // not a failure: the task restarted its worker's agent, and is done when the agent is back
 )
 

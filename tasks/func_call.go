@@ -27,11 +27,12 @@ type CallOptions struct {
 	// Timeout limits each attempt of the call. The context's deadline applies as well. Default: no
 	// limit.
 	Timeout time.Duration
-	// Retry is how many more times the function is called if it returns an error or panics, on
-	// another worker if possible. A function can skip the retries with NoRetry. Default: 0.
+	// Retry is how many more times the function is called if it returns an error, panics or exceeds
+	// Timeout, on another worker if possible. A function can skip the retries with NoRetry.
+	// Default: 0.
 	Retry int
-	// RetryWait is the delay before the first retry. It doubles with each further retry. Default:
-	// 100ms.
+	// RetryWait is the delay before the first retry. It doubles with each further retry, but not
+	// beyond 5 minutes, and a random amount is added. Default: 100ms.
 	RetryWait time.Duration
 	// AtMostOnce prevents the function from being started twice, even if its worker is lost. Retry
 	// then has no effect. Default: false, so a lost worker's calls run again elsewhere.
@@ -108,10 +109,10 @@ func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
 // The target is usually Any, On with one name, or Where, which here selects any one matching
 // worker. A target of several workers, such as All, is an error.
 //
-// A call that is rejected returns an error that wraps ErrBadTask, ErrBadTarget, ErrBadOptions or
-// ErrNoMatch. A call that fails returns a *RunError. Test it against ErrNeverStarted, ErrFailed and
-// ErrOutcomeUnknown to find out whether the function ran. If ctx ended the call, the error also
-// wraps context.DeadlineExceeded or the cause of the cancellation.
+// A call that is rejected returns an error that wraps ErrBadTask, ErrBadTarget, ErrBadOptions,
+// ErrNoMatch or ErrFull. A call that fails returns a *RunError. Test it against ErrNeverStarted,
+// ErrFailed and ErrOutcomeUnknown to find out whether the function ran. If ctx ended the call, the
+// error also wraps context.DeadlineExceeded or the cause of the cancellation.
 func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In) (Out, error) {
 	var zero Out
 	t, err := f.Task(in)

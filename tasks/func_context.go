@@ -13,7 +13,7 @@ type Info struct {
 	Task, Run        ID
 	Attempt          uint32 // the number of this attempt, from 1
 	Node             string // the name of the node that runs the function
-	Caller, CallerID string // the name and ID of the node that submitted the task
+	Caller, CallerID string // the name and ID of the task's master: its submitter, or the keepers if they store the job
 	// Logger writes to the log of the agent that runs the function, and adds the task, the attempt
 	// and the caller to each record.
 	Logger *slog.Logger

@@ -15,7 +15,7 @@ import (
 // ID identifies a task or a job. As text, it is 26 characters of lower-case base32; see ID.String
 // and ParseID. Its layout is:
 //
-//	bytes 0-4    the first bytes of the id of the node that submitted it
+//	bytes 0-4    the first bytes of the ID of the node that stores the job
 //	bytes 5-10   Unix time in milliseconds
 //	bytes 11-15  a number that makes it unique
 //

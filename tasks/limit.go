@@ -13,7 +13,8 @@ import (
 
 // Limit restricts the concurrency or the rate of tasks across all jobs that use the same Name. For
 // example, Limit{Name: "api", N: 5} allows five tasks at once, and Limit{Name: "mail", N: 10, Per:
-// time.Second} allows ten starts per second. Set it in JobOptions.Limits.
+// time.Second} allows ten starts per second. Set it in JobOptions.Limits. In a pool without
+// keepers, each host counts only its own jobs.
 //
 // Names need no registration. If jobs use the same name with different numbers, each task obeys the
 // numbers of its own job, but counts towards all of them.

@@ -15,8 +15,8 @@ import (
 const MaxLineBytes = 200
 
 // Line describes t in one line, for display. That is its command as it would be typed in a shell,
-// or the name of its script, function or repository. It contains neither environment variables nor
-// input data.
+// after the repository's name for a Git task. For a function, it is the name, or the source code if
+// the kind is JS. It contains neither environment variables nor input data.
 func (t *Task) Line() string { return t.line(QuoteWord) }
 
 // TypedLine is for scagent's own use. It is like Line, but for a command template of `scagent map`,
