@@ -151,8 +151,8 @@ func (r Resources) join(amount func(name string) string) string {
 const SlotMark = "{%}"
 
 // WithSlot is for scagent's own use. It returns a copy of t with the slot number in place of each
-// SlotMark in its command, arguments, variables and directory. changed reports whether t contained
-// a SlotMark.
+// SlotMark in its command, directory and variables, other than secrets. In Args, it replaces only a
+// function's arguments that are exactly SlotMark. changed reports whether it replaced anything.
 func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 	number := strconv.Itoa(slot)
 	fill := func(s string) string {

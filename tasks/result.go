@@ -19,7 +19,7 @@ const (
 	StateDone      State = "done"      // exited with status 0, or returned a result
 	StateFailed    State = "failed"    // ran and failed, or could not be started
 	StateCancelled State = "cancelled" // stopped on request
-	StateLost      State = "lost"      // the worker of every attempt was lost
+	StateLost      State = "lost"      // the last attempt's worker was lost, or no worker could be reached
 )
 
 // Final reports whether a task in this state has ended, so that its state never changes again.
@@ -68,7 +68,7 @@ type Outcome struct {
 	Temp []OutputFile `json:",omitempty"`
 	// TempDirs lists the directories that match Task.OutputsTemp. Older agents report none.
 	TempDirs []OutputFile `json:",omitempty"`
-	// TempUsed is used only by the master. It identifies the temporary files of earlier jobs on
+	// TempUsed is for scagent's own use. It identifies the temporary files of earlier jobs on
 	// which this result, or the task's checkpoint, is based.
 	TempUsed string `json:"-"`
 
@@ -137,8 +137,8 @@ type Result struct {
 	// It is set only if a job is reported together with its retries.
 	Retry ID
 
-	// Waits says in words why a queued task hasn't started yet, or how the worker is preparing a
-	// running one.
+	// Waits says in words why a queued task hasn't started yet, or what is holding up a running
+	// one, such as its preparation or a silent worker.
 	Waits string
 	// Wait gives the same reason as Waits, as a code with fields. It is nil if Waits is empty.
 	Wait *Wait `json:",omitempty"`
@@ -150,8 +150,8 @@ type Result struct {
 	Timeout time.Duration
 
 	// Name is the job's Options.Name, Line is the task's command (see Task.Line), and Input is its
-	// Task.InputText. They are set in replies to queries about a task, but not in the result that
-	// the task ends with.
+	// Task.InputText. They are set in replies to queries about a task, and in the result that the
+	// task ends with unless it is Ephemeral, as a call of Func.Call is.
 	Name, Line, Input string
 
 	// Owner is the job's Options.Owner. CancelledBy is the user who cancelled the task, also as
@@ -163,7 +163,8 @@ type Result struct {
 	Environment *Environment `json:",omitempty"`
 
 	// Checkpoint describes the task's saved checkpoint, or why it couldn't be saved. It is nil if
-	// there is nothing to report, and is set only in replies about a single task.
+	// there is nothing to report, and is set only in replies about a single task and in the list of
+	// a job's checkpoints.
 	Checkpoint *SavedCheckpoint `json:",omitempty"`
 
 	// Origin says where the task's files belong on the submitter's host. It is set only in results

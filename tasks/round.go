@@ -23,6 +23,6 @@ type Round struct {
 	// Schedule is the schedule that started the first run, if any.
 	Schedule ID
 
-	// Several says that the first run's target allowed several workers.
+	// Several says that the first run is a batch, or that its target allowed several workers.
 	Several bool
 }

@@ -61,7 +61,8 @@ var errStaleValues = errors.New("the metadata " + valuesKey + " doesn't match th
 
 // ShellParts is for scagent's own use. It splits t.Shell into the parts that were passed to
 // SetShell, with the values unquoted. Values that need no quotes are merged into the text around
-// them. It returns an error if t.Shell was changed after SetShell.
+// them. It returns an error if t.Shell was changed after SetShell, so that the recorded positions
+// no longer match its quoted values.
 func (t *Task) ShellParts() ([]ShellPart, error) {
 	var parts []ShellPart
 	done := 0

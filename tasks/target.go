@@ -101,8 +101,9 @@ type Options struct {
 	Attempts int
 	// Retry is how many more times a task is run after it ran and failed, up to 1000. Default: 0.
 	Retry int
-	// RetryWait is the delay before the first retry. It doubles with each further retry, and a
-	// random amount is added. With 0, there is almost no delay. Default: 100ms.
+	// RetryWait is the delay before the first retry. It doubles with each further retry, up to 5
+	// minutes, and a random amount is added. With 0, the first retry starts at once, and later ones
+	// after a random delay, whose maximum doubles from 100ms up to 30s. Default: 100ms.
 	RetryWait time.Duration
 	// Priority orders the queued tasks, from -32768 to 32767. Higher values start first. At equal
 	// priority, owners share the slots, and each owner's jobs take turns. Default: 0.

@@ -54,7 +54,7 @@ const (
 )
 
 // Task is a unit of work, such as a command or a function call. Its Kind decides which other fields
-// apply, and Validate rejects the rest. A simple command needs only two fields:
+// apply, and Validate rejects most of the rest. A simple command needs only two fields:
 //
 //	tasks.Task{Kind: tasks.Command, Argv: []string{"uptime"}}
 //
@@ -78,8 +78,8 @@ type Task struct {
 	Args []json.RawMessage `json:"args,omitempty"`
 	// Packed is set by Func.Task. It holds a Go function's argument in msgpack, instead of Args.
 	Packed []byte `json:"-"`
-	// ArgInBlob is set by scagent if a function's only argument exceeds MaxValueBytes. Content then
-	// holds that argument as JSON, instead of Args.
+	// ArgInBlob is set by scagent if Args of a Function task has a single argument, which is too
+	// large for MaxValueBytes. Content then holds that argument as JSON, instead of Args.
 	ArgInBlob bool `json:"arg_in_blob,omitempty"`
 
 	// Ship is set by scagent for calls with CallOptions.Ship. It is the Platform of the binary that
@@ -103,7 +103,7 @@ type Task struct {
 
 	Env   map[string]string `json:"env,omitempty"` // variables added to the task's otherwise clean environment
 	Dir   string            `json:"dir,omitempty"` // an existing directory on the worker to run in, as an absolute path
-	Stdin *Content          `json:"-"`             // standard input; if nil, it is closed
+	Stdin *Content          `json:"-"`             // standard input; if nil, it is empty
 	// StdinStream, instead of Stdin, is the name of a stream on the submitting agent, which may
 	// still be written while the task runs. The name is 64 hexadecimal digits; see
 	// agent.Agent.PutStream.
@@ -166,12 +166,12 @@ type Task struct {
 	// The worker never cleans or links anything there. A Setup keeps its private home. HostHome
 	// can't be combined with Image or OwnHome.
 	HostHome bool `json:"host_home,omitempty"`
-	// Entrypoint runs the task through the ENTRYPOINT of its Image, in the image's WORKDIR. A
-	// Command task may then omit both Argv and Shell to run the image's CMD. Entrypoint implies
-	// OwnHome, and works only for the kinds Command and File.
+	// Entrypoint runs the task through the ENTRYPOINT of its Image, in the image's WORKDIR unless
+	// the task has a Project. A Command task may then omit both Argv and Shell to run the image's
+	// CMD. Entrypoint implies OwnHome, and works only for the kinds Command and File.
 	Entrypoint bool `json:"entrypoint,omitempty"`
-	// UsesSlot makes the worker replace each SlotMark in the task with the number of the slot that
-	// it runs in.
+	// UsesSlot makes the worker replace SlotMark in the task with the number of the slot that it
+	// runs in. Task.WithSlot lists the fields to which this applies.
 	UsesSlot bool `json:"uses_slot,omitempty"`
 	// PackOutputs returns the output files packed into a tree, which is a single output with the
 	// mode TreeMode. Large files are still separate outputs. A tree can hold any number of files,

@@ -20,8 +20,8 @@ func bad(format string, a ...any) error {
 }
 
 // Validate returns an error for the first invalid field of t. A field is invalid if it is missing,
-// doesn't apply to t.Kind, or has a value with which the task couldn't run on any worker. The error
-// wraps ErrBadTask, and says which field it is.
+// or has a value with which the task couldn't run on any worker. Most fields are also invalid if
+// they don't apply to t.Kind. The error wraps ErrBadTask, and says which field it is.
 func (t *Task) Validate() error {
 	if err := t.checkKind(); err != nil {
 		return err

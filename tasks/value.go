@@ -172,8 +172,8 @@ func (p *plan) decode(f *format, b []byte, v any) error {
 	return f.unpack(b, v)
 }
 
-// pack encodes v. The encoder panics if v contains itself. After an error the packer is dropped,
-// because its state is unknown.
+// pack encodes v, which must not contain itself, because the encoder would overflow the stack. After
+// an error the packer is dropped, because its state is unknown.
 func (f *format) pack(v any) ([]byte, error) {
 	p := f.packers.Get().(*packer)
 	p.buf = p.buf[:0]

@@ -18,8 +18,8 @@ type Worker struct {
 	Data      json.RawMessage // the node's data, set by the user
 	Facts     json.RawMessage // facts about the host, detected by its agent
 
-	// Known is false until the node's description has been fetched, which provides Data, Facts,
-	// Kinds, Functions, Interpreters and Resources.
+	// Known is false until the node's description has been fetched, which provides Data, Facts
+	// and all the fields below.
 	Known        bool
 	Kinds        []Kind
 	Functions    []string
