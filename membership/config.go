@@ -55,7 +55,8 @@ const (
 //
 // The caller supplies the network: a stream listener, a packet socket and dial functions. Package
 // agent/port provides sockets for a real network, and test/memnet for tests. Callbacks must not
-// call Leave or Close, because these wait for the callbacks to return.
+// call Leave or Close, which can deadlock: Close waits for the callbacks to return, and Leave waits
+// for a running Close.
 type Config struct {
 	// ID is the node's id, which must be unique and survive restarts. It is required, and consists
 	// of 26 characters of lower-case base32. An agent uses the first 26 characters of the SHA-256
@@ -113,9 +114,9 @@ type Config struct {
 	Allow func(netip.Addr) error
 
 	// Seeds lists the addresses through which to join the pool. Each has the form host, host:port,
-	// [v6]:port, srv:NAME or http://tracker:port, and a host name may resolve to several addresses.
-	// Each seed is retried until it answers, without a time limit, and again whenever the node is
-	// alone in its pool.
+	// [v6]:port, srv:NAME or http(s)://tracker:port, and a host name may resolve to several
+	// addresses. Each seed is retried until it answers, without a time limit, and again whenever
+	// the node is alone in its pool.
 	Seeds []string
 	// Hosts asks the tracker at url for addresses of the form "host:port". It is
 	// required if a seed is a URL.
@@ -134,10 +135,10 @@ type Config struct {
 	// runs, further changes to the same member are merged. The first events are about
 	// this node itself. Default: events are ignored.
 	OnEvent func(Event)
-	// OnMessage receives the messages that other members send with Send and Broadcast. It is called
-	// from a single goroutine. While a call runs, up to 1024 messages are queued, and further
-	// messages are dropped and counted. from is the sender's id as the message claims it, and is
-	// not authenticated. Default: messages are ignored.
+	// OnMessage receives the messages that other members send with Send, Broadcast and
+	// BroadcastLatest. It is called from a single goroutine. While a call runs, up to 1024 messages
+	// are queued, and further messages are dropped and counted. from is the sender's id as the
+	// message claims it, and is not authenticated. Default: messages are ignored.
 	OnMessage func(from string, msg []byte)
 
 	// Profile is ProfileLAN, ProfileWAN or ProfileLocal. Default: ProfileLAN.
@@ -178,7 +179,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// complete returns a checked copy of c with defaults for missing fields.
+// complete returns a checked copy of c with defaults for missing fields. The defaults for OnEvent,
+// OnMessage and WriteFile come only from DefaultConfig.
 func (c Config) complete() (Config, error) {
 	d := DefaultConfig()
 	c.Cluster = cmp.Or(c.Cluster, d.Cluster)
@@ -201,7 +203,7 @@ func (c Config) complete() (Config, error) {
 
 // Validate is for scagent's own use. It returns an error if a field that is known before the port
 // is opened is invalid. These fields are Name (unless it is empty), Cluster, Version, Roles, Slots,
-// Document, Seeds and Profile. [New] checks all fields.
+// Document, Seeds and Profile. [New] also checks the identity, the network and the TTLs.
 func (c *Config) Validate() error {
 	err := errors.Join(
 		checkText("Name", c.Name, maxNameBytes),

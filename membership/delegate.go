@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/membership/internal/guard"
 )
 
-// delegate implements memberlist's callbacks. memberlist holds its lock during most of them, so they
+// delegate implements memberlist's callbacks. memberlist holds its lock during most of them, so those
 // hold Pool.mu only briefly, do not block and do not call memberlist.
 type delegate struct{ pool *Pool }
 
@@ -165,8 +165,8 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 
 // observe records a state change that the guard has seen in gossip traffic, because memberlist has
 // no callbacks for suspicions. k is either a suspicion that memberlist has accepted, or an
-// announcement of a live process that it is about to read. For a suspicion, from is the suspecting
-// process.
+// announcement of a live process that it is about to read or is passing on. For a suspicion, from
+// is the suspecting process.
 func (p *Pool) observe(k guard.MessageType, name, from string, incarnation uint32) {
 	if k == guard.MsgSuspect && from == p.roster.self {
 		if refused := p.transport.takeRefusal(name); refused {

@@ -29,8 +29,8 @@
 //
 // # Members
 //
-// A member, also called a node, is an agent in the pool. Its id survives restarts. Its name is only
-// for display, and need not be unique.
+// A member, also called a node, is an agent in the pool. Its id survives restarts, unless the
+// agent is temporary. Its name is only for display, and need not be unique.
 //
 // Members probe each other. One that misses a probe becomes [Suspect], and is marked [Failed]
 // unless it shows within some seconds that it is alive. One that announces its departure is marked
@@ -38,7 +38,7 @@
 // an hour, and the others keep trying to reach it for 72 hours.
 //
 // Each agent has its own copy of the member list, so agents can briefly disagree. If the network is
-// partitioned, the parts of the pool reunite at most half a minute after it heals.
+// partitioned, the parts of the pool usually reunite within half a minute after it heals.
 //
 // # How it works
 //
@@ -73,7 +73,7 @@
 // that would overflow, lengths of gigabytes, and requests that would make this node send packets to
 // third parties.
 //
-// The victim of a forged death message refutes it within a second, and no node can declare that
-// another one left. [Stats] counts rejected input by reason. The tests in attack_test.go list the
-// known attacks.
+// The victim of a forged death message refutes it within a second, and a forged leave message
+// can't remove a live member. [Stats] counts rejected input by reason. The tests in attack_test.go
+// list the known attacks.
 package membership

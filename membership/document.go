@@ -106,7 +106,7 @@ func depthOf(data []byte) (deepest int) {
 	return deepest
 }
 
-// encode returns d as compact JSON, or ErrDocumentTooLarge.
+// encode returns d as compact JSON. The error wraps ErrDocumentTooLarge if d is too large or too deeply nested.
 func (d Document) encode() ([]byte, error) {
 	if depth := depthOf(d.Data); depth > maxDataDepth {
 		return nil, fmt.Errorf("%w: the data is nested %d levels deep, and the limit is %d; hint: flatten it", ErrDocumentTooLarge, depth, maxDataDepth)

@@ -14,7 +14,7 @@ import (
 // are sent in three ways:
 //
 //   - in the answer to a member that asks for them, at most about once a second (see survey.go)
-//   - in the ack of each probe
+//   - in the ack of each probe, in a pool of more than eight members
 //   - in the metadata, although a change to the figures alone is announced only in a pool of up to
 //     eight members
 //
@@ -179,8 +179,8 @@ func (p *Pool) isSmall() bool { return p.view.numPresent.Load() <= smallPool }
 func (p *Pool) SetLoad(l Load) { p.changeFigures(func(m *meta) { m.load = l }) }
 
 // SetBusy is for scagent's own use. It sets how many of this node's slots are in use. It is cheap
-// enough to call for every change, because gossip carries only values that last half a second, and
-// at most about one a second.
+// enough to call for every change, because a change is gossiped only if the figures still differ
+// half a second later, and at most about once a second.
 func (p *Pool) SetBusy(slots int) {
 	p.changeFigures(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
 }

@@ -192,6 +192,7 @@ func (p *Pool) announceLoop() {
 	}
 }
 
-// ErrNotRunning is returned by operations that need the network if the agent hasn't started yet, or
-// has already left the pool. For a [Pool], that means before Start, and after Leave or Close.
+// ErrNotRunning is returned by the methods of a [Pool] that need the network, if they are called
+// before Start, or after Leave or Close. An agent that hasn't started or has stopped returns
+// agent.ErrNotStarted or agent.ErrClosed instead.
 var ErrNotRunning = poolerr.ErrNotRunning

@@ -36,7 +36,8 @@ const (
 	// Failed means that the member stopped answering without announcing that it was leaving. By
 	// default, it stays listed for an hour.
 	Failed Status = "failed"
-	// Left means that the member announced that it was leaving, or was removed with ForceLeave.
+	// Left means that the member announced that it was leaving, or was removed, for example with
+	// ForceLeave.
 	Left Status = "left"
 
 	// External is for scagent's own use, and a Member from this package never has it. In the local
@@ -53,7 +54,7 @@ func (s Status) Present() bool { return s == Alive || s == Suspect }
 // a snapshot, and isn't updated afterwards. Its slices and maps are shared with other copies, so
 // don't modify them.
 type Member struct {
-	ID   string // the member's unique id, 26 characters, which survives restarts
+	ID   string // the member's unique id, 26 characters; survives restarts, unless the agent is temporary
 	Boot string // changes each time the member restarts; a base-36 number that grows
 	Name string // display name, at most 64 bytes; not necessarily unique
 
@@ -106,7 +107,7 @@ type Member struct {
 	Self bool // true if the member is this agent
 
 	digest  digest // identifies the document
-	removed bool   // removed with ForceLeave, and therefore not listed
+	removed bool   // removed with ForceLeave or Expel, and therefore not listed
 	answers bool   // it runs a version that asks for figures and answers such questions
 }
 
@@ -115,7 +116,7 @@ type Member struct {
 type Load struct {
 	Average    float64 // one-minute load average, which counts running and runnable processes
 	FreeMemory uint64  // in bytes
-	Others     float64 // share of the CPUs used by work other than tasks, from 0 to 1
+	Others     float64 // share of the CPUs used by work other than tasks; above 1 if that work overloads the host
 }
 
 // Has reports whether the member has role r.

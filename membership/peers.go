@@ -21,7 +21,7 @@ import (
 const (
 	// rejoinInterval is the time between attempts to reach absent peers. Each attempt tries at
 	// least one peer, even if all of them are backing off, so that the parts of a partitioned pool
-	// reunite at most half a minute after the partition heals.
+	// usually reunite within half a minute after the partition heals.
 	rejoinInterval = 10 * time.Second
 	rejoinPeers    = 3 // tried per round
 	startPeers     = 8 // tried at the start, when all peers are absent
@@ -39,7 +39,7 @@ type peer struct {
 	present bool
 
 	backoff time.Duration
-	next    time.Time // earliest next attempt, except when no other peer is due
+	next    time.Time // earliest next attempt, except when too few peers are due
 }
 
 // peers are the known members that have not left. Absent ones are tried again, also after a restart.

@@ -63,7 +63,7 @@ type Pool struct {
 	incompatible      Recent[netip.AddrPort, error] // addresses of nodes with incompatible versions
 	tcpOnly           Recent[string, tcpOnly]       // processes that don't answer over UDP, by memberlist name
 	tcpSlots          chan struct{}                 // semaphore for messages being sent over TCP, of size maxTCPMessages
-	// answers maps each address that this node has joined to the tag of the node that answered
+	// answers maps addresses that this node has joined to the tag of the node that proved its id
 	// there. That node may not know the address itself, because a cloud or a VPN translates it.
 	answers Recent[netip.AddrPort, [8]byte]
 	probing atomic.Bool // probeOthers is running
@@ -78,8 +78,8 @@ type Pool struct {
 
 	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
-	// wg tracks every goroutine that the Pool starts, and Close waits for them. Close can't wait
-	// for memberlist's own goroutines, the last of which ends some seconds later.
+	// wg tracks the goroutines below and those that spawn starts, and Close waits for them. Close
+	// can't wait for memberlist's own goroutines, the last of which ends some seconds later.
 	//
 	//	viewLoop       applies changes of the roster, and expiry, to the view
 	//	notifier.run   calls OnEvent

@@ -20,7 +20,7 @@ import (
 //	2     n, length of the rest, big-endian
 //	n     for sectionRemoved (type 1), up to 256 memberlist names, each preceded by a length byte
 //
-// sectionRemoved lists the processes that ForceLeave removed. It informs members that were
+// sectionRemoved lists the processes that ForceLeave or Expel removed. It informs members that were
 // partitioned when the removal was gossiped.
 
 // maxRemoved bounds the names in a push/pull. The newest removals take precedence.

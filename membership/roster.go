@@ -37,7 +37,7 @@ type process struct {
 	returnedAt time.Time // when it last came back after failing; zero if never
 
 	leaveAt   time.Time // when its leave message arrived; zero if none has
-	removedAt time.Time // when ForceLeave removed it; zero if never
+	removedAt time.Time // when ForceLeave or Expel removed it; zero if never
 
 	latestVersion uint64 // version of its newest BroadcastLatest message
 	latestAt      time.Time
@@ -229,9 +229,9 @@ func (r *roster) markLeaving(name string, now time.Time) {
 	}
 }
 
-// markRemoved records that ForceLeave removed a process, on this node or another. The process stays
-// in the roster, so that push/pulls can inform members that were partitioned. If memberlist still
-// considers it alive, it counts as removed once it is dead.
+// markRemoved records that ForceLeave or Expel removed a process, on this node or another. The
+// process stays in the roster, so that push/pulls can inform members that were partitioned. If
+// memberlist still considers it alive, it counts as removed once it is dead.
 func (r *roster) markRemoved(name string, now time.Time) {
 	p := r.find(name)
 	if p == nil || !p.listed() {

@@ -15,7 +15,7 @@ import (
 // a slow reader can't delay gossip. Its Member values are never modified in place, only replaced.
 type view struct {
 	mu     sync.Mutex
-	byID   map[string]*Member // includes members that ForceLeave removed, which only find returns
+	byID   map[string]*Member // includes removed members, which only find returns
 	sorted []*Member          // by name, then id; nil if it must be rebuilt
 
 	replaced []*Member      // updates that haven't been applied to sorted yet, and don't change its order
