@@ -59,7 +59,7 @@ func (c *Client) SetData(ctx context.Context, data json.RawMessage) error {
 	return c.call(ctx, http.MethodPut, "/v1/data", data)
 }
 
-// Drain makes the agent reject new tasks, and waits until its running tasks have ended.
+// Drain makes the agent's worker reject new tasks, and waits until its running tasks have ended.
 func (c *Client) Drain(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/v1/drain", nil)
 }
@@ -72,8 +72,8 @@ func (c *Client) Join(ctx context.Context, addrs ...string) (int, error) {
 }
 
 // JoinInvited makes the agent join a pool with an invitation code, and returns the name of the
-// inviting node. The agent restarts soon afterwards. If now is true, it interrupts its running
-// tasks instead of waiting for them.
+// inviting node. An agent that had no secret restarts soon afterwards. If now is true, it
+// interrupts its running tasks instead of waiting for them.
 func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool string, err error) {
 	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Code: code, Now: now})
 	return out.Pool, err
@@ -84,7 +84,8 @@ func (c *Client) Invite(ctx context.Context, r schema.InviteRequest) (schema.Inv
 	return ask[schema.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
 }
 
-// Invitations returns the agent's invitations that can still be used, oldest first.
+// Invitations returns the agent's invitations that haven't expired or been withdrawn, oldest first.
+// The list includes invitations that are used up.
 func (c *Client) Invitations(ctx context.Context) ([]schema.OpenInvitation, error) {
 	return ask[[]schema.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
 }
@@ -113,7 +114,7 @@ func (c *Client) ForceLeave(ctx context.Context, member string) (schema.Member, 
 }
 
 // Diagnose makes the agent look for reasons why nodes don't see each other or get no work, as
-// `scagent doctor` does. The agent tests connections to its members, to nodes that announce
+// `scagent doctor` does. The agent tests connections to some members, to nodes that announce
 // themselves, and to addrs.
 func (c *Client) Diagnose(ctx context.Context, addrs ...string) (schema.Diagnosis, error) {
 	return ask[schema.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
@@ -174,7 +175,7 @@ func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, s
 
 // PutBlock is for scagent's own commands. It is like PutBlob, but uploads the standard input of one
 // task in a batch with InMemory. The agent may keep the data in memory, under a name that isn't a
-// hash. Older workers can't run the task then.
+// hash. Older workers get the data as an ordinary blob.
 func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
 	// Workers accept such names from release 7 on.
 	return c.withHeader(schema.BlockHeader, "1").PutBlob(ctx, r)

@@ -56,8 +56,8 @@ func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, 
 }
 
 // HandOver submits a batch that runs in the background. It calls add, which must call send with a
-// *schema.BatchTask for each task. HandOver returns when all tasks are on the agent's disk. If add
-// returns an error, or ctx ends, the agent discards all of them.
+// *schema.BatchTask for each task. HandOver returns when the agent or the keepers have all tasks on
+// disk. If add returns an error, or ctx ends, all of them are discarded.
 func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(send func(task any) error) error) (s schema.Submitted, err error) {
 	r.Detached = true
 

@@ -15,7 +15,7 @@ import (
 
 // PageCode is for scagent's own commands. It returns a login code, which the agent's web page
 // exchanges for the API token. If user isn't nil, only the OS user with that ID may use the code.
-// Agents that don't serve the page over TCP reject the request.
+// c must connect over TCP, where the agent serves the page. The agent's socket rejects the request.
 func (c *Client) PageCode(ctx context.Context, user *int) (string, error) {
 	out, err := ask[schema.Code](ctx, c, http.MethodPost, "/v1/codes", nil, schema.CodeRequest{User: user})
 	return out.Code, err

@@ -29,8 +29,8 @@ const (
 // header instead.
 type addresses []string
 
-// do sends a request and returns the answer if its status is a success. body is nil, addresses, an
-// io.Reader, the lines of a batch, or a value that is sent as JSON.
+// do sends a request and returns the answer if its status is a success. body is nil, addresses, a
+// byteRange, a projectFile, an io.Reader, the lines of a batch, or a value that is sent as JSON.
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
 	req, err := c.newRequest(ctx, method, path, query, body)
 	if err != nil {

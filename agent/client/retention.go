@@ -8,9 +8,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Forget removes an ended job and its results, wherever the job is stored. The job's key stays in
-// use. Unless force is set, the agent refuses to remove another owner's job, or a job with unread
-// results. Older agents reject the request.
+// Forget removes an ended job and its results, wherever the job is stored. If the job succeeded, its
+// key stays in use. Unless force is set, the agent refuses to remove another owner's job, or a job
+// with unread results. Older agents reject the request.
 func (c *Client) Forget(ctx context.Context, id tasks.ID, force bool) (schema.Forgotten, error) {
 	req := schema.ForgetRequest{Force: force}
 	if c.owner != nil {

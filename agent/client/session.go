@@ -52,7 +52,7 @@ func (c *Client) openSession(ctx context.Context, id tasks.ID, route string, bod
 		return s, c.refused(resp)
 	}
 
-	// Only messages use these values.
+	// The session works without these values, so an invalid header isn't an error.
 	s.Task, _ = tasks.ParseID(resp.Header.Get(schema.TaskHeader))
 	s.Worker, _ = url.QueryUnescape(resp.Header.Get(schema.WorkerHeader))
 

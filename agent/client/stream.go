@@ -46,7 +46,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 }
 
 // Submitted returns the IDs of the job and its tasks, which the agent sends at the start of the
-// stream.
+// stream. For a batch, it doesn't list the tasks.
 func (s *Stream) Submitted() schema.Submitted { return s.submitted }
 
 // Next waits for the next event. After the last result, it returns io.EOF. If the agent ends the

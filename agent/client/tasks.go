@@ -43,8 +43,8 @@ type Filter struct {
 	Newest bool          // if more than Limit tasks match, list the newest instead of the oldest
 }
 
-// Tasks lists tasks that were submitted to the agent, the oldest first, without their output and
-// results.
+// Tasks lists the tasks of the agent and of the pool's keepers, the oldest first, without their
+// output and results.
 func (c *Client) Tasks(ctx context.Context, f Filter) ([]schema.TaskStatus, error) {
 	q := c.listQuery()
 	if len(f.States) > 0 {
@@ -75,8 +75,8 @@ func join[S ~string](words []S) string {
 	return strings.Join(list, ",")
 }
 
-// Runs lists up to limit jobs that were submitted to the agent, oldest first. If there are more, it
-// selects the newest unfinished jobs first, and then the newest ended ones.
+// Runs lists up to limit jobs of the agent and of the pool's keepers, oldest first. If there are
+// more, it selects the newest unfinished jobs first, and then the newest ended ones.
 func (c *Client) Runs(ctx context.Context, limit int) ([]schema.RunSummary, error) {
 	q := c.listQuery()
 	q.Set("limit", strconv.Itoa(limit))
@@ -89,8 +89,8 @@ func (c *Client) Run(ctx context.Context, id tasks.ID) (schema.RunOverview, erro
 	return askAboutJob[schema.RunOverview](ctx, c, id, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
-// FindID expands a short ID. It returns the ID of the agent's task or job that ends with the given
-// characters, or an error unless exactly one does.
+// FindID expands a short ID. It searches the tasks and jobs of the agent and of the pool's keepers,
+// and returns the ID that ends with the given characters, or an error unless exactly one does.
 func (c *Client) FindID(ctx context.Context, ending string) (tasks.ID, error) {
 	out, err := ask[schema.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
 	return out.ID, err
@@ -105,8 +105,8 @@ type found struct {
 }
 
 // Task returns the state of a task, which may belong to any agent in the pool. The error has the
-// code unknown_task if no agent knows the task or id is a job, and owner_away if the agent that
-// stores the task isn't in the pool.
+// code owner_away if the agent that issued id isn't in the pool, and unknown_task if that agent
+// doesn't know the task or id is a job.
 func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, error) {
 	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
@@ -183,8 +183,8 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 	})
 }
 
-// Retry reruns a job's unsuccessful tasks, and returns the IDs of the new run and its tasks. Fields
-// that are set in r replace the job's settings.
+// Retry reruns a job's unsuccessful tasks, and returns the IDs of the new run and, unless the job
+// is a batch, of its tasks. Fields that are set in r replace the job's settings.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 
