@@ -174,6 +174,39 @@ func TestOwnUVSettingsStay(t *testing.T) {
 	}
 }
 
+func TestLinkOfKilledAgentGivesWayToProjectsOwnCache(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+	link, target, _ := strings.Cut(w.print("echo $(realpath ~/.cache)/pip $(realpath ~/.cache/pip)"), " ")
+	w.print(writing(".cache/x"))
+	if err := os.Symlink(target, link); err != nil {
+		t.Fatal(err)
+	}
+
+	a := w.attempt("cp -r .cache/. ~/.cache && cat ~/.cache/pip/wheel")
+	a.Task.Inputs = []tasks.Input{input(".cache/pip/wheel", "w")}
+	if got, _ := w.run(a, func() {}); got != "w" {
+		t.Errorf("the task reads %q from its cache, want the project's wheel", got)
+	}
+}
+
+func TestStartingTaskLeavesCachesOfRunningTaskAlone(t *testing.T) {
+	for name, c := range map[string]struct{ input, line, want string }{
+		"its directory": {"x", "rm ~/.cache/pip; mkdir ~/.cache/pip", "directory"},
+		"its link":      {"x", "rm ~/.cache/pip; ln -s /elsewhere ~/.cache/pip", "/elsewhere"},
+		"its own cache": {".cache/pip/wheel", "true", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newProjectWorker(t, workerKind{})
+			a := w.attempt(c.line)
+			a.Task.Inputs = []tasks.Input{input(c.input, "w")}
+
+			w.run(a, func() {
+				w.want("readlink ~/.cache/pip || if [ -d ~/.cache/pip ]; then echo directory; fi", c.want)
+			})
+		})
+	}
+}
+
 func TestProjectCanCopyItsOwnCacheIntoHome(t *testing.T) {
 	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
 		line, want := "cp -r .cache/. ~/.cache", ".cache/pip/wheel .cache/uv/x"

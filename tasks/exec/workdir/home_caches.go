@@ -36,9 +36,15 @@ type homeCaches struct {
 	dirs  *dircache.Cache
 	times timePlans
 
-	// mu guards holders. It is also held while the links to shared caches are made or removed.
-	mu      sync.Mutex
-	holders map[string]int // the number of heldCaches, by the directory of the project's entry
+	// mu guards uses. It is also held while the links to shared caches are made or removed.
+	mu   sync.Mutex
+	uses map[string]*entryUse // by the directory of the project's entry
+}
+
+// entryUse describes a project's entry for as long as any task holds it.
+type entryUse struct {
+	holders int           // the number of heldCaches
+	shared  []sharedCache // the caches that the project shares; nil until its first task starts
 }
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
@@ -57,7 +63,7 @@ func NewHomeCaches(dir string, b *budget.Budget, logger *slog.Logger) *HomeCache
 		RemoveAll: RemoveAll,
 		Logger:    logger,
 	})
-	return &HomeCaches{&homeCaches{dirs: dirs, holders: map[string]int{}}}
+	return &HomeCaches{&homeCaches{dirs: dirs, uses: map[string]*entryUse{}}}
 }
 
 // Sweep removes the incomplete entries that earlier agents left behind, and applies the budget.
@@ -80,6 +86,7 @@ func (c *HomeCaches) Close() {
 type heldCaches struct {
 	caches          *HomeCaches
 	project, shared *dircache.Hold
+	use             *entryUse // guarded by caches.mu
 	released        sync.Once
 }
 
@@ -101,16 +108,24 @@ func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
 		return nil
 	}
 
-	h := &heldCaches{caches: c.HomeCaches, project: project, shared: shared}
-	c.HomeCaches.mu.Lock()
-	c.HomeCaches.holders[project.Dir()]++
-	c.HomeCaches.mu.Unlock()
-
+	h := &heldCaches{caches: c.HomeCaches, project: project, shared: shared, use: c.HomeCaches.addHolder(project.Dir())}
 	if err := os.MkdirAll(h.home(), 0o700); err != nil {
 		h.release()
 		return nil
 	}
 	return h
+}
+
+// addHolder counts another holder of the project's entry in dir. unlinkShared undoes that.
+func (c *HomeCaches) addHolder(dir string) *entryUse {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.uses[dir] == nil {
+		c.uses[dir] = &entryUse{}
+	}
+	c.uses[dir].holders++
+	return c.uses[dir]
 }
 
 // acquire returns the entry with a key, which starts out empty.

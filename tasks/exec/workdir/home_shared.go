@@ -49,15 +49,23 @@ func userCacheDir() string {
 	return "cache"
 }
 
-// linkShared links the shared caches into the project's entry. Every task does that, because an earlier one
-// may have deleted a link or its target. After an error, the project gets a cache of its own.
+// linkShared links the shared caches into the project's entry. After an error, the project gets a cache of its own.
 // shown is the path at which the task sees the shared entry's files, and dir is the task's directory.
+//
+// The first task in an idle project decides which caches are shared, and replaces what earlier tasks left in
+// their place. Tasks that join it only restore what has been deleted, because a running task may be using the rest.
 func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()
 
-	missing := slices.DeleteFunc(sharedCaches(), func(c sharedCache) bool {
-		return h.isLinked(c, path.Join(shown, c.name())) || c.isBroughtBy(dir)
+	isFirst := h.use.shared == nil
+	if isFirst {
+		h.removeLinks() // a killed agent leaves them behind
+		h.use.shared = slices.DeleteFunc(sharedCaches(), func(c sharedCache) bool { return c.isBroughtBy(dir) })
+	}
+
+	missing := slices.DeleteFunc(slices.Clone(h.use.shared), func(c sharedCache) bool {
+		return !isFirst && !h.needsRepair(c, path.Join(shown, c.name()))
 	})
 	if len(missing) == 0 {
 		return
@@ -82,18 +90,20 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	}
 }
 
-// isLinked reports whether the project's link to the cache is intact. It takes far fewer system
-// calls than link, which matters in a list of short tasks.
-func (h *heldCaches) isLinked(c sharedCache, target string) bool {
-	if current, _ := os.Readlink(filepath.Join(h.files(), c.inProject)); current != target {
-		return false
-	}
+// needsRepair reports whether a task has deleted the project's link to the cache, or damaged its
+// target. A lock also needs repair if a task has replaced its link. needsRepair takes far fewer
+// system calls than link, which matters in a list of short tasks.
+func (h *heldCaches) needsRepair(c sharedCache, target string) bool {
+	current, err := os.Readlink(filepath.Join(h.files(), c.inProject))
 	if c.isLock {
-		return true
+		return current != target
+	}
+	if current != target {
+		return errors.Is(err, fs.ErrNotExist)
 	}
 
 	info, err := os.Lstat(filepath.Join(h.sharedFiles(), c.name()))
-	return err == nil && info.IsDir() && info.Mode()&0o700 == 0o700
+	return err != nil || !info.IsDir() || info.Mode()&0o700 != 0o700
 }
 
 // isBroughtBy reports whether the project in dir contains its own copy of the cache, such as
@@ -183,13 +193,15 @@ func (h *heldCaches) unlinkShared() {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()
 
-	dir := h.project.Dir()
-	h.caches.holders[dir]--
-	if h.caches.holders[dir] > 0 {
-		return
+	h.use.holders--
+	if h.use.holders == 0 {
+		delete(h.caches.uses, h.project.Dir())
+		h.removeLinks()
 	}
-	delete(h.caches.holders, dir)
+}
 
+// removeLinks removes the symlinks at the paths of the shared caches in the project's entry.
+func (h *heldCaches) removeLinks() {
 	project, err := os.OpenRoot(h.files())
 	if err != nil {
 		return
