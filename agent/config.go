@@ -439,8 +439,8 @@ func (c *Config) CheckHost() error {
 
 // The methods below, like SetGivenData, change the Config of a running agent.
 
-// SetJoin replaces Config.Join in a running agent. Addresses that have not answered yet are tried
-// at once. It returns an error if an address is invalid.
+// SetJoin replaces the addresses that a running agent joins, which start out as Config.Join. Those
+// that have not answered yet are tried at once. It returns an error if an address is invalid.
 func (a *Agent) SetJoin(addrs []string) error {
 	if err := a.running(); err != nil {
 		return err

@@ -205,8 +205,9 @@ func (f *format) unpack(b []byte, v any) error {
 	return nil
 }
 
-// PackedJSON converts the result of Pack to JSON. Byte slices and protobuf messages become base64
-// strings. It returns an error if b isn't valid msgpack, or has a value that JSON can't represent.
+// PackedJSON converts the result of Pack to JSON. Protobuf messages become base64 strings. Byte
+// slices become plain strings, in which invalid UTF-8 is replaced, so use Unpack for binary data.
+// It returns an error if b isn't valid msgpack, or has a value that JSON can't represent.
 func PackedJSON(b []byte) (json.RawMessage, error) {
 	var v any
 	if err := toAnyKeys.unpack(b, &v); err != nil {

@@ -89,7 +89,7 @@ func recovered(doing string, t reflect.Type, f func() error) (err error) {
 }
 
 // forJSON converts a decoded msgpack value so that encoding/json can encode it. It unwraps
-// extensions, and turns map keys into strings. Bytes, such as protobuf messages, become base64.
+// extensions, and turns map keys into strings. Protobuf messages become base64.
 func forJSON(v any) any {
 	switch v := v.(type) {
 	case map[any]any:

@@ -14,7 +14,7 @@ type Worker struct {
 	Busy      int // slots in use, as last announced by gossip
 	Available bool
 	Reason    string          // one word on why the node can't run any task, if it has detected that
-	Others    float64         // the share of the CPUs that other programs use, from 0 to 1
+	Others    float64         // the share of the CPUs that other programs use; above 1 if they overload the host
 	Data      json.RawMessage // the node's data, set by the user
 	Facts     json.RawMessage // facts about the host, detected by its agent
 
