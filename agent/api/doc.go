@@ -8,7 +8,8 @@
 //	curl -H "Authorization: Bearer $(cat FILE)" http://127.0.0.1:PORT/v1/members
 //
 // The second command needs an agent started with `-http 127.0.0.1:PORT`. FILE contains the token,
-// and `scagent info` prints its path. All bodies are JSON, except task output and blobs.
+// and `scagent info` prints its path. Most bodies are JSON or streams of JSON values. The
+// exceptions include task output, blobs, tar archives and metrics.
 //
 // This package contains only aliases: package schema declares the JSON types, codes and errors, and
 // package server the handlers. Importing api therefore links in the server too, so a client should

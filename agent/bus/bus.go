@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// Config configures a Bus. All fields are required.
+// Config configures a Bus. All fields except Logger are required.
 type Config struct {
 	Self Peer
 

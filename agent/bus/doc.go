@@ -37,7 +37,7 @@
 // The layout of a head is described in head.go, the layout of an event in event.go, and the HTTP
 // routes in serve.go.
 //
-// A head includes the newest events if they total at most 512 bytes, so it is at most about 600
+// A head includes as many of the newest events as fit into 512 bytes, so it is at most about 600
 // bytes long. The pool's own gossip messages take priority over it. The sender also sends the head
 // directly to the members, 64 at a time and 50 ms apart. Because gossip can be forged, a node asks
 // each new sender to confirm its head within seconds.
@@ -45,7 +45,7 @@
 // # Limits
 //
 // A log keeps at most 16,384 events and 16 MiB, for at most ten minutes. A node that requests older
-// events is told how many it missed. A node sends at most 32 MB a second, counted once for each
-// receiver; beyond that, senders wait. The bus doesn't queue received events. Config.Deliver must
-// not block, and the queues are in the feed that it delivers to.
+// events is told how many it missed. A node sends at most 32 MiB a second after a burst of 64 MiB,
+// counted once for each receiver; beyond that, senders wait. The bus doesn't queue received events.
+// Config.Deliver must not block, and the queues are in the feed that it delivers to.
 package bus

@@ -14,8 +14,8 @@ import (
 // Limits of events.
 const (
 	MaxDataBytes = 1 << 20 // maximum size of the data in an event or a reply
-	// InlineBytes is the size of the largest broadcast event, including its name, that is sent
-	// inside gossip. Receivers fetch larger events from the sender.
+	// InlineBytes is the size of the largest broadcast event, including its name and 24 bytes of
+	// overhead, that is sent inside gossip. Receivers fetch larger events from the sender.
 	InlineBytes = 512
 )
 
@@ -48,7 +48,7 @@ type Event struct {
 type Peer struct {
 	ID, Name string
 	Boot     string        // changes each time the node starts
-	Known    time.Duration // time since this node first heard of this Boot
+	Known    time.Duration // time since this node saw this Boot join or return
 }
 
 // item is an event without its sender.
@@ -131,8 +131,8 @@ func (r *reader) end() error {
 	return nil
 }
 
-// reserved lists the names of the events that an agent generates itself. Nobody can send an event
-// with one of these names, so receivers can trust them.
+// reserved lists the names of the events that an agent generates itself. Check rejects them, so that
+// an event from a user can't be mistaken for one of the agent's.
 var reserved = []string{
 	"workerAvailable", "workerUnavailable", "masterAvailable", "masterUnavailable", "trackerAvailable", "trackerUnavailable",
 	"update", "task", "taskReceived", "workerTaskComplete", "missed",

@@ -33,7 +33,8 @@ const (
 type BenchRequest struct {
 	Only []string `json:"only,omitempty"` // the groups to measure; default: all
 	// N is the number of tasks in each measurement of functions and commands, and the number of
-	// runs in the fan-out measurement. Default: as many as fit into a second or two.
+	// runs in the fan-out measurement. Default: as many as fit into a second or two, up to a cap
+	// that depends on the measurement.
 	N        int    `json:"n,omitempty"`
 	Inflight int    `json:"inflight,omitempty"` // concurrent tasks when measuring throughput; default: 1000
 	Size     int64  `json:"size,omitempty"`     // bytes of a payload; default: 64 MiB

@@ -3,8 +3,8 @@
 // though its exported names stay compatible.
 //
 // Packages client and server both import it, so it also contains their shared code: the strict
-// parser for request bodies, and the settings of the HTTP server. It imports no part of the agent,
-// which keeps programs that need only a client small.
+// parser for request bodies, and the settings of the HTTP server. It imports neither package agent
+// nor package server, which keeps programs that need only a client small.
 //
 // A few terms recur. A run is a single submission, and a job is its first run plus any retries. A
 // batch is a run whose client adds the tasks one by one, as `scagent map` does. A blob is content

@@ -5,8 +5,8 @@ package schema
 type Cause string
 
 // The causes that a diagnosis can report, most important first: each one makes those after it
-// irrelevant or less likely. For a worker that can't run tasks, the cause is its Member.Reason
-// instead, such as disk-full.
+// irrelevant or less likely. CauseSplit is out of order, and ranks just before CauseSecret. For a
+// worker that can't run tasks, the cause is its Member.Reason instead, such as disk-full.
 const (
 	CauseNoAgent     Cause = "no-agent"       // no agent runs on this host
 	CausePortTaken   Cause = "port-taken"     // another program is using the agent's port

@@ -95,8 +95,8 @@ const CodeWorkerToken = "worker_token"
 // for the agent's user or root.
 const CodeOwnerOnly = "owner_only"
 
-// ErrWorkerToken is returned when a node tries to submit a job but has only a worker token, or a
-// certificate with the same rights.
+// ErrWorkerToken is returned when a node has only a worker token, or a certificate with the same
+// rights, and tries to submit a job or do something else that needs the right to submit.
 var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
 	Message: "this host can't submit jobs with a worker token or a certificate of the unit " + secret.WorkerUnit + "; hint: restart the agent with the full secret or another certificate"}
 

@@ -11,7 +11,7 @@ import (
 type Event struct {
 	Seq    uint64      `json:"seq"`
 	Time   Time        `json:"time"`
-	Event  string      `json:"event"` // workerAvailable, …, update, task or missed; all other names come from the bus
+	Event  string      `json:"event"` // workerAvailable, …, update, or an Event constant; all other names come from the bus
 	Member *Member     `json:"member,omitempty"`
 	Task   *TaskStatus `json:"task,omitempty"` // without its output
 
@@ -64,8 +64,8 @@ type Reply struct {
 	Error string       `json:"error,omitempty"` // why there is no reply
 }
 
-// Events about tasks. EventReceived and EventComplete occur for every task, so agents send them only
-// to clients that request them by name.
+// Events about tasks. EventReceived and EventComplete are frequent, so agents send them only to
+// clients that request them by name. Ephemeral tasks cause neither EventTask nor EventComplete.
 const (
 	EventTask     = "task"               // a task that was submitted here has changed its state
 	EventReceived = "taskReceived"       // this node's worker is starting an attempt; From is the task's master

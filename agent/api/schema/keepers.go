@@ -48,7 +48,7 @@ type Keeper struct {
 	ID           string `json:"id"`
 	Name         string `json:"name"`
 	State        string `json:"state"`
-	Lacks        string `json:"lacks"`           // what its copy is missing, such as "3 files"; empty if it is up to date
+	Lacks        string `json:"lacks"`           // what it is missing, such as "3 files" or "a leader"; empty if it is up to date
 	Since        *Time  `json:"since,omitempty"` // since when it has been behind, as far as the leader knows
 	LastEntry    uint64 `json:"last_entry"`      // the index of the last entry of its log
 	MissingFiles int    `json:"missing_files"`
@@ -116,8 +116,8 @@ func (k *Keepers) WhyNoJobs() string {
 	return "the keepers aren't responding; hint: if this continues, run: scagent doctor"
 }
 
-// IsAboutKeepers reports whether err says that a job is managed by the keepers, and that they
-// aren't answering.
+// IsAboutKeepers reports whether err says that a job is, or may be, managed by the keepers, and
+// that they aren't answering.
 func IsAboutKeepers(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && e.WithKeepers

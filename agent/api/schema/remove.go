@@ -2,7 +2,7 @@ package schema
 
 import "slices"
 
-// CodeCannotRemove is the code of the errors of POST /v1/remove.
+// CodeCannotRemove is the error code for a valid POST /v1/remove that the agent can't carry out.
 const CodeCannotRemove = "cannot_remove"
 
 // RemoveRequest is the body of POST /v1/remove, which shuts hosts out of the pool by giving the

@@ -16,7 +16,7 @@ type Report struct {
 
 	MedianSeconds float64      `json:"median_seconds"`
 	Mean          TimeSpent    `json:"mean"`
-	Hosts         []HostReport `json:"hosts,omitempty"` // the slowest first
+	Hosts         []HostReport `json:"hosts,omitempty"` // the five slowest at most, slowest first
 
 	// Slowest and Largest (by memory) are chosen from all tasks, not only from the sample.
 	Slowest []TaskReport `json:"slowest,omitempty"`

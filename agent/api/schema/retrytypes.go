@@ -3,7 +3,7 @@ package schema
 import "github.com/scagent/scagent/tasks"
 
 // RetryRequest is the optional body of POST /v1/tasks/{id}/retry. Each field that is set overrides
-// the job's original setting.
+// the job's original setting, except the options that OptionsSpec.Apply leaves unchanged.
 type RetryRequest struct {
 	Options OptionsSpec `json:"options"`
 	Argv    []string    `json:"argv,omitempty"` // a new command; for a map job, with replacement strings
@@ -103,8 +103,8 @@ type RetryPreview struct {
 	// UsesImageConfig is set if a task may use entrypoint or own_home, so that a new image must
 	// include its configuration.
 	UsesImageConfig bool `json:"uses_image_config,omitempty"`
-	// PickledCode is set if the tasks are calls made through the Python package. Sending files
-	// can't replace their function or modules.
+	// PickledCode is set if the tasks are a batch of calls made through the Python package. Sending
+	// files can't replace their function or modules.
 	PickledCode bool `json:"pickled_code,omitempty"`
 	// Script is the name of the script that the tasks run, if they are of the kind file. To replace
 	// it, send a separate input with this name.

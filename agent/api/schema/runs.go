@@ -43,14 +43,14 @@ type RunSummary struct {
 	HeldSeconds float64 `json:"held_seconds,omitempty"`
 
 	RetryOf tasks.ID `json:"retry_of,omitzero"` // the first run of the job, if this run is a retry
-	// Retries lists the IDs of the job's retries, oldest first. It is set only with job=1. This and
-	// the next fields are pointers to keep the struct comparable.
+	// Retries lists the IDs of the job's retries, oldest first. It is set with job=1, and in the
+	// response to a change. This and the next fields are pointers to keep the struct comparable.
 	Retries *[]tasks.ID `json:"retries,omitempty"`
 	// Rounds lists the same retries by the IDs that "scagent retry" prints, so a retry for a single
-	// worker appears under its task's ID. It is set only in lists with job=1.
+	// worker appears under its task's ID. It is set in lists with job=1, but not in a RunOverview.
 	Rounds *[]tasks.ID `json:"rounds,omitempty"`
 	// BlockedBy lists the jobs that this job was waiting for, if it was cancelled because one of
-	// them didn't succeed. It is set only in lists with job=1.
+	// them didn't succeed. It is set in lists with job=1, but not in a RunOverview.
 	BlockedBy *[]tasks.ID `json:"blocked_by,omitempty"`
 	// ScheduledBy is the schedule that started this run. It is set only in lists with job=1 and an
 	// owner.

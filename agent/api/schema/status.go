@@ -102,7 +102,7 @@ func FileType(mode fs.FileMode) string {
 }
 
 // BriefOf returns the short form of a task's status, which lists and events use. Unlike StatusOf,
-// it omits the output, the return value and the files.
+// it omits the output, the return value, the files, the attempts and the steps.
 func BriefOf(r *tasks.Result) TaskStatus {
 	finished := r.FinishedAt
 	if !r.Finished.IsZero() {

@@ -20,12 +20,12 @@ const (
 	StreamOutput    = "output"
 	StreamAgain     = "again"  // the task is restarting after it had already written output
 	StreamResult    = "result" // the last event of a task
-	StreamNotice    = "notice" // a message for the user, in Text; sent only with NoticesHeader
+	StreamNotice    = "notice" // a message for the user, in Text; most are sent only with NoticesHeader
 	StreamError     = "error"  // the last event of a stream that ends early; in a batch, results can follow an error in the input
 )
 
-// NoticesHeader is a header, with any value, that requests notices in a stream. Agents
-// without this feature ignore it.
+// NoticesHeader is a header, with any non-empty value, that requests notices in the stream that
+// answers a submission. Agents without this feature ignore it.
 const NoticesHeader = "Scagent-Notices"
 
 // ViewHeader selects a variant of a run's event stream: ViewAbridged or ViewInputs. Agents without

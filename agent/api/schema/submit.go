@@ -16,8 +16,9 @@ type SubmitRequest struct {
 	// that repeat the request until Options.WaitWorkersSeconds have passed. It is sent in
 	// WaitHeader, which older agents ignore.
 	Wait time.Duration `json:"-"`
-	// Unmatched tells the agent to queue a detached task even if no worker matches yet. It is sent
-	// in UnmatchedHeader, which older agents ignore.
+	// Unmatched tells the agent to queue a detached task even if no worker matches yet. It has no
+	// effect if the job names its workers, or expects several. It is sent in UnmatchedHeader, which
+	// older agents ignore.
 	Unmatched bool `json:"-"`
 }
 
@@ -90,7 +91,7 @@ type Submitted struct {
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
 	// LeftOut names the workers that match the target but get no task, and says why: they are too
-	// old, can't run the setup or the image, or require an image.
+	// old, can't provide the setup, the mounts or the image, or require an image.
 	LeftOut string `json:"left_out,omitempty"`
 	// LeftOutWorkers is the structured form of LeftOut. Older agents send only the text.
 	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
@@ -133,7 +134,8 @@ type Submitted struct {
 	// Unsent is set in response to a Rejoin. It is the number of lines marked BatchTask.Unsent that
 	// the agent has already stored.
 	Unsent int `json:"unsent,omitempty"`
-	// Ordered repeats BatchRequest.Ordered.
+	// Ordered repeats BatchRequest.Ordered for clients that follow the batch later. Like Search and
+	// Retries, it isn't set in the response that starts a batch.
 	Ordered bool `json:"ordered,omitempty"`
 }
 

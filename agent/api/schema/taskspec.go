@@ -273,7 +273,7 @@ func SpecOf(t *tasks.Task) TaskSpec {
 }
 
 // BatchTask is one task of a batch. Its Index appears in its events and in SCAGENT_INDEX, and
-// defaults to the number of tasks before it.
+// defaults to the previous task's index plus 1, or 0 for the first task.
 type BatchTask struct {
 	Index *uint32 `json:"index,omitempty"`
 	TaskSpec

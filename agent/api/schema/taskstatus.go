@@ -123,7 +123,7 @@ type OutputStatus struct {
 	Name          string `json:"name"`
 	NameBase64    []byte `json:"name_base64,omitempty"` // used instead of Name if that isn't valid UTF-8
 	Mode          uint32 `json:"mode"`                  // permission bits
-	Type          string `json:"type,omitempty"`        // as InputSpec.Type
+	Type          string `json:"type,omitempty"`        // as InputSpec.Type, or TypeTree
 	Size          int64  `json:"size"`
 	ContentBase64 []byte `json:"content_base64,omitempty"`
 	Blob          string `json:"blob,omitempty"`

@@ -8,9 +8,9 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
-// Extensions lists the methods that the API uses in addition to Backend, which is released and so
-// can't gain methods. The agent's own backend implements all of them, but another program's backend
-// may omit any part.
+// Extensions lists most of the methods that the API uses in addition to Backend, which is released
+// and so can't gain methods. The agent's own backend implements all of them, but another program's
+// backend may omit any part.
 type Extensions interface {
 	jobs.Extensions
 	lender

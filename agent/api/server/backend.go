@@ -28,9 +28,9 @@ type Backend interface {
 	// SendEvent sends an event on the bus. If it returns an error, nothing was sent.
 	SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error)
 	// RequestEvent sends an event that asks for replies. It calls reply once for each node, never
-	// concurrently, with the node's reply or the reason why there is none. If ctx ends or reply
-	// fails, it stops early and returns context.Cause(ctx) or reply's error. Any other error means
-	// that nothing was sent.
+	// concurrently, with the node's reply or the reason why there is none. If ctx ends, the nodes
+	// that haven't replied get such a reason. If reply fails, it stops early and returns reply's
+	// error. Any other error means that nothing was sent.
 	RequestEvent(ctx context.Context, r schema.SendRequest, reply func(schema.Reply) error) error
 
 	// Bench benchmarks the pool, and calls report with each measurement as soon as it is taken. If
@@ -42,7 +42,7 @@ type Backend interface {
 type (
 	// Dropper removes contents as soon as a client no longer needs them.
 	Dropper = jobs.Dropper
-	// Pager lists tasks from the newest to the oldest.
+	// Pager lists tasks page by page, from the newest page to the oldest.
 	Pager = jobs.Pager
 	// Lister lists tasks and runs.
 	Lister = jobs.Lister

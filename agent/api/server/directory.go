@@ -106,7 +106,7 @@ func HostOf(m *membership.Member) tracker.Host {
 }
 
 // Hosts returns the members as this tracker lists them. Unavailable members are listed without the
-// worker role.
+// worker role, and are left out if they have no other role.
 func (d *Directory) Hosts() (hosts []tracker.Host) {
 	for m := range d.Pool.Present() {
 		h := HostOf(m)

@@ -10,7 +10,7 @@
 //
 // A client can ask about a task or run that was submitted elsewhere. Owners, installed as
 // Options.Elsewhere, relays such a request to the node that owns the task, or to the keepers. On
-// that node, NewTaskHandler serves it.
+// that node, Owners.Handler or Owners.PoolHandler serves it.
 //
 // # Trust
 //
@@ -27,7 +27,7 @@
 //
 //   - Every request must send the token in an "Authorization: Bearer" header, never in the query or
 //     a cookie. The exceptions are /healthz, /readyz and the web page's files, which contain no
-//     secrets.
+//     secrets, and the two routes that take a code instead.
 //   - The web page gets the token in exchange for a code, which a client that has the token
 //     requests. A code is valid once, for one minute. The page reads it from the fragment of its
 //     URL, which browsers don't send. If other users could see the code, for example in a browser's

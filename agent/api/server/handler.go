@@ -25,8 +25,8 @@ import (
 type Options struct {
 	// Ready reports whether the agent is up, for /readyz. Default: always.
 	Ready func() bool
-	// Token is the bearer token that every request except /healthz and /readyz needs.
-	// Default: no token is needed.
+	// Token is the bearer token that every request needs, except /healthz, /readyz and, with Page,
+	// the page's files and the routes that take a code. Default: no token is needed.
 	Token string
 	// Hosts are the allowed values of the Host header, such as "127.0.0.1:8080". Pages
 	// from these hosts may use the API. Default: any value is allowed, and no page may use
@@ -192,8 +192,8 @@ func (h *handler) jobRoutes() []route {
 	}
 }
 
-// owned returns the routes that concern a single task or run. They are answered by the agent to
-// which it was submitted, through Options.Elsewhere if necessary.
+// owned returns the routes that only the owner of a task or run can answer. That is the agent to
+// which it was submitted, or the keepers. Options.Elsewhere relays the requests if necessary.
 func (h *handler) owned() []route {
 	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 		return h.withID(func(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
