@@ -13,7 +13,7 @@ import (
 
 // head is the message with which a node announces its newest broadcasts. It includes the events if
 // they are small, so that receivers need not fetch them. It is sent to each node in a packet, and
-// also by gossip, where it follows the message type 3.
+// also by gossip. In both cases, it follows the message type 3.
 //
 //	size     field
 //	1        version, currently 1

@@ -37,12 +37,13 @@ var errTwice = errors.New("the connection broke while it was answering")
 // next event to be sent if none follows. The second is the number of the newest event. The status
 // is 410 if the node has restarted since boot B.
 //
-// POST /scagent/v1/bus/event delivers a direct event to this node. The response header
-// Scagent-Lamport gives the receiver's Lamport time, and the status is one of these:
+// POST /scagent/v1/bus/event delivers a direct event to this node. Unless the status is 400 or
+// 403, the response header Scagent-Lamport gives the receiver's Lamport time. These are the statuses:
 //
 //   - 200: delivered; the body is the reply, encoded like an event's data
 //   - 400: not an event
-//   - 409: the sender is unknown, or its earlier events did not arrive
+//   - 403: the content type is wrong, or the request comes from a browser
+//   - 409: not delivered, usually because the sender is unknown or its earlier events did not arrive
 //   - 422: answering failed; the body is the error
 //   - 501: nothing on this node answers such requests
 //   - 503: too many requests

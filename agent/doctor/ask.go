@@ -52,7 +52,7 @@ type Answer struct {
 	// set.
 	Ahead time.Duration
 	Dated bool
-	Err   error // why What is not Node
+	Err   error // the error behind What, if there is one
 }
 
 // Asker identifies the program that listens at an address. Its fields must not change once it is in

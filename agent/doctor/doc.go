@@ -6,9 +6,10 @@
 // packets as large as gossip packets reach a host (path.go). OpenPort returns the command that
 // opens a port in this host's firewall (firewall.go).
 //
-// The caller collects these observations in a Here for this node, and a Peer for each other node.
-// Judge turns them into findings with remedies (judge.go). It relies only on those observations, so
-// every cause can be tested without a network.
+// Doctor.Diagnose collects these observations in a Here for this node, and a Peer for each other
+// node. Judge turns them into findings with remedies (judge.go). It relies only on those
+// observations, so its findings can be tested without a network.
 //
-// This package connects only to addresses that the caller supplies.
+// A diagnosis connects to the addresses that the caller supplies, to some members, and to nodes that
+// announce themselves. It doesn't scan the network.
 package doctor

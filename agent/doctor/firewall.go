@@ -56,7 +56,8 @@ func find(program string) string {
 }
 
 // OpenPort returns the command that opens a port for TCP and UDP in this host's firewall, along
-// with the UDP port for announcements. It returns "" if it finds no firewall tool.
+// with the UDP port for announcements. It returns "" if it finds no firewall tool. On macOS, the
+// command admits this binary instead of a port, and is "" if the firewall is off.
 func OpenPort(ctx context.Context, port uint16) string { return thisHost.openPort(ctx, port) }
 
 // OpenPortElsewhere returns alternative commands for ufw, firewalld and nft that open a port on

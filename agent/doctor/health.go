@@ -69,7 +69,7 @@ func (h *Health) wantedLocked() (available, draining bool) {
 	return h.available && !h.remote.unavailable, h.draining || h.remote.draining
 }
 
-// WantedLocally returns the last value of SetAvailable, and whether Drain was called since.
+// WantedLocally is like Wanted, but ignores the requests of other members.
 func (h *Health) WantedLocally() (available, draining bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -101,8 +101,8 @@ func Sort(list []api.Finding) []api.Finding {
 	return slices.CompactFunc(list, func(a, b api.Finding) bool { return a.Cause == b.Cause && a.Addr == b.Addr })
 }
 
-// OfNetwork reports whether a cause keeps nodes from seeing each other. The others only keep them
-// from getting work.
+// OfNetwork reports whether a cause keeps nodes from seeing each other. The other causes concern
+// tasks, the keepers, stored results or the secret file.
 func OfNetwork(c api.Cause) bool {
 	return slices.Index(order, c) <= slices.Index(order, api.CauseAlone)
 }
@@ -342,7 +342,7 @@ var pauses = map[string]struct{ text, remedy string }{
 	fitness.HostBusy:  {"other programs use more than half of its CPUs", "wait until a minute after they finish"},
 }
 
-// unfitness gives the text and the remedy for each reason that package fitness reports. WHERE in a
+// unfitness gives the text and the remedy for each reason why a host can be unfit. WHERE in a
 // remedy is replaced by the location of the file system.
 var unfitness = map[string]struct{ text, remedy string }{
 	fitness.DiskFull:    {"the disk is full", "free some space on the disk WHERE"},

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// GossipBytes is the largest IP packet that gossip sends, with its headers.
+// GossipBytes is the largest IPv4 packet that gossip sends, with its headers.
 const GossipBytes = 1428
 
 // sizes lists the sizes of the packets that PathMTU sends, including their IPv4 headers.

@@ -2,9 +2,9 @@
 // status. It is one of scagent's building blocks, and isn't meant for direct use, though its
 // exported names stay compatible.
 //
-// [Of] is the only code that reads the advisory fields of tasks.Cause. The commands, the Python and
-// Node.js packages and the Go API all show its notices through a [Printer], so they all report the
-// same things. A new field needs a rule here, and a row in
+// [Of] turns the advisory fields of tasks.Cause into notices. The commands, the Python and Node.js
+// packages and the Go API all show them through a [Printer], so they all give the same warnings. A
+// new field needs a rule here, and a row in
 // command/internal/scenarios/message_notices_linux_test.go.
 package notice
 

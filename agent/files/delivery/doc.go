@@ -2,8 +2,9 @@
 // commands and for the Go API. It is one of scagent's building blocks, and isn't meant for direct
 // use, though its exported names stay compatible.
 //
-// The package gives two guarantees. A result never destroys data that exists nowhere else, and a
-// file isn't recorded as delivered until it has been synced to disk.
+// The package gives two guarantees. A file that the user wrote is replaced without a backup only if
+// the task was sent that version of it, or returns the same contents. And a file isn't recorded as
+// delivered until it has been synced to disk.
 //
 // A Receiver takes these steps for each task:
 //

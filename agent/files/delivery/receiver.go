@@ -98,7 +98,7 @@ type Receiver struct {
 // Tally counts what a Receiver has done.
 type Tally struct {
 	Written int // files written
-	Kept    int // edited files that were not replaced
+	Kept    int // local files that were kept instead of an -out file, for example because they were edited
 	Tasks   int // tasks of a stored job whose files were written
 
 	ProjectTasks int
@@ -131,8 +131,9 @@ func New(c Config) *Receiver {
 // Tally returns the counts so far.
 func (r *Receiver) Tally() Tally { return r.tally }
 
-// Receive writes the files of a task. If the download fails, it writes none. A file that cannot be
-// written does not stop the others: the first such error is returned, and later ones become notes.
+// Receive writes the files of a task. If the download fails, it writes none. An -out file that
+// cannot be written does not stop the others: the first such error is returned, and later ones become
+// notes. A project's changes are applied only after all of them have been staged.
 // If t.Outputs contains a tree, Receive replaces it with the tree's entries.
 func (r *Receiver) Receive(ctx context.Context, t *api.TaskStatus, p Plan) (notes []note.Note, err error) {
 	needsReceipt := r.needsTaskReceipt(t)

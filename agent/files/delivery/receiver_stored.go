@@ -103,8 +103,8 @@ func (r *Receiver) Owns(t *api.TaskStatus) bool {
 	return t.Owner != "" && r.cfg.Job.User.Owns(t.Owner, from)
 }
 
-// isOwnPlan returns the value of Plan.Own for t. It is always false for the Go API, whose files
-// must not follow links out of the output directory.
+// isOwnPlan returns the value of Plan.Own for t. It is always false for the Go API, so the
+// restrictions on symbolic links (see place.go) apply to its files even for the user's own jobs.
 func (r *Receiver) isOwnPlan(t *api.TaskStatus) bool {
 	return r.cfg.Purpose != decide.Program && r.Owns(t)
 }

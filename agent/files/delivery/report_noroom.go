@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// NoRoomError says that files of a task did not fit on a disk here. The other files of the task are complete.
+// NoRoomError says that files of a task did not fit on a disk here. The task's other -out files are
+// still written, but if it has a project, none of its changes are applied.
 type NoRoomError struct {
 	names []string // relative to the task's work directory
 	cause syscall.Errno

@@ -160,8 +160,8 @@ var catchUpRules = []rule{
 	{when(), Write, ""},
 }
 
-// Output decides what to do with a file or link from -out, -out-always or -out-temp, in a job
-// without a project.
+// Output decides what to do with a file or link from -out-temp, or from -out or -out-always in a
+// job without a project.
 func Output(holds Facts) Decision { return withCare(first(outputRules, holds), holds) }
 
 // Change decides what to do with a file or link that a task has created or changed in a project.

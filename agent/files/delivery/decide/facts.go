@@ -9,7 +9,7 @@ type Fact int8
 const (
 	// Facts about the present version, which is the local file.
 	Absent            Fact = iota + 1
-	IsDirectory            // only for -out
+	IsDirectory            // it is a directory
 	AsArriving             // it equals the arriving version
 	AsSent                 // it equals the sent version
 	AsCovered              // it equals a project file that an -in file replaced for the task

@@ -94,7 +94,7 @@ func (l *Ledger) RecordNow(d Delivery) error {
 }
 
 // Sync waits until the files of all recorded deliveries are safely on disk. Once a sync has failed,
-// no later delivery is stored.
+// Record stores no later delivery.
 func (l *Ledger) Sync() error { return l.queue.wait() }
 
 // IsSynced reports whether Sync would return nil at once.

@@ -18,7 +18,7 @@ type Code uint8
 
 // The codes.
 const (
-	LeftOut          Code = iota // the worker has left a file out
+	LeftOut          Code = iota // a file was left out, usually by the worker
 	Missing                      // a pattern has matched no file
 	Renamed                      // a result was written under a different name
 	Unwritten                    // a file couldn't be written, besides the one in the error
@@ -27,7 +27,7 @@ const (
 	Removed                      // says where removed files were backed up
 	StaysOpen                    // a file wasn't removed, because it is open
 	CountsOnce                   // several tasks appended the same text, which was added once
-	Superseded                   // the result of a newer job was kept
+	Superseded                   // the result of a newer job, or of another task, was kept
 	ChangedMeanwhile             // local files are newer than the results
 	Partial                      // some changes of a failed task are missing
 	KeptChanges                  // a failed task's changes weren't applied, but are stored with the job
