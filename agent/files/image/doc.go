@@ -22,5 +22,5 @@
 // podman on this host. Package trust reads those settings.
 //
 // The go-containerregistry library parses references and manifests, finds credentials and logs in.
-// No other package imports it.
+// Apart from tests and their helpers, no other package imports it.
 package image

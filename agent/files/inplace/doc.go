@@ -3,12 +3,11 @@
 // exported names stay compatible.
 //
 // The caller downloads the files of one task into a stage, which is a temporary directory at the
-// top of the project. Directory.Deliver then takes these steps, under a lock that all of the user's
-// commands share:
+// top of the project. Directory.Deliver then takes these steps:
 //
-//  1. It writes a record of the changes into the stage, and renames the stage to
-//     .scagent-delivery-UID. From then on, any command of that user can finish the delivery
-//     (record.go).
+//  1. It writes a record of the changes into the stage, takes a lock that all of the user's
+//     commands share, and renames the stage to .scagent-delivery-UID. From then on, any command of
+//     that user can finish the delivery (record.go).
 //  2. It moves each entry to its destination, as package decide directs (placement.go, facts.go).
 //  3. If there were no problems, it moves the files that the task removed to the backups of package
 //     saved (removal.go).
@@ -20,17 +19,19 @@
 // Each step can be repeated after a crash. An entry that is no longer in the stage is done, and a
 // marker file shows that step 3 is done.
 //
-// A delivery that changes uploaded files syncs the stage before step 2, and the changed directories
-// before steps 3 and 5. Other deliveries are synced later in groups, and are recorded in the ledger
-// only then (torn.go). Directories above the project are never synced.
+// A delivery that changes uploaded files, or brings more than 16 MiB, syncs the stage before step
+// 2, and the changed directories before steps 3 and 5. Other deliveries are synced later in groups,
+// and are recorded in the ledger only then (torn.go). Directories above the project are never
+// synced.
 //
 // The local file system decides whether names that differ only in case are the same. On macOS, a
 // task's mv a.JPG a.jpg renames the file, and a new readme conflicts with an existing README.
 //
 // # Files
 //
-// A user's commands keep the following files for -project. CACHE is scagent/projects in the user's
-// cache directory, or else .scagent-cache in the project. HASH is derived from the project's path.
+// These are the main files that a user's commands keep for -project. CACHE is scagent/projects in
+// the user's cache directory, or else .scagent-cache in the project. HASH is derived from the
+// project's path.
 //
 //   - .scagent-delivery-UID/record, in the project, describes the changes that are being applied.
 //     Their files are in the same directory. record.go has the format.

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// A delivery that only adds files is synced afterwards, together with other deliveries. A power cut
-// can therefore keep its record but lose the contents of its files. The checksums in the record
-// detect that.
+// A small delivery that only adds files is synced afterwards, together with other deliveries. A
+// power cut can therefore keep its record but lose the contents of its files. The checksums in the
+// record detect that.
 
 // maxCheckedBytes is the total size above which syncing a delivery is cheaper than computing its
 // checksums.

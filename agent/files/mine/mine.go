@@ -4,8 +4,8 @@
 //
 // Package survey finds the files. Package frozen "freezes" them: it keeps a compressed copy in the
 // user's cache directory, in large files called packs. Package catalog defines the format. The
-// agent hard-links the packs, which never change, so later changes on this host don't affect a
-// submitted job.
+// agent hard-links the packs if it can, and otherwise receives copies. A pack never changes, so
+// later changes on this host don't affect a submitted job.
 //
 // The snapshot covers the whole system, and workers download its files on demand (package lazyfs).
 // Guessing the necessary files from libraries, packages or a traced run would miss those that the

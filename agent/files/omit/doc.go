@@ -1,4 +1,4 @@
-// Package omit decides which files in -in directories are left out of the upload.
+// Package omit decides which files in -in directories and in a project are left out of the upload.
 //
 // A Filter applies the -exclude patterns (pattern.go), and asks git which files it ignores
 // (git.go). A Walk applies a Filter to one directory. The Filter also collects warnings for the

@@ -39,7 +39,7 @@ type Part struct {
 	isUnsettled atomic.Bool // a file was missing or open for writing while the part was read
 }
 
-// divide splits the entries into parts. Each cut depends only on the entry before it, or on the
+// divide splits the entries into parts. Each cut depends only on the entries next to it, or on the
 // range of entries that it splits, so an edit leaves the other parts unchanged. The target weight
 // is a power of two, so it rarely changes either.
 func (l *Listing) divide() {

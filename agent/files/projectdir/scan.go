@@ -145,7 +145,7 @@ func (l *Listing) Emptied() (names []string) {
 	return names
 }
 
-// SendsLink reports whether name is uploaded as a link to another place in the project.
+// SendsLink reports whether name is uploaded as a relative link to another place in the project.
 func (l *Listing) SendsLink(name string) bool {
 	e := l.find(name)
 	return e != nil && tree.LeadsInside(name, e.target)

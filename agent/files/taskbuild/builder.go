@@ -78,7 +78,8 @@ type Shared struct {
 	RecordsOnlyShared  bool // the sources of the files of items are not recorded
 
 	// Terms holds the caller's names for some of the fields above, such as "-in". Each one that
-	// isn't empty is used as a prefix for errors.
+	// isn't empty is used as a prefix for errors. Gitignore is different: it is the option that a
+	// warning suggests for leaving out the files that git ignores.
 	Terms struct{ Files, SetupFiles, Script, Code, Stdin, Gitignore string }
 	// Note gets warnings.
 	Note func(string)

@@ -11,8 +11,8 @@
 //	b.Build(ctx, item)   // for each item: completes its task, and uploads its files
 //	b.Release()          // once the agent has accepted all tasks
 //
-// A retry has no shared part, because the original job already has the rest of each task. Its items
-// contain only the files that it replaces.
+// A retry has no shared files, unless it uploads the project again, because the original job
+// already has the rest of each task. Its items contain only the files that it replaces or adds.
 //
 // The rules are in these files:
 //

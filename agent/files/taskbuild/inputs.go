@@ -17,8 +17,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// Expand replaces each pattern with the files that match it. A match is named by its path relative
-// to the pattern's leading directory, the part without wildcards.
+// Expand replaces each pattern with the files that match it. A match is named by the input's Name,
+// followed by its path relative to the pattern's leading directory, the part without wildcards. A
+// single match gets Name itself, unless Name is "." or ends in a slash.
 func (b *Builder) Expand(all []transfer.InputFile) ([]transfer.InputFile, error) {
 	return b.expand(all, b.Note)
 }

@@ -88,7 +88,7 @@ func (s *Settings) decode(file string, parse func([]byte) error) bool {
 	return true
 }
 
-// list returns the sorted paths of the files in dir that have an extension.
+// list returns the sorted paths of the files in dir that have the given extension.
 func (s *Settings) list(dir, extension string) (files []string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -35,9 +35,9 @@ type reach int
 
 const (
 	sharedLibraries reach = iota + 1 // shared libraries directly in the directory
-	programFiles                     // files directly in the directory that are programs or world-readable
+	programFiles                     // programs, shared libraries and world-readable files directly in the directory
 	publicFiles                      // world-readable files, at any depth
-	allFiles                         // everything, except the private files that withhold removes
+	allFiles                         // files of any mode, except the private files that withhold removes
 )
 
 // choice holds the paths that a snapshot includes. A root is a directory to scan, and a single is
@@ -57,9 +57,11 @@ type choice struct {
 	managed   map[string]bool // installations that contain other installations, such as ~/.pyenv
 }
 
-// addEmptyDirs includes, without their contents, the directories in which a worker creates the
-// project and the links to its caches. If the worker had to create these directories too, lookups
-// in them would never reach the snapshot, so files that a task misses there couldn't be reported.
+// addEmptyDirs includes some directories without their contents, so that the files that a task
+// misses in them can be reported. One is the project's parent: if the worker had to create it,
+// lookups in it would never reach the snapshot. The others are ~/.config, ~/.local/share and
+// ~/.local/lib: a lookup ends at the first missing directory, so without them the worker wouldn't
+// learn which path below them the task wanted.
 func (c *choice) addEmptyDirs() {
 	dirs := []string{filepath.Dir(c.project)}
 	for _, name := range []string{".config", ".local/share", ".local/lib"} {

@@ -1,6 +1,7 @@
-// Package survey finds the files that -image mine uploads. It reads only the first bytes of
-// programs and the records of package managers, and changes nothing. An installation is a directory
-// that holds programs together with their libraries, such as a virtual environment.
+// Package survey finds the files that -image mine uploads. A survey reads only the first bytes of
+// programs and the records of package managers, though UnsentVariables also searches the whole file
+// of each command. The package changes nothing. An installation is a directory that holds programs
+// together with their libraries, such as a virtual environment.
 //
 //	choice.go         which directories are included, and how much of each
 //	installations.go  how an installation is recognized from a program

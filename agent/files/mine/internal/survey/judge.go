@@ -16,7 +16,7 @@ type Verdict int
 
 // The verdicts.
 const (
-	Unmentioned Verdict = iota // it doesn't exist here either, or must never be uploaded
+	Unmentioned Verdict = iota // it doesn't exist here either, or shouldn't be suggested, like a cache or a key
 	Advisable
 	Private
 )

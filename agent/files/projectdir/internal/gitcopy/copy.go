@@ -4,9 +4,9 @@
 //
 // A copy contains as much history as its size limit allows. In order of preference:
 //
-//  1. All of it. The files of an ordinary repository are uploaded as they are, without running git.
-//     Git is used to pack objects borrowed from alternates, and to list the references in a
-//     reftable.
+//  1. All of it. The objects and references of an ordinary repository are uploaded as they are,
+//     without the help of git. Git is used to pack objects borrowed from alternates, and to list
+//     the references in a reftable.
 //  2. The HEAD commit, the objects that the index needs, and the references to that commit. If even
 //     that is too large, file contents are omitted, as in a partial clone.
 //  3. No commits, if git fails or the repository uses an unknown extension.
