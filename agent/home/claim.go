@@ -47,8 +47,9 @@ type Options struct {
 // errNumber means that another agent is using the requested number.
 var errNumber = errors.New("the number is in use")
 
-// Claim reserves the first free number and its state directory for this process, and creates the
-// directory if necessary. The caller must call Release at the end.
+// Claim reserves a number and a state directory for this process, and creates the directory if
+// necessary. Unless Options.StateDir or Options.Owner selects a directory, it takes the first free
+// one. The caller must call Release at the end.
 func Claim(o Options) (*Home, error) {
 	env := cmp.Or(o.Env, OSEnv())
 	gid, err := env.CheckGroup(o.Group)

@@ -3,8 +3,8 @@
 // compatible.
 //
 // Several agents can run on one host, even for the same user or in different network namespaces.
-// Each takes the lowest number, starting at 1, that no other agent of its user has. An agent with
-// the number N uses these paths:
+// A new agent usually takes the lowest number, starting at 1, that no other agent of its user has.
+// An agent with the number N uses these paths:
 //
 //	N        the state directory: the node's key, blobs, work directories
 //	N.sock   the socket of the local API
@@ -43,15 +43,16 @@
 // Claim reserves a number and a state directory. Home.Listen creates the socket, and Home.Announce
 // tells clients that the agent is up. Home.Mend restores these files if they are removed, and
 // Home.Release gives everything back. Temporary returns a home without a number or a socket, for
-// masters that live only as long as one command.
+// short-lived agents, such as a master that runs only as long as one command.
 //
 // # Clients
 //
 // Find returns the lowest-numbered agent of the same user and network namespace, even if
 // XDG_RUNTIME_DIR isn't set, as in cron. If there is none, it returns root's agent, provided that
 // the client may open its socket. Agents embedded in programs come last. If agents exist but the
-// client can't use any of them, the error says why. A client starts its own master only if there is
-// no agent at all (ErrNoAgent). FindHTTP returns the agent that serves its API at a given URL.
+// client can't use any of them, the error says why. A client falls back to its own master only if
+// there is no agent at all (ErrNoAgent). FindHTTP returns the agent that serves its API at a given
+// URL.
 //
 // Another agent can take over a socket between Find and the connection. Dialer therefore checks the
 // agent's network namespace after every connect, before the client sends anything.

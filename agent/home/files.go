@@ -59,7 +59,7 @@ func WriteJSON(path string, v any) error {
 }
 
 // RewriteFile replaces a file atomically, like WriteFile. It also creates the directory if
-// necessary, and preserves the owner and group of an existing file.
+// necessary. If the existing file belongs to another user, it keeps its owner and group.
 func RewriteFile(path string, b []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

@@ -230,7 +230,7 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	git/home                  git's home directory, with its configuration
 //	work/agent-N              the work directories of one start, including those kept by -keep-failed and
 //	                          idle ones in laid-out. The file .brood identifies their processes after a crash
-//	hooks                     the work directories of hooks
+//	hooks/agent-N             the file .brood, which identifies the processes of hooks after a crash
 //	backup-tmp                copies of the journal for backups in progress, removed at every start
 //	reserve                   empty directories, which the agent removes so that it can start on a full disk
 //	pool                      a keeper's replica of the pool's jobs
@@ -239,8 +239,10 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //
 // ¹ Fields may be added without a new version.
 //
-// The journal has version 2, and the other files have version 1. An agent starts even if a file is
-// missing or has a newer version than it knows, except for node.key and the journal.
+// The journal has version 2, and the other files that record a version have version 1. An agent
+// starts even if a file is missing, though without node.key it gets a new node ID. It also starts if
+// a file other than the journal has a newer version than it knows. It doesn't start if node.key is
+// damaged.
 //
 // # Cached directories
 //

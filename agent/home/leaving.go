@@ -84,5 +84,6 @@ func (e *Env) AwaitLeaving(ctx context.Context, stateDir string, onWait func(pid
 	}
 }
 
-// HasEnded reports whether a process on this host no longer exists.
+// HasEnded reports whether a process on this host no longer exists. On Windows, it always returns
+// false.
 func HasEnded(pid int) bool { return gone(pid) }

@@ -20,8 +20,8 @@ var ErrStateGone = errors.New("the state directory is gone")
 
 // Mend restores the files by which clients find the agent, and reports whether any was missing.
 // They can disappear when /tmp is cleaned, or along with XDG_RUNTIME_DIR when the user logs out. If
-// another agent has taken the number in the meantime, this one gets the next free number, and Where
-// returns the new socket. Mend checks only a few files, so it can be called every few seconds.
+// another agent has taken the number in the meantime, this one gets the lowest free number, and
+// Where returns the new socket. Mend checks only a few files, so it can be called every few seconds.
 //
 // The error wraps ErrStateGone if the state directory is gone.
 func (h *Home) Mend() (made bool, err error) {
@@ -121,7 +121,7 @@ func (h *Home) mendState() error {
 	return nil
 }
 
-// mendNumber reserves the number again, or the next free one. It creates the directory if
+// mendNumber reserves the number again, or the lowest free one. It creates the directory if
 // necessary.
 func (h *Home) mendNumber() error {
 	up := filepath.Dir(h.dir)

@@ -14,8 +14,8 @@ func Running() []Agent { return OSEnv().Running() }
 // Running works like the package-level Running, but uses e instead of the process's environment.
 func (e *Env) Running() []Agent { return slices.Collect(e.agents()) }
 
-// Programs returns the agents that are embedded in programs, and that a client of this user and
-// network namespace may use.
+// Programs returns the agents of this user and of root that are embedded in programs, run in this
+// network namespace, and serve an API. It doesn't check that this user may open their sockets.
 func (e *Env) Programs() (programs []Agent) {
 	ns, err := e.NetNS()
 	if err != nil {
@@ -52,9 +52,9 @@ func (a *Agent) Addr() string {
 	return "unix://" + a.Socket
 }
 
-// SecretPath returns the absolute path of the agent's secret file, or "" if it has none. isKnown is
-// false if the agent announced a relative path that can't be resolved, which is always so outside
-// Linux.
+// SecretPath returns Announcement.SecretFile as an absolute path, or "" if that is empty. The file
+// may not exist yet. isKnown is false if the agent announced a relative path that can't be resolved,
+// which is always so outside Linux.
 func (a *Agent) SecretPath() (path string, isKnown bool) {
 	if a.SecretFile == "" || filepath.IsAbs(a.SecretFile) {
 		return a.SecretFile, true

@@ -52,9 +52,10 @@
 //     end when the agent stops and, if Config.Nets comes from a supervisor, even when the agent is
 //     killed.
 //   - At most outputBytes of each run's output are logged. After a burst of lineBurst lines, only
-//     lineRate lines a second are logged. The rest is read slowly and counted.
-//   - After a warning about a failure, further failures and their output are counted but not logged
-//     until the command has succeeded.
+//     lineRate lines a second are logged. The rest is counted, and output beyond outputBytes is
+//     read slowly.
+//   - After a warning about a failure, further failures of the same kind are only counted, and
+//     their output is not logged, until the command has succeeded.
 //
 // If a command causes an event that its own hook matches, it runs again and again, one run at a
 // time. The package can't distinguish such an event from others.

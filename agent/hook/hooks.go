@@ -94,11 +94,11 @@ func DefaultConfig() Config {
 // Stats are counts since the start.
 type Stats struct {
 	Runs     uint64 // started commands
-	Failed   uint64 // runs that did not exit with 0
+	Failed   uint64 // runs that failed; cancelled runs are not included
 	TimedOut uint64 // failed runs that were stopped after Config.Timeout
 	Missed   uint64 // events that were lost because a hook was too slow
 	Busy     uint64 // requests that were rejected because of Config.MaxRunning
-	Dropped  uint64 // bytes of output that were not logged
+	Dropped  uint64 // bytes of output that were not logged because they exceeded the limit for one run
 }
 
 // ErrClosed is returned for a request while the agent stops.

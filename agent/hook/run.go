@@ -259,8 +259,8 @@ var errTooLarge = fmt.Errorf("the reply is larger than %d bytes", MaxReplyBytes)
 // pattern matches.
 //
 // The reply is the command's standard output. Valid JSON is sent as JSON, other output as a string
-// without its final newline, and empty output as no data. If the command fails, the error includes
-// the first line of its standard error.
+// without its final newline, and empty output as no data. If the command exits with an error, the
+// returned error includes the first line of its standard error.
 func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error) {
 	r := h.answerer(e.Event)
 	if r == nil {

@@ -67,8 +67,8 @@ func (b *Builder) addOwnOutputDirs(t *tasks.Task) error {
 	return markOwnInputs(t, dirs)
 }
 
-// RecordSources records in t where the shared files came from. Read does that automatically only if
-// Detached is set.
+// RecordSources records in t where the shared files came from, provided that t has outputs. Read
+// does that automatically only if Detached is set.
 func (b *Builder) RecordSources(t *tasks.Task) { recordSources(t, b.Sent) }
 
 func recordSources(t *tasks.Task, sent *tasks.Sent) {

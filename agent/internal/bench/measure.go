@@ -20,7 +20,7 @@ import (
 // Unless BenchRequest.N is set, a measurement ends when it reaches its time limit or its maximum
 // count. A whole benchmark then takes about ten seconds on any pool.
 const (
-	warmUp      = 100 * time.Millisecond // before each measurement
+	warmUp      = 100 * time.Millisecond // before each measurement of latency or throughput
 	figureTime  = 2 * time.Second        // for each measurement of functions or commands
 	roundTime   = time.Second            // for payloads each way, and for fan-outs
 	maxCalls    = 20_000
@@ -246,8 +246,8 @@ func (b *bench) payloadIn(ctx context.Context) (time.Duration, error) {
 }
 
 // payloadOut measures a task that writes a file, and the transfer of the file. The file begins
-// with a random line, so that this node does not have it in its store. The rest is zeros, which
-// do not distort the figure because nothing on the way compresses them.
+// with a random line, so that this node does not have it in its store. The rest is zeros. On a slow
+// link, package squeeze compresses them, so the figure can exceed the speed of the link.
 func (b *bench) payloadOut(ctx context.Context) (time.Duration, error) {
 	t := tasks.Task{Kind: tasks.Command, Outputs: []string{payloadFile},
 		Shell: fmt.Sprintf("{ echo %s; head -c %d /dev/zero; } >%s", crand.Text(), b.r.Size, payloadFile)}

@@ -301,9 +301,9 @@ func (s *Store) Release(c *tasks.Content) {
 //
 // GET /scagent/v1/blob/SHA256 returns a content by its hash, or a task's output by the 64
 // hexadecimal digits in the task's result. It supports ranges. The header Scagent-Crc32c gives the
-// CRC-32C of the whole content in hexadecimal. While the checksum is unknown, GET omits it and HEAD
-// waits for it. In the sections that follow, one-word routes such as GET marks are relative to
-// blob/SHA256/.
+// CRC-32C of the whole content in hexadecimal. A GET of a task's output of 1 MiB or more omits the
+// header, and HEAD waits until the checksum is known. In the sections that follow, one-word routes
+// such as GET marks are relative to blob/SHA256/.
 //
 // # Temporary files
 //
