@@ -13,8 +13,9 @@
 // that node knows their order and progress. The response to the first report lists the worker's
 // sources. A worker passes data on as it receives it, and bypasses a source that is slow.
 //
-// The first worker that needs an input of up to 4 MiB sends no reports. Its request for the data
-// makes it a source, and the master's node refers the next workers to it.
+// The first worker that needs an input of 128 KiB to 4 MiB sends no reports. Its request for the
+// data makes it a source, and the master's node refers the next workers to it. Workers don't share
+// smaller inputs.
 //
 // Workers that still have the input from an earlier task are sources too (holders.go). They are
 // tried after the chain and before the master's node.

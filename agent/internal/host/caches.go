@@ -13,7 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// openCaches creates the caches of projects, images and environments, and adds them to r.Work.
+// openCaches creates r.Images, r.Environments, and the caches that tools keep in a task's HOME. It
+// adds the last two to r.Work.
 func (r *Runners) openCaches(cfg *Config) {
 	r.Work.HomeCaches = workdir.NewHomeCaches(cfg.Home.Path("homes"), cfg.Budget, cfg.Logger)
 

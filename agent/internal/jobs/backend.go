@@ -46,7 +46,7 @@ type Backend interface {
 type (
 	// Dropper removes contents as soon as a client no longer needs them.
 	Dropper interface {
-		DropFiles(id tasks.ID) error // removes the output files of a finished task
+		DropFiles(id tasks.ID) error // removes the output files of a finished task or run
 		DropBlob(hash string)        // undoes one PutBlob
 	}
 	// Pager lists tasks from the newest to the oldest.
@@ -58,8 +58,8 @@ type (
 	// master.Master.Repeat for details.
 	Repeater interface {
 		Repeat(id tasks.ID) (tasks.Submission, error)
-		// Unfinished returns the unsuccessful tasks of a run of scagent map, each with its index,
-		// so that they can be retried.
+		// Unfinished returns the unsuccessful tasks of a stored batch, such as a run of scagent map,
+		// each with its index, so that they can be retried.
 		Unfinished(id tasks.ID) (*master.Repetition, error)
 	}
 )

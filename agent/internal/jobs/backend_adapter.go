@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// Extensions lists the methods that the service uses in addition to Backend. The agent's own
-// backend implements all of them, but another program's backend may lack any of the embedded
+// Extensions lists most of the methods that the service uses in addition to Backend. The agent's
+// own backend implements all of them, but another program's backend may lack any of the embedded
 // interfaces.
 type Extensions interface {
 	sharedBackend
@@ -87,8 +87,8 @@ type fullBackend struct {
 	releaseBackend
 	packBackend
 
-	// These are nil if the backend doesn't implement them. Their accessor methods then return an
-	// error, so an operation fails before it has any effect.
+	// These are nil if the backend doesn't implement them. An operation that needs one then gets an
+	// error from its accessor method, and so fails before it has any effect.
 	shared    sharedBackend
 	attempt   attemptBackend
 	reusing   reusingBackend

@@ -35,7 +35,7 @@ type Owners struct {
 	Transport http.RoundTripper // connects to nodes that may submit; use node ids as URL hosts
 	MayAsk    func() error      // returns an error if this node isn't allowed to query others
 
-	Keeping Keeping // nil in a pool that cannot have keepers
+	Keeping Keeping // nil without the pool's full secret, and on the keepers' node itself
 	// RemembersKeepers reports whether this host knows of keepers, which the member list may lack. It may be nil.
 	RemembersKeepers func() bool
 	// AwaitSearch blocks until this node knows whether its pool has keepers, or has given up

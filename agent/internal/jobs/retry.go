@@ -46,8 +46,8 @@ func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answe
 	return ownAnswer(workers, req.explain(id, err))
 }
 
-// explain converts the error for a retry that has no tasks to run into an API error with the right
-// code.
+// explain converts the error for a retry that has no tasks to run into an API error with
+// schema.CodeNothingToRepeat, if r.RoundOnly is set. Otherwise it returns err unchanged.
 func (r *Retry) explain(id tasks.ID, err error) error {
 	if r.RoundOnly && errors.Is(err, master.ErrNothingToRepeat) {
 		message := "nothing to retry: every task of " + id.Short() + " has succeeded or is already being retried"

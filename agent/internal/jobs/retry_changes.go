@@ -25,8 +25,8 @@ type retryChanges struct {
 	syntax replacement.Syntax // a batch's placeholder syntax; set by changeBatchOptions
 }
 
-// changeTarget applies the changes of a retry to the target of a batch or a schedule. It rejects a target that no worker
-// can ever match, because the round would wait for one.
+// changeTarget applies the changes of a retry to the target of a batch or a schedule. It returns an error if -except
+// excludes every worker that the target names, because the round would wait for a worker that can never match.
 func (c *retryChanges) changeTarget(t *tasks.Target) error {
 	*t = c.target.Apply(*t)
 	if len(c.Except) == 0 || len(t.On) == 0 {
@@ -81,7 +81,7 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 // lacksConfig reports whether an image seems to have been uploaded without its configuration, as
 // the scagent command of release 4 does. It is false for an unresolved reference, which gets its
 // configuration later. An image that really has no ENTRYPOINT, CMD, WORKDIR or USER looks the same,
-// so a retry with -entrypoint refuses it too.
+// so the retry of a job that uses -entrypoint refuses it too.
 func lacksConfig(image *tasks.Image) bool {
 	return len(image.Variants) > 0 && !slices.ContainsFunc(image.Variants, func(v tasks.ImageVariant) bool {
 		hasCommand := len(v.Entrypoint) > 0 || len(v.Cmd) > 0

@@ -129,7 +129,8 @@ func resultsOfRun(run *master.Run, results iter.Seq[tasks.Result]) Results {
 	return Results{Run: run.ID(), Several: run.Several(), Tasks: statuses}
 }
 
-// Checkpoints lists the tasks of a job, or one task, with their saved checkpoints.
+// Checkpoints lists the tasks of a job that have a saved checkpoint, or had a problem saving one.
+// If id is a task, only that task is considered.
 func (svc *Service) Checkpoints(ctx context.Context, id tasks.ID) ([]schema.TaskStatus, error) {
 	c := call{route: "GET /v1/runs/{id}/checkpoints", ref: Ref{ID: id}}
 	return atOwner(ctx, svc, c, func() ([]schema.TaskStatus, error) {

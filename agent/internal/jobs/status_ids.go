@@ -29,7 +29,7 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 
 	if o := svc.cfg.Owners(); o != nil && len(ids) == 0 {
 		ids, err = o.findKeptID(ctx, e.String())
-	} else { // with a local match, don't wait for the keepers
+	} else { // with a local match, don't wait for the keepers to elect a leader
 		for _, kept := range askPools[schema.FoundID](ctx, o, "/v1/ids/"+e.String()) {
 			ids = append(ids, kept.ID)
 		}

@@ -22,7 +22,7 @@ const (
 // List is a list of tasks or runs from this agent and the keepers, oldest first.
 type List[T any] struct {
 	Items      []T  // never nil
-	Incomplete bool // the keepers have not answered
+	Incomplete bool // the keepers, or another copy of this program, haven't answered
 }
 
 // Filter selects the elements of a list.

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxSampled is how many tasks, spread over the job, go into a report's medians and means. The slowest tasks and the peak
-	// memory cover all tasks.
+	// maxSampled is how many tasks of a batch, spread over it, go into a report's medians and means. The slowest tasks and
+	// the peak memory cover all tasks.
 	maxSampled = 1000
 
 	// maxRanked is how many of the slowest tasks and hosts a report names.

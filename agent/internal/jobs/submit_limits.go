@@ -24,7 +24,7 @@ func (svc *Service) describeLimits(s *schema.Submitted, o *tasks.Options) {
 }
 
 // hasOtherSubmitters reports whether another member can accept jobs with limits. The copies of one
-// program share their counts, and a temporary agent rejects limits. o may be nil.
+// program share their counts, and the command refuses -limit with a temporary agent. o may be nil.
 func (o *Owners) hasOtherSubmitters() bool {
 	if o == nil || o.Present == nil {
 		return false

@@ -18,12 +18,12 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// A keeper deletes its replica only while it is taking part in Raft: when it is replaced, or when
-// the user ends the keepers. A replica that hasn't been in contact with the other keepers since it
-// was opened may come from a backup, and contain jobs that they have removed. If such a replica has
-// to go, it is set aside instead: it is moved into a new state directory next to Config.Dir. An
-// agent of another cluster can be started with that directory, and is then the only keeper of those
-// jobs.
+// A keeper deletes a replica with records only while it is taking part in Raft: when it is
+// replaced, or when the user ends the keepers. A replica that hasn't been in contact with the other
+// keepers since it was opened may come from a backup, and contain jobs that they have removed. If
+// such a replica has to go, it is set aside instead: it is moved into a new state directory next to
+// Config.Dir. An agent of another cluster can be started with that directory, and is then the only
+// keeper of those jobs.
 
 const (
 	// asideInfix separates Config.Dir from the timestamp in the name of a set-aside directory.

@@ -19,7 +19,7 @@ import (
 // keeps working meanwhile, so some records are newer than the snapshot's index, and the receiver
 // overwrites its records in place. Both are safe because an entry only sets or removes records: the
 // replica is consistent again once it has applied the entries up to the newest record. Raft doesn't
-// let a replica lead before then. Only Recover has to check for it, using state.Whole.
+// let a replica lead before then. Recovery and backups have to check for it, using state.Whole.
 //
 // The first frame of a copy is the Raft message with the snapshot. Each further frame is a part: an
 // entry that contains records, and the index that the sender had applied after reading them. The

@@ -22,9 +22,10 @@
 //
 // # Full disks
 //
-// A leader that runs out of disk space hands over leadership, and doesn't stand in the next
-// election (handover.go). A keeper doesn't download a file that won't fit (download.go). The master
-// removes finished jobs to free space only if a majority is short of it (space.go).
+// A leader that runs out of disk space hands over leadership to a keeper that has more, and a
+// keeper that is short of space stays out of an election for the first 8 s (handover.go). A keeper
+// doesn't download a file that won't fit (download.go). The master removes finished jobs to free
+// space only if a majority is short of it (space.go).
 //
 // # Changing the keepers
 //
@@ -42,7 +43,7 @@
 //
 // The user can also end the keepers, so that the pool has none. A former keeper that was off at the
 // time finds out from the last keepers (ended.go, witnesses.go): while it has no leader, it asks
-// eight members every 2 s whether its keepers have ended.
+// its fellow keepers and up to eight other members every 2 s whether its keepers have ended.
 //
 // The leader accepts only jobs that every keeper's release can run (release.go). After a rollback,
 // a leader that can't read all the records hands over to a newer keeper (yield.go).
@@ -57,8 +58,8 @@
 //
 // Keepers talk over HTTP on the agent's port. The routes are described at [Keeper.Handler], in
 // transport.go. The code that serves that handler must admit only nodes that may submit jobs.
-// Requests that read or change the replica must also prove that the sender has the key of the
-// keepers' node.
+// Requests that carry Raft messages, records or files must also prove that the sender has the key
+// of the keepers' node.
 //
 // # The replica on disk
 //
