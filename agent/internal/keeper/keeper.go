@@ -29,7 +29,8 @@ type Host struct {
 	Name string `json:"name"`
 }
 
-// Config configures a Keeper. All fields are required, except Cluster, Remembered and TravelTime.
+// Config configures a Keeper. All fields are required, except Cluster, RaftTransport, TravelTime,
+// Remembered, OwnRetention, Caches and Logger.
 type Config struct {
 	Dir     string // the replica's directory; exists while this host is a keeper
 	Self    Host
@@ -57,7 +58,8 @@ type Config struct {
 	TravelTime func(node string) time.Duration
 
 	// Announce tells the pool whether this host is a keeper. Announced returns the members that
-	// have announced themselves as keepers, including failed ones.
+	// have announced themselves as keepers, including failed ones. While none of them is present,
+	// it also returns the keepers that this host remembers.
 	Announce  func(keeps bool)
 	Announced func() []Host
 	// Remembered returns the keepers that this host last knew of.

@@ -45,7 +45,8 @@ type changeRequest struct {
 
 // Set makes the hosts in s.Wanted the pool's keepers, or ends the keepers if the list is empty. It
 // returns once the request is on disk, and the leader then carries it out. Any host may call it. If
-// s.RetainBytes isn't set, it defaults to the limit of the keeper with the smallest disk.
+// s.RetainBytes isn't set, it defaults to the limit of the keeper with the smallest disk, or to
+// the size of the files already stored if that is larger.
 func (k *Keeper) Set(ctx context.Context, s Settings) error {
 	report, leader := k.report(ctx)
 	req := changeRequest{Settings: s, First: len(report.Keepers) == 0}

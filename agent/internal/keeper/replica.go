@@ -33,8 +33,8 @@ const (
 	// electionTicks is the minimum number of ticks that a keeper waits for the leader before it
 	// starts an election. It may wait up to twice as long.
 	electionTicks = 10
-	// maxEntryBytes limits the size of a log entry and of a message, unless a single write by the
-	// master is larger.
+	// maxEntryBytes is the size at which a log entry or a request with messages is full. The last
+	// write or message can exceed it, because neither is split.
 	maxEntryBytes = 1 << 20
 	// stallLimit is how long the leader waits for its disk before it stops the keepers' node. By
 	// then, the others have elected another leader.
@@ -266,7 +266,7 @@ func (r *replica) advance() error {
 }
 
 // saveWatched saves rd. If that takes longer than stallLimit because the disk has stalled or is
-// full, it ends the current Term.
+// full, it ends the current Term, unless this host is the only voter.
 func (r *replica) saveWatched(rd *raft.Ready) error {
 	if t := r.term.Load(); t != nil && rd.MustSync && len(r.current().Conf.Voters) > 1 {
 		defer time.AfterFunc(stallLimit, t.abort).Stop()

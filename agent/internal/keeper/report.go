@@ -38,7 +38,7 @@ type status struct {
 
 	HasCopy    bool            // it has a replica, possibly closed, or is Gone
 	Gone       bool            // it remembers being a keeper, but started without a replica
-	Lost       bool            // its replica is damaged or removed
+	Lost       bool            // its replica is damaged, removed, salvaged or from a backup
 	Remedy     string          // advice for an unusable replica, if no other keeper has a copy
 	Aside      []api.CopyAside // replicas set aside on its disk
 	Displaced  []string        // former keepers that have set their replicas aside

@@ -89,8 +89,8 @@ func (v *view) setsProblem() string {
 	return fmt.Sprintf("the pool has %d sets of keepers: %s; %s", len(v.sets), strings.Join(places, ", and "), remedy)
 }
 
-// addCopies adds to a report the problems that concern whole replicas: faults, other sets of
-// keepers, and replicas that were set aside.
+// addCopies adds to a report the problems that concern whole replicas: full disks, missing
+// replicas, faults, other sets of keepers, and replicas that were set aside.
 func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, hosts []Host) {
 	if problem := v.fullProblem(hosts); problem != "" && !strings.Contains(report.Problem, lacksSpace) {
 		report.Problem = strings.TrimPrefix(report.Problem+nextProblem+problem, nextProblem)

@@ -111,8 +111,8 @@ const (
 	largeFilesAtOnce = 2
 	largeFileBytes   = 4 << 20
 
-	// A keeper whose Config.TravelTime exceeds farTravelTime gets more files at once, because round
-	// trips limit its rate.
+	// A keeper whose Config.TravelTime exceeds farTravelTime gets more small files at once, because
+	// round trips limit its rate.
 	farFilesAtOnce = 16
 	farTravelTime  = 200 * time.Millisecond
 )

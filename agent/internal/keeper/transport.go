@@ -77,8 +77,8 @@ var errBusy = &api.Error{Code: api.CodeCannotKeep, Message: "this keeper is busy
 // The keepers' node has its own port. There it serves the routes about a single task or run, and
 // also these, all of which respond like the HTTP API:
 //
-//	GET   tasks, runs, ids/ID, tasks/ID/retry, ready (like /readyz)
-//	POST  tasks, batches, tasks/ID/retry
+//	GET   tasks, runs, ids/ID, names, storage, tasks/ID/retry, ready (like /readyz)
+//	POST  tasks, batches, reusable, limits/change, tasks/ID/retry
 //
 // A submission or retry carries a random Scagent-Ticket. The leader calls PUT upload/TICKET on the
 // sender before it copies the first file. It then accepts the job only after DELETE upload/TICKET

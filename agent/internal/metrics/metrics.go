@@ -1,6 +1,5 @@
 // Package metrics reports an agent's statistics, both as the counters in Info and as Prometheus
-// metrics. It keeps no counters of its own, but reads them from the agent's components on each
-// request.
+// metrics. It reads the numbers from the agent's components on each request.
 //
 // Labels have only a few possible values, and never identify a job, a host or a command, because
 // Prometheus keeps a time series for each value.

@@ -22,7 +22,7 @@ const maxJobs = 10_000
 
 // Service answers requests about open jobs. Its fields are constant.
 type Service struct {
-	Master  *master.Master // nil if this node has no jobs
+	Master  *master.Master // if nil, this node lists no jobs
 	Conns   *reach.Connector
 	Submits bool // this node has the right to submit
 	IsPool  bool // this is the keepers' node, whose jobs any submitter can list

@@ -376,7 +376,7 @@ func (c *Connector) Proven(r *http.Request) string {
 }
 
 // Sender returns the member that sent r. In a secured pool, the client certificate identifies it.
-// Otherwise the AskerHeader is trusted, because the port only accepts hosts on the local network.
+// Otherwise the AskerHeader is trusted, because the port itself only accepts allowed hosts.
 // ok is false if the sender isn't a present member.
 func (c *Connector) Sender(r *http.Request) (m membership.Member, ok bool) {
 	node := c.Proven(r)

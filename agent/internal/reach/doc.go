@@ -9,8 +9,9 @@
 // other node.
 //
 // If neither node accepts connections, both connect to a Relay, which joins the two connections.
-// Any member that both can reach can act as the relay. A node that accepts no connections also has
-// a Tether: permanent connections to two relays, which carry its gossip packets.
+// Any member that both can reach can act as the relay, if its ConnectorConfig.Relays is set. A node
+// that accepts no connections also has a Tether: permanent connections to two relays, which carry
+// its gossip packets.
 //
 // A Connector combines these parts for a node. Access decides which hosts may connect to the node,
 // and a Server serves them on its port. Members also test whether they can connect to each other
@@ -31,11 +32,11 @@
 //
 // # Routes
 //
-// These routes are on the node's port, below /scagent/v1/. docs/internals/protocol.md lists the
-// packages that have other routes.
+// These routes are on the node's port, below /scagent/v1/. Other routes are described in package
+// session, and in the packages that docs/internals/protocol.md lists.
 //
-//   - GET document/DIGEST returns the member document with this digest as JSON, or 404. A node
-//     serves its own document and any that it has fetched.
+//   - GET document/DIGEST returns this node's current member document as JSON, or 404 if that
+//     document has another digest.
 //   - GET node identifies the process that is running here, as {"id","boot","name"}. scagent doctor
 //     also reads the node's clock from the Date header.
 //   - GET open-jobs returns the HTTP API's PoolJob for each of this node's open jobs.
@@ -49,13 +50,16 @@
 //     Its code is empty if this node has no objection.
 //   - POST project-path does the same for {"project":…,"in_image":…}, and says why a task wouldn't
 //     see its project at the submitter's path.
+//   - POST host takes the HTTP API's HostChange, applies it to this node, and returns a HostOutcome.
 //
 // The following routes respond like the HTTP API, for tasks and runs that were submitted to this
 // node. The header Scagent-Node gives the caller's id, and the response ends if that node leaves
 // the pool.
 //
-//	GET     tasks/ID, tasks/ID/output, tasks/ID/files/HASH, runs/ID, runs/ID/events
-//	POST    tasks/ID/cancel, tasks/ID/change, tasks/ID/remake, tasks/ID/temp, tasks/ID/receipt, tasks/ID/forget
+//	GET     tasks/ID, tasks/ID/output, tasks/ID/outputs, tasks/ID/files/HASH
+//	GET     runs/ID, runs/ID/events, runs/ID/checkpoints, runs/ID/setups, runs/ID/report
+//	POST    tasks/ID/cancel, tasks/ID/change, tasks/ID/remake, tasks/ID/temp, tasks/ID/selection
+//	POST    tasks/ID/receipt, tasks/ID/forget
 //	DELETE  tasks/ID/outputs
 //
 // With GET runs/ID, the header Scagent-Consumer identifies a job of the caller that uses the run's

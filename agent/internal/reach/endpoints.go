@@ -25,8 +25,9 @@ const (
 
 // Endpoints returns the addresses at which others can reach this node, best first. That is
 // Advertise if it is set, and otherwise all of the host's addresses that match the bound address.
-// In an open pool, only addresses on the LAN count. If there are none, list contains just the
-// loopback address, and alone says why.
+// In an open pool, only addresses on the LAN count. In other pools, an external address that a
+// connection test has found comes first. If there are no addresses, list contains just the loopback
+// address, and alone says why if the LAN check has rejected one.
 func (c *Connector) Endpoints() (list []netip.AddrPort, alone, err error) {
 	if c.Advertise.IsValid() {
 		return []netip.AddrPort{c.Advertise}, nil, nil
@@ -58,8 +59,9 @@ func (c *Connector) Endpoints() (list []netip.AddrPort, alone, err error) {
 	return list, nil, nil
 }
 
-// FirstEndpoints returns the Endpoints that the node announces at the start, or an error if others could
-// not reach it.
+// FirstEndpoints returns the Endpoints that the node announces at the start. In an open pool, it
+// returns an error if Advertise or the bound address isn't on the LAN. If the node is bound to all
+// addresses and none is on the LAN, it only logs a warning.
 func (c *Connector) FirstEndpoints() ([]netip.AddrPort, error) {
 	list, alone, err := c.Endpoints()
 	if err != nil || c.LAN == nil {

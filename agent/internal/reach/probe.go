@@ -21,7 +21,7 @@ import (
 // A node cannot find out by itself whether others can connect to it. It asks two members to
 // try: after it has joined a pool, when its addresses have changed, and at long intervals.
 // That detects firewalls, and finds the address at which a router or a cloud forwards
-// connections, without Config.Advertise.
+// connections, without ConnectorConfig.Advertise.
 
 const (
 	// ProbePath makes a member connect to the node that sends the request.
@@ -134,7 +134,7 @@ var metadata6 = netip.MustParseAddr("fd00:ec2::254")
 func mayProbe(a netip.Addr) bool { return a.IsGlobalUnicast() && a != metadata6 }
 
 // Watch tests at intervals whether others can connect to this node. While they cannot, it keeps the node
-// connected to relays.
+// connected to relays, if the pool has a secret.
 func (c *Connector) Watch() {
 	defer c.tether.Want(false)
 

@@ -91,8 +91,9 @@ func New(cfg Config) *Dialer {
 	return &Dialer{cfg: cfg}
 }
 
-// Dial connects to the node within Timeout. If it fails, it returns the error from the direct dial,
-// so that errors.Is(err, syscall.ECONNREFUSED) is true if nothing is listening there.
+// Dial connects to the node within Timeout. If it fails, it usually returns the error from the
+// direct dial, so that errors.Is(err, syscall.ECONNREFUSED) is true if nothing is listening there.
+// A refusal isn't wrapped if the node is known to accept no connections.
 func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
 	travel := d.cfg.TravelTime(node)
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout+travel, errTimeout{Timeout + travel})

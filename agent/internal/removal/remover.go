@@ -25,8 +25,8 @@ const (
 	askAbsent    = time.Minute      // between two exchanges with absent members otherwise
 	sleptAfter   = 30 * time.Second // a longer pause between two checks means that the host was suspended
 	refreshSeen  = time.Hour        // how often knownMember.Seen is saved to disk
-	maxRoutine   = 3                // absent members that are asked without a sign of a removal
-	meanVisitors = 16               // mean number of members that contact one absent member per check
+	maxRoutine   = 3                // absent members that visitAbsent asks at a time
+	meanVisitors = 16               // mean number of members that contact a single absent member per round
 	maxWitnesses = 32               // members that are asked which removal they have
 	maxNewcomers = 8                // new members whose secret is checked at a time
 )

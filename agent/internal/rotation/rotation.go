@@ -52,8 +52,8 @@ type Rotation struct {
 	File     string          // the configured secret file
 	Copy     string          // a copy in the state directory, with newer secrets learned from the pool
 	PKI      *secret.PKI     // nil unless the user has their own certificate authority
-	Removals Removals        // nil with PKI, and for the keepers' node
-	Leader   *secret.Keyring // for the keepers' node, which has no secrets, its host's keyring; otherwise nil
+	Removals Removals        // nil with PKI or Leader
+	Leader   *secret.Keyring // for an agent inside another, such as the keepers' node, the outer one's keyring; otherwise nil
 
 	// The other methods need these too.
 	Conns      *reach.Connector
