@@ -25,10 +25,13 @@
 //	jobflags   the flags of the commands that start jobs
 //	sender     the connection from those commands to the agent
 //	hints      advice about common mistakes
+//	hostlist   the values of -on and -except
 //	outside    finds the paths in a job that lead out of the current directory
 //	follow     reads and prints the events of a job
 //	outcome    exit statuses and messages for tasks that have ended
 //	console    the local terminal for -tty and exec
+//	message    prints errors, warnings, notes and hints
+//	once       remembers which notes the user has already seen
 //	cmdutil    Env, Action, the common options, signals
 //	cmdflag    flags and the types of their values
 //	flagfile   parses the files given to -config and -options
@@ -49,11 +52,11 @@
 //
 // # Streams and exit statuses
 //
-// Only results go to standard output. Messages, progress and errors go to standard error. A command
-// exits with 0 on success, 1 on failure, and 2 on a usage error. cmdutil defines the other
-// statuses, which are mostly for submit, map and wait. Text from other nodes is escaped with
-// printable.Text, so that it cannot control the terminal. Only the output of tasks is printed
-// unchanged.
+// Only results go to standard output. Messages, progress and errors go to standard error. Most
+// commands exit with 0 on success, 1 on failure, and 2 on a usage error. submit, map, attach, wait
+// and exec pass on the status of their tasks, and use 125 for their own failures and usage errors.
+// cmdutil defines the statuses. Text from other nodes is escaped with printable.Text, so that it
+// cannot control the terminal. Only the output of tasks is printed unchanged.
 //
 // # Tests
 //

@@ -18,7 +18,8 @@ import (
 )
 
 // taskCommands are the commands that pass on the exit status of their tasks. When scagent itself
-// fails, they exit with ExitOwn, so that scripts can tell the difference.
+// fails, they exit with ExitOwn, so that scripts can tell the difference. retry passes on the
+// status only with -wait, so it returns ExitOwn itself.
 var taskCommands = []string{"submit", "map", "attach", "wait", "exec"}
 
 // Run runs the command, prints its error, and returns the exit status.

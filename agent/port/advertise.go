@@ -16,8 +16,9 @@ import (
 //   - the address of the interface called name, which is the only candidate if name is set
 //   - the address of the LAN interface with the default route (only on Linux)
 //   - a private address on a LAN
-//   - the same two choices among other interfaces, such as a VPN, except those that IsVirtual
-//     recognizes
+//   - an IPv4 link-local address on a LAN
+//   - the same three choices among other interfaces, such as a VPN, except bridges and the
+//     interfaces that IsVirtual recognizes
 //   - loopback
 //
 // The remaining results come from the named interface, or else from the LAN interfaces and then the

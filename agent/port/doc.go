@@ -20,25 +20,26 @@
 // that sendfile and splice work. On other systems, and for connections that are not TCP (see
 // package memnet), the connection is wrapped so that its first read returns the byte again.
 //
-// With Config.TLS, the handshake comes first, and connections without TLS are closed. A plain HTTP
-// request gets status 400 and the advice to use https.
+// With Config.TLS, the handshake comes first. Unless Config.OptionalTLS is set, connections without
+// TLS are closed, and a plain HTTP request gets status 400 and the advice to use https.
 //
 // The ALPN names are sc-gossip/1, sc-link/1 and http/1.1. A pool with a secret accepts only TLS 1.3
-// with certificates on both sides, but HTTP clients without a certificate can sign their requests
-// instead. Package secret describes the certificates.
+// with certificates on both sides, except that HTTP clients may come without one. A tracker's
+// clients can sign their requests instead. Package secret describes the certificates.
 //
 // UDP packets aren't sorted. Port.Packets returns the socket.
 //
 // # Allowed sources
 //
-// Without TLS, Config.Allow and Config.DirectOnly restrict access to the networks that this host is
-// attached to (see Neighbours). Connections and packets from elsewhere are dropped before a byte is
-// read. The TTL reveals traffic that has passed a router (RFC 5082), whatever its source address.
+// In a pool without a secret, the agent uses Config.Allow and Config.DirectOnly to restrict access
+// to the networks that this host is attached to (see Neighbours). Connections and packets from other
+// addresses are dropped before a byte is read. The TTL reveals traffic that has passed a router
+// (RFC 5082), whatever its source address.
 //
 // # Strangers
 //
 // A connection is a "stranger" until its first byte has arrived and any TLS handshake is complete.
-// It is closed if that takes longer than Config.FirstByteTimeout, 5 s by default. At most 256
+// It is closed if either takes longer than Config.FirstByteTimeout, 5 s by default. At most 256
 // strangers wait at once, and at most 32 from one IP address. Each listener also queues only a
 // limited number of connections that haven't been accepted yet. Connections over a limit are reset
 // and counted (see Stats).
@@ -61,9 +62,9 @@
 // and BSD allow a multicast socket next to one that is bound to 0.0.0.0 or [::] only if both have
 // SO_REUSEADDR, so the wildcard UDP socket sets that option. This would let another program share
 // the port and receive the agent's packets, which two measures prevent. First, an exclusive bind on
-// loopback checks that no other program has the port already. Second, on Linux, an additional
-// socket keeps others from binding it later (see reservePort). A socket that is bound to a specific
-// address is exclusive, and needs neither measure.
+// loopback checks that no other program has the port already. Second, on Linux and in a pool with a
+// secret, an additional socket keeps others from binding it later (see reservePort). A socket that
+// is bound to a specific address is exclusive, and needs neither measure.
 //
 // The beacon must bind to its group's address. Package net would bind it to the wildcard address
 // instead, where it would receive the agent's packets.

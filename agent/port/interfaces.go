@@ -52,8 +52,8 @@ var notCards = []string{
 }
 
 // namesOnLAN returns the names of the interfaces that lead to a LAN, even if they are down. These
-// are network cards, the interfaces stacked on top of them, and any bridge that has the default
-// route.
+// are network cards (or the veth of a container), the interfaces stacked on top of them, and any
+// bridge that has the default route. Loopback and dummy interfaces are included too.
 //
 // Names that IsVirtual recognizes are excluded, except that a name beginning with br- is judged by
 // its kind. Docker names its bridges br- and a number, but other software uses names such as br-lan

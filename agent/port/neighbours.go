@@ -41,7 +41,8 @@ type neighbourhood struct {
 	links    []string // names of the interfaces that have these prefixes
 }
 
-// NewNeighbours returns the neighbours on the named interface, or on all if the name is empty.
+// NewNeighbours returns the neighbours on the named interface, or on all LAN interfaces if the name
+// is empty.
 func NewNeighbours(iface string) *Neighbours {
 	return &Neighbours{iface: iface, read: readIfaces}
 }

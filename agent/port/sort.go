@@ -137,8 +137,8 @@ func (p *Port) sort(c net.Conn) {
 }
 
 // identify waits for the first byte of c. It also reads the token of an expected connection, and
-// performs the TLS handshake if Config.TLS is set. It returns the connection to continue with, on
-// which the first byte is still unread.
+// performs the TLS handshake if Config.TLS is set. It returns the connection to continue with.
+// Unless a token or a handshake has consumed it, the first byte is still unread.
 func (p *Port) identify(c net.Conn) (sorted net.Conn, sort Sort, token Token, err error) {
 	if err := c.SetReadDeadline(time.Now().Add(p.config.FirstByteTimeout)); err != nil {
 		return c, sort, token, err

@@ -8,7 +8,7 @@ import (
 // Reason is why a connection was closed and not passed on.
 type Reason int
 
-// The reasons, in the order in which they are checked.
+// The reasons for refusing a connection.
 const (
 	RefusedOffLink   Reason = iota // Config.Allow rejected its source
 	RefusedStrangers               // maxStrangers was reached, and a newer connection replaced it

@@ -64,8 +64,8 @@ func (p *Port) Secure(ctx context.Context, sort Sort, c net.Conn, client *tls.Co
 	return s, nil
 }
 
-// HandshakeError is returned if the TLS handshake with an address fails, which means that the
-// program there is not the wanted node.
+// HandshakeError is returned if the TLS handshake with an address fails, which usually means that
+// the program there is not the wanted node.
 type HandshakeError struct {
 	Addr net.Addr
 	Err  error

@@ -200,7 +200,8 @@ func ParseChain(b []byte) (Chain, error) {
 
 var errEmpty = errors.New("the secret is empty")
 
-// Load reads a secret file. No other user may have access to the file.
+// Load reads a secret file. It rejects a file that other users can access, but allows read access
+// for the group if the file looks like a secret that an orchestrator has mounted.
 func Load(path string) (Chain, error) {
 	c, err := load(path)
 	if errors.Is(err, errEmpty) {
@@ -228,7 +229,8 @@ func load(path string) (Chain, error) {
 }
 
 // checkAccess returns an error for a file that other users can read or write, or that belongs to
-// another user. On systems without owners, the access lists of the directory protect the file.
+// another user. It accepts a mounted secret (see isMounted), and any owner if the owner or this
+// process is root. On systems without owners, the access lists of the directory protect the file.
 func checkAccess(path string, fi fs.FileInfo) error {
 	uid, gid, ok := home.FileOwner(fi)
 	self := os.Geteuid()

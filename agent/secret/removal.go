@@ -220,7 +220,7 @@ func (k *Keyring) KeyOnlyClient(node string) *tls.Config {
 }
 
 // keyOnlyServer returns the server's TLS configuration for a client that uses KeyOnlyClient. It
-// allows only HTTP, whose routes call PeerOfTLS for each request.
+// allows only HTTP, where the routes that require a member call PeerOfTLS for each request.
 func (k *Keyring) keyOnlyServer() *tls.Config {
 	c := newConfig("http/1.1")
 	c.Certificates = []tls.Certificate{*k.certificate(k.current(), 0)}

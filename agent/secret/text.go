@@ -171,7 +171,8 @@ func encode(prefix string, b []byte) string {
 	return prefix + Base32.EncodeToString(b) + "-" + Checksum(b)[:checkChars]
 }
 
-// Checksum returns the 7 characters that detect typing errors in secrets and invitations.
+// Checksum returns 7 characters that detect typing errors. Invitations contain all of them, and
+// secrets the first 4.
 func Checksum(b []byte) string {
 	return Base32.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(b)))
 }

@@ -11,6 +11,7 @@
 //	version          1
 //	available, data  the values set by scagent available and scagent data
 //	vacated, until   true after available -now; the time at which -for ends
+//	remote           set while another member has made the worker unavailable, with its own vacated and until
 //	given            the configured data at the last start; keys changed there since override data
 //	invitations      for each, the hash of its key and the public id of the secret it was created under
 //	open_pool        the members of the open pool that the node was in before it got a secret, and the

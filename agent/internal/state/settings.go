@@ -190,7 +190,8 @@ func keysOf(v any) (keys map[string]any, ok bool) {
 	return keys, ok
 }
 
-// AwaitsGuests reports whether there is an invitation that a host may still use.
+// AwaitsGuests reports whether there is an invitation that a host may still try to redeem. That
+// includes invitations that expired less than a day ago.
 func (k *Settings) AwaitsGuests() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -51,7 +51,7 @@ func availableFlags(o *availableOptions, f *cmdflag.Set) {
 	}
 }
 
-// runAvailable sets this node's worker available or unavailable.
+// runAvailable makes this node's worker, or the hosts in -on, available or unavailable.
 func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *availableOptions, _ []string) (int, error) {
 	req := api.AvailableRequest{Available: &o.on, Now: o.now, ForSeconds: o.period.Seconds()}
 	if o.now {
