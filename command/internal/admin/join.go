@@ -45,7 +45,7 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 		return 0, err
 	}
 
-	name, _ := os.Hostname() // only used in the inviting host's log
+	name, _ := os.Hostname() // only shown in the inviting host's log and list of invitations
 	pool, err := code.Join(name, file, port.Machine.Dial)
 	if err != nil {
 		return 0, err

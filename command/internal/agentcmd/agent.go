@@ -127,7 +127,7 @@ type runningAgent interface {
 	Interrupt(context.Context) error
 	TasksHere(context.Context) ([]api.HostTask, error)
 	Leave(context.Context) error
-	Done() <-chan struct{} // closed when a client has asked the agent to leave
+	Done() <-chan struct{} // closed when the agent has left the pool, as after scagent leave or -idle-exit
 	StartsAgain() bool     // whether to restart the agent after Close
 	Close() error
 }
@@ -147,8 +147,8 @@ type agentProcess struct {
 	manager  *serviceManager // nil if the agent doesn't run as a service
 }
 
-// run runs an agent until a signal or a client stops it. again is true if the agent has to be
-// started again, because it has a new identity or a new secret.
+// run runs an agent until a signal stops it or it leaves the pool. again is true if the agent has
+// to be started again, because it has a new identity or a new secret.
 func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // on every start, to pick up a new secret
 	if err != nil {

@@ -250,7 +250,8 @@ func runConfig(e *cmdutil.Env, args []string) (int, error) {
 	return 0, cmdutil.UsageError{Err: errors.New("expected a subcommand: check or show")}
 }
 
-// checkConfig prints every mistake in the configuration, each with its file, line and key.
+// checkConfig prints each invalid setting in the configuration, with its file, line and key. If a
+// file can't be parsed or has an unknown key, it returns only that error.
 func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 	getenv := e.Getenv
 	names := cmdflag.New(Flags, &Options{}).Names()

@@ -46,7 +46,7 @@ type LocalStart struct {
 	Wait        time.Duration // how long to wait for other members
 	Settle      time.Duration // how long the member list must then stay unchanged
 	AwaitOthers bool          // wait even without -join, but carry on if nobody answers
-	Refuse      error         // if not nil, return this error instead of starting an agent
+	Refuse      error         // if not nil, ConnectOrStart returns this error instead of calling StartLocal
 }
 
 // SecretFile returns the path of the secret file that a temporary agent would use, or "" if there
@@ -127,8 +127,8 @@ func anyPort(bind string) string {
 }
 
 // ConnectOrStart returns a client for this host's agent, or starts a temporary agent if none is
-// running. If one is running, it is an error to have given any of localFlags. The caller must call
-// leave.
+// running. If one is running, it is an error to have given any of localFlags. With l.Private, it
+// starts a private agent in either case. The caller must call leave.
 func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *LocalStart) (c *client.Client, leave func(), err error) {
 	if l.Private {
 		return startPrivate(ctx, e, &l.LocalOptions)

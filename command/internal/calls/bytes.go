@@ -17,7 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/opaque"
 )
 
-// maxDownloads limits how many results are downloaded from the agent at once.
+// maxDownloads limits how many results are downloaded from the agent at once. It applies separately
+// to returned results and to fetch requests.
 const maxDownloads = 4
 
 // askForBytes marks t so that its function may return its result as a file. The result of a lazy

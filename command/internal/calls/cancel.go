@@ -39,8 +39,8 @@ func (s *session) stopCancelled(ctx context.Context) {
 }
 
 // findCancelled returns the tasks that must be stopped, grouped by state. It has to list the tasks,
-// because a batch's events give a task's ID only when it ends. On error, it returns the tasks found
-// so far.
+// because the batch's events may not give a task's ID until the task ends. On error, it returns the
+// tasks found so far.
 func (s *session) findCancelled(ctx context.Context) map[tasks.State][]api.TaskStatus {
 	run := s.batch.Run
 	filter := client.Filter{States: []tasks.State{tasks.StateQueued, tasks.StateRunning}, After: run, Limit: pageTasks}

@@ -3,8 +3,8 @@ package calls
 import "slices"
 
 // Every flag of "scagent calls" is in exactly one of these lists. TestEachFlagHasOneScope fails if
-// a new flag in package jobflags is missing here, and TestNodeHasScopesOfFlags exports the first
-// two lists to the Node.js package.
+// a new flag in package jobflags is neither here nor in the test's flagsWithoutCalls, and
+// TestNodeHasScopesOfFlags exports the first two lists to the Node.js package.
 var (
 	// flagsOfAllTasks have the same meaning for "scagent submit", which the Node.js package runs
 	// for a task that is a file or a repository.

@@ -2,7 +2,7 @@ package cmdflag
 
 import "errors"
 
-// SizeLimitValue is a number of bytes for which 0 is a valid choice. It is negative until it is set.
+// SizeLimitValue is a number of bytes for which 0 is a valid choice. A negative value means that it is unset.
 type SizeLimitValue int64
 
 func (v *SizeLimitValue) String() string {

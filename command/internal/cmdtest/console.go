@@ -10,8 +10,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// Run is command.Run. A test binary sets it in run_test.go, because the tests inside a package
-// below command cannot import command.
+// Run is command.Run. A test binary sets it in an init function or in TestMain, because the tests
+// inside a package below command cannot import command.
 var Run func(env *cmdutil.Env, args []string) int
 
 // Console is an Env that records its output.

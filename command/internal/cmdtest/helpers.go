@@ -356,7 +356,7 @@ func HostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 // Script runs a task whose argv is "echo TEXT", "fail TEXT", "flaky TEXT",
-// "exit N", "cat", "read NAME" or "files".
+// "exit N", "cat", "read", "remark TEXT" or "files". A function task returns its first argument.
 func Script(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 	if a.Task.Kind == tasks.Function {
 		if len(a.Task.Args) == 0 {

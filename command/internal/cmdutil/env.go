@@ -32,8 +32,9 @@ type Env struct {
 	Width int
 	// InTerminal and ErrTerminal report whether standard input and standard error are terminals.
 	InTerminal, ErrTerminal bool
-	// Signals delivers the signals that ask to stop, until stop is called. With
-	// reload, it also delivers SIGHUP, which asks to read the configuration again.
+	// Signals delivers SIGINT, SIGTERM and SIGHUP, until stop is called. If the process ignores
+	// SIGHUP, as after nohup, that signal is delivered only with reload, which is for a caller that
+	// takes it as a request to read the configuration again.
 	Signals func(reload bool) (c <-chan os.Signal, stop func())
 	// HangsUp reports whether the process has a terminal, which sends SIGHUP when it is closed. If
 	// HangsUp is nil, there is no terminal.
@@ -45,7 +46,7 @@ type Env struct {
 	Command    string        // the name of the command that runs
 	Args       []string      // its arguments
 	Quiet      bool          // -q was given
-	Patience   time.Duration // overrides follow.RestartPatience unless 0
+	Patience   time.Duration // overrides the patience passed to follow.NewResumer unless 0
 	TermAnswer time.Duration // overrides termAnswer unless 0
 
 	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil

@@ -7,7 +7,8 @@ const (
 	ExitUsage  = 2
 )
 
-// Exit statuses of submit, besides the task's own and 128+n for signal n.
+// Exit statuses of the commands that pass on the status of their tasks, such as submit and map,
+// besides the task's own and 128+n for signal n. Other commands use ExitCancelled and ExitPipe too.
 const (
 	ExitSeveralMax    = 100 // with several tasks, the status counts failures up to this
 	ExitSeveralMore   = 101 // more than ExitSeveralMax tasks failed

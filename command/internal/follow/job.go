@@ -37,7 +37,7 @@ type Source interface {
 	Close()
 }
 
-// Job follows a job: for each task it writes the files, prints the output, and counts the result. All commands use it.
+// Job follows a job: for each task it writes the files, prints the output, and counts the result.
 // Only Source and Out are required.
 type Job struct {
 	Source Source

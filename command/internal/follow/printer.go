@@ -20,7 +20,8 @@ import (
 
 // Printer prints the events of a run. It is used by one goroutine.
 type Printer interface {
-	// Event prints an event. The label is the name of the task's worker, safe to print.
+	// Event prints an event. The label identifies the task, usually by the name of its worker, and
+	// is safe to print.
 	Event(label string, e *api.StreamEvent)
 	// End is called after the last event.
 	End()
@@ -32,8 +33,8 @@ type Format struct {
 	JSONStream bool // print each event as JSON
 	Several    bool // the target can be several workers
 	Fold       bool // print equal outputs once
-	Retries    bool // a task can have several attempts
-	NoPrefix   bool // lines do not begin with the name of their worker
+	Retries    bool // failed tasks are retried, as with -retry
+	NoPrefix   bool // lines do not begin with the label of their task
 	Color      bool
 	Group      bool // print a task's output when it ends, and only its final attempt's
 	Continues  bool // a new attempt continues from a checkpoint, so its output is expected to differ
@@ -86,7 +87,8 @@ func NewLinePrinter(s *Streams, prefix, color bool) *LinePrinter {
 }
 
 // returnedValue returns the value that a function task returned, followed by a newline. It returns
-// nil for other kinds of task, and for a task that didn't succeed.
+// nil for other kinds of task, for a task that didn't succeed, and for the encoded result of a call
+// made with the Python package.
 func returnedValue(t *api.TaskStatus) []byte {
 	if t.State != tasks.StateDone || !t.Kind.ReturnsValue() || opaque.IsAnswer(t.Kind, t.Result) {
 		return nil
@@ -183,7 +185,7 @@ func WithoutFiles(t *api.TaskStatus) *api.TaskStatus {
 // MaxLineBytes is the longest line that is kept whole. A longer line is broken into several.
 const MaxLineBytes = 1 << 20
 
-// LinePrinter prints the output of several tasks in whole lines. With prefix, the name of the worker
+// LinePrinter prints the output of several tasks in whole lines. With prefix, the task's label
 // precedes each line.
 type LinePrinter struct {
 	s      *Streams

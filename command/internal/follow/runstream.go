@@ -46,6 +46,7 @@ func NoteWaiting(e *cmdutil.Env, job tasks.ID, failure error) {
 }
 
 // SubmitterPatience is how long the command that submitted a job waits for its agent to return.
+// If the keepers have the job, submit waits for RestartPatience instead.
 const SubmitterPatience = 30 * time.Second
 
 // NewResumer returns a Resumer that warns the user when it has to wait for a job's agent. job is
