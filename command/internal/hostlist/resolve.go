@@ -22,7 +22,8 @@ type Use struct {
 	Lasts bool
 }
 
-// NeedsMembers reports whether Resolve has to know the members. A single plain name needs no lookup.
+// NeedsMembers reports whether Resolve has to know the members. A single plain name in -on needs no
+// lookup, but any name in -except does.
 func (u Use) NeedsMembers(t *tasks.Target) bool {
 	if len(t.Except) > 0 || slices.ContainsFunc(t.On, mayBeList) {
 		return true

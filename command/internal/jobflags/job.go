@@ -81,7 +81,7 @@ func (o *Job) valueOf(flag string) string {
 // depend on.
 func (o *Job) hasTaskFile() bool { return o.Flags.IsSet("task") }
 
-// CheckRest checks the flags other than those of Program and Start.
+// CheckRest makes the checks of the flags that KindOf, CheckCallee, CheckGit and CheckStart leave out.
 func (o *Job) CheckRest() error {
 	if err := cmp.Or(o.checkText(), o.CheckImage(), o.checkSetup(), o.checkCheckpoint(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
 		return err

@@ -16,9 +16,9 @@ var repeatableFlags = []string{
 	"on", "out", "out-always", "out-temp", "post", "pre", "secret-env", "setup-in",
 }
 
-// alternatives are groups of mutually exclusive flags. Giving one on the command line overrides the
-// others of its group in the -options file. Other conflicts remain errors, because a task must not
-// silently lose something like its image.
+// alternatives are groups of flags that make the same choice. Giving one on the command line
+// overrides the others of its group in the -options file. Other conflicts remain errors, because a
+// task must not silently lose something like its image.
 var alternatives = [][]string{
 	// What to run. -git goes with -py and -node.
 	{"shell", "file", "js", "func", "task", "py", "node"},

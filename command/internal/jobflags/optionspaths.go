@@ -22,8 +22,8 @@ const (
 	results                 // GLOB, or for map FILE:PATH
 )
 
-// localUses lists every flag of submit and map that an -options file may set, and whose value can
-// refer to a path or an environment variable on this host.
+// localUses lists the flags of submit and map that an -options file may set, and whose values can
+// refer to a path or an environment variable on this host. It doesn't cover @FILE in -on and -except.
 var localUses = map[string]localUse{
 	"a":             sentFile,
 	"file":          sentFile,

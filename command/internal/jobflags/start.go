@@ -62,7 +62,7 @@ func (o *Job) TypedReuseFlag() string {
 	return "-reuse"
 }
 
-// StartFlags defines the flags of Start.
+// StartFlags defines -after, -after-any, -at, -every, -key and -limit.
 func (o *Job) StartFlags(f *cmdflag.Set) {
 	f.StartGroup("When")
 	f.Words(&o.after, "after", "`ID,…`: start once these tasks or jobs have exited with 0, and cancel this job if any of them does not. An ID can also be \"last\" or a job's -name. To use their files, add -in ID:GLOB (repeatable)")

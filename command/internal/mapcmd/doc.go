@@ -19,7 +19,7 @@
 //
 // To detect a wrong separator, or a title line above the header, map compares the table with the
 // command. For example, the command may use {Sample}, while Sample appears in the table somewhere
-// other than as a column name. The first 50 rows are searched for the real header.
+// other than as a column name. Up to 50 rows are searched for the real header.
 //
 // When resuming, a file of a skipped input counts as changed if it was modified after its task
 // started, by the worker's clock. A file inside a directory or at an -out path is exempt if it was

@@ -21,8 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// mapOptions are the parsed arguments of map. Fields of Job that map has no flags for are
-// zero.
+// mapOptions are the parsed arguments of map.
 type mapOptions struct {
 	jobflags.Job
 
@@ -168,7 +167,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 	if err := cmp.Or(o.checkTask(), o.CheckCallee(), o.CheckGit(), o.CheckStart(), o.checkInputs()); err != nil {
 		return err
 	}
-	if o.colsep == nil { // with -colsep, open does this once it knows the columns
+	if o.colsep == nil { // with -colsep, openSources does this once it knows the columns
 		if err := o.readRaw(); err != nil {
 			return err
 		}
@@ -194,7 +193,7 @@ func (o *mapOptions) checkTask() error {
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after -shell; hint: put ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
-	case kind == "-shell" || o.colsep != nil: // with -colsep, open checks the arguments later
+	case kind == "-shell" || o.colsep != nil: // with -colsep, openSources checks the arguments later
 		return nil
 	}
 	return o.checkArgs()

@@ -30,7 +30,7 @@ func (o *mapOptions) syntaxText() string {
 func (o *mapOptions) parser() *replacement.Parser { return o.syntax().Parser() }
 
 // parseWord parses a text that may contain replacement strings. With -colsep or -header, call it
-// only after open, which reads the columns.
+// only after openSources, which reads the columns.
 func (o *mapOptions) parseWord(s string) replacement.Word { return o.parser().Parse(s) }
 
 // findFileWords collects in o.fileWords the -in values that expand to one file per input with -N,

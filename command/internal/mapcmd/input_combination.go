@@ -295,7 +295,7 @@ type shape struct {
 	perTask  int  // -N
 	standIn  string
 	asText   bool
-	table    *inputTable // made by open
+	table    *inputTable // made by openSources
 
 	speller *jobflags.Speller // nil without -project
 }
