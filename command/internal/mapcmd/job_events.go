@@ -277,8 +277,8 @@ func (m *mapper) watchHolds(ctx context.Context) {
 	}
 }
 
-// notice handles a notice event from the agent. The progress of setups is shown beside the bar, or
-// printed once if there is no bar.
+// notice handles a notice event from the agent. The progress of setups is shown beside the bar.
+// Without a bar, it is printed once, if a setup takes long.
 func (m *mapper) notice(e *api.StreamEvent) {
 	if e.Progress.Is(tasks.ProgressPreparation) {
 		progress := printable.Text(e.Progress.Detail)

@@ -21,8 +21,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// writeFiles downloads the result files of an input's task. Files from an -out without replacement
-// strings go into a directory named after the input's number.
+// writeFiles downloads the result files of an input's task. Unless the job has a project, files from
+// an -out without replacement strings go into a directory named after the input's number.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
 	plan := delivery.Plan{
 		Places:   job.places,

@@ -124,13 +124,13 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	return nil
 }
 
-// isUsed reports whether tasks differ in more than the command line.
+// isUsed reports whether tasks differ in more than the command line and their checkpoint paths.
 func (p *perInput) isUsed() bool {
 	return len(p.files)+len(p.results)+len(p.temp)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
-// packsEach reports whether tasks differ in more than their command, because a flag has replacement
-// strings or -pipe is used.
+// packsEach reports whether tasks differ in more than their command, because a flag other than
+// -checkpoint has replacement strings, or -pipe is used.
 func (o *mapOptions) packsEach() bool { return o.pipe.on || o.each.isUsed() }
 
 // isOnlyInEnvOrDir reports whether -env or -dir has a replacement string, and neither -in nor -on has one.

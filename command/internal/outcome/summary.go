@@ -41,7 +41,7 @@ type failure struct {
 
 // FailedInput identifies a failed map input, for Summary.Add.
 func FailedInput(in *replacement.Input) failure {
-	if in.Text == "" { // such as a block of -pipe
+	if in.Text == "" { // such as an empty line
 		return failure{in.Seq, fmt.Sprint("#", in.Seq)}
 	}
 	return failure{in.Seq, strconv.Quote(tasks.Shorten(in.Text, 40))}

@@ -4,8 +4,8 @@
 //
 // The warning about an -options file covers these keys:
 //
-//   - Uploaded paths: in, setup-in, file, py, node, js, stdin, a, image, git with a local
-//     repository, and task with the files that it refers to.
+//   - Uploaded paths: in, setup-in, file, py, node, js, stdin, a, image, image-in, project-root,
+//     git with a local repository, and task with the files that it refers to.
 //   - Variables that are sent: secret-env, and env without a value.
 //   - Written paths: joblog, out-dir, out, out-always and out-temp.
 //

@@ -16,7 +16,7 @@ import (
 // and the agent's name.
 func PoolJobOwner(j *schema.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
 
-// waitNotes are appended to the names of jobs that are waiting for something other than free slots.
+// waitNotes are appended to the names of jobs that are waiting for one of these reasons.
 var waitNotes = map[tasks.WaitCode]string{
 	tasks.WaitSchedule: " (schedule)",
 	tasks.WaitTime:     " (starts later)",
@@ -24,8 +24,8 @@ var waitNotes = map[tasks.WaitCode]string{
 	tasks.WaitLimit:    " (at its limit)",
 }
 
-// PoolJobName returns the name of a job, with a note if it is waiting for something other than free
-// slots.
+// PoolJobName returns the name of a job, with a note if it is a schedule, starts later, is held,
+// or has reached a shared limit.
 func PoolJobName(j *schema.PoolJob) string { return cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait] }
 
 // SlotsByOwner says how many slots each owner's jobs use, starting with the owner who uses the

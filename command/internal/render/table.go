@@ -27,8 +27,8 @@ var leastColumn = map[string]int{"NAME": 24, "WORKER": 16, "COMMAND": 16, "INPUT
 func (t Table) String() string { return t.Within(0) }
 
 // Within formats the table for a terminal with the given number of columns, or without a limit if
-// columns is 0. It shortens the widest columns until the rows fit. A cell that is cut ends with
-// "…".
+// columns is 0. It shortens the widest of the columns in leastColumn until the rows fit, but treats
+// a narrow terminal as leastWidth wide. A cell that is cut ends with "…".
 func (t Table) Within(columns int) string {
 	if len(t) == 0 {
 		return ""

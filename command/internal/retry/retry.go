@@ -152,9 +152,9 @@ type retried struct {
 	savesCheckpoints bool
 }
 
-// retryAll retries each job, and prints the new IDs in the order of the operands. It starts with
-// the oldest job, because newer ones may depend on it. On error, it still prints the IDs of the
-// retries that it has started.
+// retryAll retries each job, starting with the oldest, because newer ones may depend on it. Without
+// -wait, it prints the new IDs in the order of the operands. On error, it still prints the IDs of
+// the retries that it has started.
 func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (named, rounds []retried, err error) {
 	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
 	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
@@ -383,7 +383,8 @@ func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool 
 	return err == nil && info.ID == round.From
 }
 
-// report prints the IDs of the new retries, and warns about dependent jobs that need a retry too.
+// report prints the IDs of the new retries, unless -wait was given, and warns about dependent jobs
+// that need a retry too.
 func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) error {
 	position := map[tasks.ID]int{}
 	for i, id := range slices.Backward(ids) { // a repeated ID keeps its first position

@@ -35,7 +35,8 @@ func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *clien
 	return nil
 }
 
-// NoteProject tells the user, once for each project and only on a terminal, that git will not work in its tasks.
+// NoteProject tells the user if the git repository starts above the project, so that git will not work in its tasks.
+// The note appears once for each project, and only on a terminal.
 func NoteProject(e *cmdutil.Env, b *taskbuild.Builder) {
 	if b.Listing == nil || !e.ErrTerminal || e.Quiet {
 		return

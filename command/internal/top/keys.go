@@ -12,7 +12,7 @@ import (
 )
 
 // keyOf returns the character that a key types, or tcell's name for a special key. It returns ""
-// for a key that top doesn't use.
+// for a character typed with Ctrl, Alt or Meta, and for a special key without a name.
 func keyOf(e *tcell.EventKey) string {
 	switch {
 	case e.Key() != tcell.KeyRune:
