@@ -45,8 +45,8 @@ type Config struct {
 	// encrypted, and encrypted ones are dropped.
 	Keys func() [][]byte
 
-	// Known reports whether a node is a live member of this node's pool. It is called from the receiving
-	// goroutine and must return quickly.
+	// Known reports whether a node is a live member of this node's pool. It may be called from
+	// several goroutines at once, and must return quickly.
 	Known func(node string) bool
 	// Left reports whether the process with this id and boot has left this node's pool in the last
 	// minute, in which case a delayed call of OnStranger is skipped. Like Known, it must return
@@ -114,8 +114,8 @@ type Beacon struct {
 	wg          sync.WaitGroup // the goroutine of Beacon.run
 	addrChanged wake.Signal
 
-	// mu guards the fields below. The only callback that runs with it held is OnStranger, and only
-	// Start holds it during I/O.
+	// mu guards the fields below. It is held during calls of OnStranger, and while Start opens the
+	// network, which may call Prefer. Only Start holds it during I/O.
 	mu        sync.Mutex
 	own       announcement // this node's last announcement
 	conn      Conn         // nil before Start
@@ -153,8 +153,8 @@ func New(cfg Config) (*Beacon, error) {
 }
 
 // Start joins the multicast group and starts announcing and listening. It is called once. ctx bounds
-// Start alone. A network that cannot multicast is not an error: the interfaces are checked again every few
-// seconds.
+// Start alone. A network that cannot multicast is not an error: the Beacon starts using an interface within
+// a few seconds after it becomes usable.
 func (b *Beacon) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("beacon: start: %w", err)

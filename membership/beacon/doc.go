@@ -10,10 +10,9 @@
 // Announcements go to 224.0.0.234 and ff02::5ca6, UDP port 44201, on every interface that is up and
 // supports multicast. They also go to the loopback interface, over IPv4, so that agents on a host
 // without a network find each other. Each interface and address family has its own socket, which is
-// bound to the group's address and therefore receives only the group's datagrams. The interfaces
-// are checked every few seconds, and sockets are opened and closed accordingly. Windows can't bind
-// a socket to a group, so a beacon there only sends, and relies on agents on other hosts to find
-// it.
+// bound to the group's address and therefore receives only the group's datagrams. When the
+// interfaces change, sockets are opened and closed within a few seconds. Windows can't bind a
+// socket to a group, so a beacon there only sends, and relies on agents on other hosts to find it.
 //
 // IPv4 datagrams are sent from a second socket, which is bound to the interface's address and a
 // random port, because macOS can't send them from a socket that is bound to the group. Receivers

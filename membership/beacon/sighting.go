@@ -69,8 +69,8 @@ func (b *Beacon) Sightings() []Sighting {
 	return list
 }
 
-// addSighting records a sighting, replacing any earlier sighting of the same node. If the list is
-// full, it drops the oldest one.
+// addSighting records a sighting, replacing any earlier sighting with the same node, source address
+// and kind. If the list is full, it drops the oldest one.
 func (b *Beacon) addSighting(s Sighting, rejected []byte) {
 	s.At = time.Now()
 	b.mu.Lock()

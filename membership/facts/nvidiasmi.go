@@ -101,7 +101,8 @@ type GPUReading struct {
 	MemoryBytes uint64
 
 	// UsedBytes is the approximate memory in use on each card, keyed by the names from GPUs.Cards.
-	// It omits cards that are asleep or unknown. For a smaller card, it adds the difference in size
+	// It omits cards that are asleep, and cards whose number could mean any of several models. A
+	// card with unknown memory has the value 0. For a smaller card, it adds the difference in size
 	// to the host's largest card, so that the lowest value means the most free memory.
 	UsedBytes map[string]uint64
 

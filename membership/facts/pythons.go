@@ -16,7 +16,7 @@ const (
 
 // Pythons returns the versions of Python in this process's PATH, such as "3.12". It reads them from
 // the programs' names, without running any. It returns nil if python3 or python exists but doesn't
-// link to a name with a version, because that program could be any version.
+// link to a name with a version from 3.6 to 3.25, because that program could be any version.
 func Pythons() (versions []string) {
 	var linked []string
 	for _, name := range []string{"python3", "python"} {

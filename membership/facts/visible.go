@@ -23,7 +23,7 @@ const (
 	cudaOrder = "CUDA_DEVICE_ORDER"
 )
 
-// Selectors lists the environment variables that FindGPUs reads.
+// Selectors lists the environment variables from which FindGPUs reads the selection of GPUs.
 var Selectors = []string{CUDADevices, ROCmDevices, hipDevices, openCLDevices, cudaOrder}
 
 func inheritedSelectors(lookupEnv func(string) (string, bool)) map[string]string {

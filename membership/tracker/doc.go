@@ -9,9 +9,9 @@
 //	POST /hostsAvailable    announce a host; returns the list including that host
 //
 // The response is {"masters":[HOST,...],"workers":[HOST,...]}, and a host with both roles is in
-// both lists. Each HOST has the fields addr, port and data and, where known, id, name, roles,
-// available, slots and lastSeen. data may be any JSON value, from which the tracker only removes
-// whitespace.
+// both lists. Each HOST has the fields addr, port, data and available and, where they apply, id,
+// name, roles, slots, external and lastSeen. data may be any JSON value, from which the tracker
+// only removes whitespace.
 //
 // An announcement is a HOST with a role or roles field. If it has no addr, the tracker uses the
 // request's source address. It expires after TTL (7.5 s, or 2.5 intervals of 3 s) unless it is
@@ -29,8 +29,8 @@
 // rinfo}, where rinfo gives the address, family and port from which the service was announced.
 //
 // Each role of a host appears in the map as a service that is named after the role, with the id
-// ROLE:ID and the host's own address in rinfo. Conversely, an announced service that is named after
-// a role is listed among the hosts, with External set. Its address is the source of the
+// ROLE:ID and the host's own address in rinfo. Conversely, an announced service named master or
+// worker is listed among the hosts, with External set. Its address is the source of the
 // announcement, and its port is the port field of its data, or else the source port. Services with
 // other names appear only in the map and in Handler.Announced. A service's id is its key in the
 // map, and it can't take a member's id.
@@ -49,13 +49,13 @@
 //
 // # Limits
 //
-// The constants whose names begin with Max give the limits. A full tracker answers 503 until hosts
-// expire.
+// The constants whose names begin with Max give the limits. A full tracker answers announcements
+// of new hosts with 503 until other hosts expire.
 //
 // # Trust
 //
 // Every client that can reach the handler can list and announce hosts. Access control is up to the
-// server that mounts the handler. The handler itself rejects cross-origin requests from browsers.
-// The client doesn't trust the tracker: it omits hosts with invalid addresses, doesn't follow
-// redirects, and returns an error for responses larger than MaxAnswerBytes.
+// server that mounts the handler. The handler itself rejects cross-origin announcements from
+// browsers. The client doesn't trust the tracker: it omits hosts with invalid addresses, doesn't
+// follow redirects, and returns an error for responses larger than MaxAnswerBytes.
 package tracker

@@ -136,7 +136,7 @@ func (m *model) shareRows(rows int) (heights [numPanes]int) {
 	return heights
 }
 
-// drawFoot draws the last line: a question, a filter, a notice, or the keys.
+// drawFoot draws the last line: a question, a prompt, a filter, a notice, or the keys.
 func (m *model) drawFoot(g *canvas, now time.Time) {
 	y := g.height - 1
 	switch {

@@ -20,7 +20,7 @@ type Guard struct {
 	// found healthy members dead, and its death reports aren't trusted.
 	WasCutOff func(name string) bool
 
-	// OnPing is called for each ping with the sender's name and source address.
+	// OnPing is called for each ping in a packet, with the sender's name and source address.
 	OnPing func(from string, source netip.AddrPort)
 
 	// OnAck is called for each ack in a packet that has a payload. It may be nil.

@@ -13,7 +13,6 @@ const (
 // Name returns the name by which memberlist knows a process, "<id>.<boot>". Because every start of
 // a node has its own name, restarts, copied disks and hosts with equal names cause no name
 // conflicts in memberlist. A replayed leave message affects only a process that is gone.
-
 func Name(id, boot string) string { return id + "." + boot }
 
 // SplitName splits a name that Name returned into its id and boot. ok is false if name is invalid.

@@ -16,7 +16,7 @@ import (
 const (
 	maxStreams          = 64 // accepted streams
 	maxStreamsPerSource = 32 // accepted streams per address, except loopback
-	MaxUnreadPerSource  = 8  // accepted streams per address that are still waiting for their first message
+	MaxUnreadPerSource  = 8  // accepted streams per address that are still waiting for their first message, except loopback
 	maxStreamBytes      = 24 << 20
 	maxStreamStateBytes = 1 << 20
 	StreamHeaderTimeout = 3 * time.Second

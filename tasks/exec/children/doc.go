@@ -7,8 +7,9 @@
 //
 // A process handles one call at a time. A call takes the most recently used idle process of its
 // Program, or starts a new one, so the number of processes is limited only by the number of
-// concurrent calls. A process ends after a minute of idleness or after a call that panics. It also
-// exits when the agent ends, because its standard input then reaches EOF.
+// concurrent calls. A process ends after a call that panics, after Program.MaxCalls calls, or after
+// a minute of idleness unless it is kept as a spare (Program.Spare). It also exits when the agent
+// ends, because its standard input then reaches EOF.
 //
 // # Stopping a call
 //

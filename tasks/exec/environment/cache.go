@@ -28,8 +28,8 @@ type Config struct {
 	System func() string
 	// Temporary means that no later agent will use Root, so entries needn't be synced to disk.
 	Temporary bool
-	// Overlays reports whether this host supports overlay mounts. It is called once, for the first
-	// task. If it is nil, overlays aren't used.
+	// Overlays reports whether this host supports overlay mounts. It is called at most once, when
+	// the answer is first needed. If it is nil, overlays aren't used.
 	Overlays func() bool
 	// Images unpacks the images of tasks. If it is nil, tasks with an image are refused.
 	Images *rootfs.Cache

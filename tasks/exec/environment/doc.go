@@ -4,9 +4,11 @@
 //
 // # Entries
 //
-// An environment is identified by a key, which is a hash of everything that its setup can see. Its
-// files are stored in one or more entries of a dircache.Cache, which lets concurrent attempts share
-// a build and evicts unused entries. An entry looks like this:
+// An environment is identified by a key, which is a hash of what its setup depends on, such as the
+// command, the inputs, the variables and the image. Secret variables, and the proxy and certificate
+// variables that a setup inherits from the worker, aren't part of the key. An environment's files
+// are stored in one or more entries of a dircache.Cache, which lets concurrent attempts share a
+// build and evicts unused entries. An entry looks like this:
 //
 //	ROOT/KEY-N/task/        the path at which the setup ran, and at which tasks run
 //	ROOT/KEY-N/kept/files/  the files that the setup left
@@ -32,6 +34,6 @@
 // A Source that the setup doesn't see (Setup.WithoutCommit) is cached as a separate environment.
 // Its files form a second layer of the overlay or copy.
 //
-// A failed task gets tasks.CauseOverlay if the last 4 KiB of its output contain an error message
-// that is typical of an overlay.
+// A task that fails in an overlay on the host gets tasks.CauseOverlay if the last 4 KiB of its
+// output contain an error message that is typical of an overlay.
 package environment

@@ -59,7 +59,8 @@ func withLine(text, line string) string {
 	return text + ": " + line
 }
 
-// outcomeError wraps, as an error, the outcome of a step that failed before the setup could run.
+// outcomeError wraps, as an error, the outcome of a step that failed before the setup could run,
+// or of a setup that failed because a file of its image couldn't be downloaded.
 type outcomeError struct{ out tasks.Outcome }
 
 func (e outcomeError) Error() string { return e.out.Text }

@@ -74,7 +74,7 @@ func workInImage(host *workdir.Config) *workdir.Config {
 	work := *host
 	work.User = rootfs.Owner(host.User)
 	work.Shortcut = nil                           // TMPDIR is /tmp
-	if (work.User == nil) != (host.User == nil) { // the files of these tasks belong to root
+	if (work.User == nil) != (host.User == nil) { // the cached directories belong to root, but these tasks run as nobody
 		work.Layouts = nil
 	}
 	return &work
