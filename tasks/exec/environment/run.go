@@ -23,17 +23,18 @@ type Source struct {
 	// Label describes these files to people. It has no hash and no credential.
 	Label string
 	// Sub is the name of the directory that Fill creates. The setup and the tasks run in it, and
-	// their inputs and outputs are relative to it. HOME is its parent directory.
+	// their inputs and outputs are relative to it. By default, HOME is its parent directory. If Sub
+	// is empty, as for a clone in an image, Fill writes directly into its Dir.
 	Sub string
-	// Step says what Fill does, for Attempt.Preparing: "clones the repository".
+	// Step says what Fill does, for Attempt.Preparing: "is cloning the repository".
 	Step string
 
-	// Fill creates the directory Sub in d. d is empty, belongs to the task's user, and is at the
-	// path where the tasks will run. Fill runs on the host, even if the task has an image.
+	// Fill creates the directory Sub in d. d is empty, belongs to the task's user, and is usually at
+	// the path where the tasks will run. Fill runs on the host, even if the task has an image.
 	//
 	// Fill may outlive the attempt that started it, so it must use only the ctx and the attempt
-	// that it is given. If it fails, every waiting attempt ends with the process.Failure for its
-	// error.
+	// that it is given. If it fails, the waiting attempts end with the process.Failure for its
+	// error. They try again if the attempt that started Fill has gone, or had different secrets.
 	Fill func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]Clone, error)
 
 	// Update is optional, and is called for each attempt. It returns the Source of an extra layer

@@ -61,8 +61,8 @@ type Request struct {
 
 // Pass is an attempt's permission, granted by Admit, to fill a directory.
 type Pass struct {
-	// Dir is the idle directory that best matches the plan, with the entries that differ already
-	// removed, or else a new directory. It is nil if the request had no Plan.
+	// Dir is an idle directory of the same job or with similar inputs, with the entries that differ
+	// already removed, or else a new directory. It is nil if the request had no Plan.
 	Dir *Dir
 
 	gate  *gate

@@ -22,8 +22,8 @@ const (
 	// more than checking them.
 	minWeight = 48 << 10
 
-	// A job stops reusing directories once its tasks have found them useless maxMisses times more
-	// often than useful. The counts are reset when there are more than maxTallies jobs.
+	// A job stops reusing directories once its tasks have found maxMisses more useless directories
+	// than useful ones. The counts are reset when there are more than maxTallies jobs.
 	maxMisses  = 4
 	maxTallies = 1024
 

@@ -40,10 +40,11 @@
 //
 // # When inputs are written again
 //
-// A directory is reused only for tasks from the same master, and only while the disk has space for
-// another copy. It is removed after a task that was stopped or killed. Inputs are written afresh
-// for each task if they go on top of an overlay or a new clone, and on the BSDs. An interpreter
-// that keeps running between calls keeps its own directory.
+// A directory is reused only for tasks from the same master. It is emptied first if the next task's
+// own inputs don't fit on the disk next to the old files, and it is removed after a task that was
+// stopped or killed. Inputs are written afresh for each task if they go on top of an overlay or a
+// new clone, and on the BSDs. An interpreter that keeps running between calls keeps its own
+// directory.
 //
 // After each task, the worker examines the processes that started while the task ran, and may
 // remove or renew the directory. Renewing moves all the files into new directories, so that such a

@@ -19,7 +19,7 @@ type Entry struct {
 	Mode    fs.FileMode
 	ModTime time.Time // zero means the time at which the attempt starts
 	Bytes   int64
-	Content uint64 // identifies the contents or link target, whatever the name; if 0, the entry is never reused
+	Content uint64 // identifies the contents or link target, whatever the name; if 0, a file or link is never reused
 	Linked  bool   // the file has several hard links, and Content covers their names too
 
 	list   *List       // the List that contains the entry, or nil

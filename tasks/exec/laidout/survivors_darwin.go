@@ -31,8 +31,8 @@ func listProcesses(string) processList {
 }
 
 // findSurvivors reports the directory as in use if a new child of process 1 runs as the task's
-// user. It has to assume so, because macOS doesn't reveal the process's open files. A nil user
-// means the agent's user.
+// user. It has to assume so, because it doesn't inspect the process's open files on macOS. A nil
+// user means the agent's user.
 func (before processList) findSurvivors(_ string, user *process.User) (isUsed, isUnknown bool) {
 	now := listProcesses("")
 	for pid, users := range now {

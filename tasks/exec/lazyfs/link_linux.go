@@ -23,7 +23,7 @@ const (
 	askPing   requestKind = "ping"
 	askForget requestKind = "forget" // make the kernel forget the missing entries
 
-	askContent requestKind = "content" // the answer contains the Path; only a dying process gets an error
+	askContent requestKind = "content" // the answer contains the Path; a task's thread gets an error only once it is dying
 	askAhead   requestKind = "ahead"
 	askMissed  requestKind = "missed" // Thread looked for Path and didn't find it
 	askKill    requestKind = "kill"   // a read failed in the server; answered once the reading process is dying

@@ -16,9 +16,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/catalog"
 )
 
-// wholeDirs are the directories that a snapshot includes in full, except for files that only root
-// can read. Misses in them aren't reported, since compilers and loaders look there for thousands of
-// files that don't exist.
+// wholeDirs are system directories that a snapshot includes in full, except for files that aren't
+// world-readable. Misses in them aren't reported, since compilers and loaders look there for
+// thousands of files that don't exist.
 var wholeDirs = []string{"/usr/", "/bin/", "/sbin/", "/lib/", "/lib32/", "/lib64/", "/nix/store/", "/gnu/store/"}
 
 // missingEntry identifies a failed lookup or a directory listing that the kernel has cached.

@@ -12,6 +12,7 @@
 // Where a topic has several files, their names begin with it:
 //
 //	run       a program from its start to its exit
+//	start     finding and starting a program
 //	tracking  cgroups, brands and process groups
 //	search    finding processes in /proc
 //	stop      the grace period and the kill
@@ -37,8 +38,8 @@
 //   - A brand, used where there are no cgroups. This is a number stored in a resource limit or
 //     supplementary group before the program's first instruction. Child processes inherit it, and
 //     the agent can read it.
-//   - A cgroup, if the agent may create one. A process leaves it only with root's rights, or by
-//     opening a session, as su and sudo do with pam_systemd. Such processes are found by their
+//   - A cgroup, if the agent may create one. A process normally leaves it only with root's rights,
+//     or by opening a session, as su and sudo do with pam_systemd. Such processes are found by their
 //     marks, or as children of marked processes.
 //
 // OpenNets chooses the best method that the system allows. A Brood identifies all processes that
@@ -62,10 +63,11 @@
 // (2) A program can escape by forking and exiting constantly, so that none of its processes lives
 // long enough to be examined.
 //
-// Cgroups need Linux with cgroup v2 mounted, and an agent that may write to its own cgroup: as
-// root, or as a systemd service with Delegate=yes. Otherwise Linux uses brands, even in containers.
-// Reading the marks of another user's processes needs CAP_SYS_PTRACE. Other Unix systems have only
-// process groups. On Windows, each task has a job object, which its processes cannot leave.
+// Cgroups need Linux 5.14 or later with cgroup v2 mounted, and an agent that may write to its own
+// cgroup, for example as root or as a systemd service with Delegate=yes. Otherwise Linux uses
+// brands, even in containers. Reading the marks of another user's processes needs CAP_SYS_PTRACE.
+// Other Unix systems have only process groups. On Windows, each task has a job object, which its
+// processes cannot leave.
 //
 // A brand is normally a limit. Setting it needs ptrace(2), which some sandboxes forbid, and
 // CAP_SYS_RESOURCE if tasks run as another user. Where that isn't allowed, another user's tasks get
@@ -81,7 +83,8 @@
 // The cause of the context selects the signals (see tasks.StopReason). Run sends SIGTERM to the
 // group, preceded by SIGINT for an interrupt. It waits for Spec.Grace after each signal, and then
 // kills all processes. Closing Spec.Kill kills them at once, even during a grace period. The grace
-// period ends when the main process exits, unless Spec.GraceForGroup is set.
+// period ends when the main process exits, unless Spec.GraceForGroup is set. With tasks.StopKill,
+// and always on Windows, Run kills the processes without a grace period.
 //
 // # Limits
 //

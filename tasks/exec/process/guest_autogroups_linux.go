@@ -94,7 +94,8 @@ func (s *sessions) lower(pid int) {
 	s.retries.Go(func() { s.retry(file) })
 }
 
-// retry repeats the change of an autogroup until it succeeds or the process has ended. It closes the file.
+// retry repeats the change of an autogroup until it succeeds or the process has ended, at most
+// sessionTries times. It closes the file.
 func (s *sessions) retry(file *os.File) {
 	defer file.Close()
 

@@ -13,7 +13,7 @@
 // can't rely on that range of ids:
 //
 //   - The kernel doesn't expose its counters, or /proc belongs to another namespace.
-//   - There are more than 1,000 new ids.
+//   - There are more than 1,000 new ids, or the ids have restarted from the lowest one.
 //   - The ids may have wrapped all the way around. That takes at least a quarter of a second, or
 //     longer with a high kernel.pid_max. After that time, the range is trusted only if the number
 //     of forks in /proc/stat is small and accounts for all the new ids.
@@ -27,6 +27,7 @@
 // # Claims
 //
 // The first search that encounters a process works out which running programs it belongs to, and
-// stores the answer as its Claim. Later searches use the claim, so each process is examined only
-// once, however many tasks end while it runs.
+// stores the answer as its Claim. Later searches use the claim, so a task's process is examined only
+// once, however many other tasks end while it runs. A process that belongs to no program is
+// examined again if it has used processor time since.
 package proctable
