@@ -36,7 +36,7 @@ type Spec struct {
 
 	// ShellParts splits the shell command into its text and the values that were inserted, if Argv
 	// comes from Shell. In Argv the values are quoted for sh, so Run needs the parts to build a
-	// command for cmd.exe. It is nil if no values were inserted.
+	// command for cmd.exe. It may be nil if no values were inserted, and only Windows uses it.
 	ShellParts []tasks.ShellPart
 
 	// Box describes the mounts that the program sees. If it is nil, the program sees the host's
@@ -47,9 +47,10 @@ type Spec struct {
 	// needs Linux.
 	Protection *sandbox.Protection
 
-	// Stdin is what the program reads; nil is an empty file. An *os.File is passed
-	// on as it is and stays open. Any other reader is copied. If it is an io.Closer,
-	// Run closes it when the program has exited, which must end a blocked Read.
+	// Stdin is what the program reads; nil is an empty file. An *os.File stays open, and is
+	// normally passed on as it is, though not into an image. Any other reader is copied. If that
+	// reader is an io.Closer, Run closes it when the program has exited, which must end a blocked
+	// Read.
 	Stdin io.Reader
 	// Stdout and Stderr receive the output; nil discards it. They may be written to at
 	// the same time. While a Write blocks, the program blocks too, and Run does
@@ -80,8 +81,8 @@ type Spec struct {
 	// defaults to DefaultGrace.
 	Grace time.Duration
 	// GraceForGroup gives the rest of a stopped program's process group the full grace period, even
-	// after the main process has exited. Without it, and on systems other than Linux, those
-	// processes are killed as soon as the main process exits.
+	// after the main process has exited. Without it, and on systems other than Linux and macOS,
+	// those processes are killed as soon as the main process exits.
 	GraceForGroup bool
 	// BeforeSignal, if not nil, is called just before processes of the task get a signal.
 	BeforeSignal func(SignalCause)
@@ -124,7 +125,8 @@ func (s *Spec) announceSignal(why SignalCause) {
 }
 
 // Limits restricts the processes of a task. A zero field means no limit. The limits apply from the
-// program's first instruction, and child processes inherit them. All but Output need Linux.
+// program's first instruction, and child processes inherit them. All but Output and LowPriority
+// need Linux.
 type Limits struct {
 	Memory    int64 // bytes of data per process, RLIMIT_DATA
 	Processes int64 // total processes of the user, RLIMIT_NPROC; doesn't apply to root
@@ -209,8 +211,9 @@ type Exit struct {
 
 // Error says why an attempt could not run, or why its outputs are lost.
 type Error struct {
-	// Code is NotFound or NotExecutable for a program that could not be started, BadInput if the
-	// task is at fault, Busy (see Exhausted), or Internal.
+	// Code classifies the failure. Common values are NotFound or NotExecutable for a program that
+	// could not be started, BadInput for a task that can't run as given, SetupFailed, Busy (see
+	// Exhausted) and Internal.
 	Code tasks.Code
 	Text string // one line
 	Err  error
@@ -249,9 +252,9 @@ func (e *Error) Status() int {
 	return 0
 }
 
-// Run starts the program, and returns when all of its processes have ended. An error is always a
-// *Error, and means that the program never ran. Once the program has started, the Exit says how it
-// ended, and the error is nil.
+// Run starts the program, and returns when all of its processes have ended. An error means that the
+// program never ran. It is a *Error, or the cause of ctx if the end of ctx interrupted the start in
+// a Box. Once the program has started, the Exit says how it ended, and the error is nil.
 func Run(ctx context.Context, s *Spec) (Exit, error) {
 	s.Nets.awaitTurn(ctx, s.Kill)
 

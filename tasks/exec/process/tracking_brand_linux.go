@@ -178,6 +178,7 @@ func (b brand) set(pid int) {
 	}
 }
 
-// Unbrand removes the brand of this process. The process then survives the task that started it.
-// Without a brand, Unbrand does nothing.
+// Unbrand removes the brand of this process, so that it isn't killed for that brand when the task
+// that started it ends. The task's process group, cgroup or marks may still identify the process.
+// Unbrand resets RLIMIT_LOCKS to unlimited, and doesn't remove a brand that is a group.
 func Unbrand() { brand{limit: unix.RLIM_INFINITY}.set(0) }

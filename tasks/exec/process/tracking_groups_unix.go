@@ -23,7 +23,7 @@ type groupTable struct {
 	file *os.File // constant
 
 	mu   sync.Mutex // guards the fields below
-	free []int      // numbers below last that are not in use
+	free []int      // numbers up to last that are not in use
 	last int
 }
 

@@ -27,9 +27,9 @@ var watchedPrograms atomic.Int64
 // sampled at its own pace.
 //
 // Steady programs share 20 samples a second, so that many cost no more than a few, and sampling
-// uses at most about 0.5% of a processor. No program pauses for more than five seconds, or for more
-// than twice its age. Still, on a host with many busy slots, a brief peak after a steady phase is
-// more likely to be missed.
+// uses at most about 0.5% of a processor. This pause is at most five seconds, and at most twice the
+// program's age. Still, on a host with many busy slots, a brief peak after a steady phase is more
+// likely to be missed.
 func sharedPause(peak, sample int64, age time.Duration) time.Duration {
 	if float64(sample) > float64(peak)*(1+steadyGrowth) {
 		return 0

@@ -145,7 +145,8 @@ func (c *Cache) Stats() Stats {
 	return s
 }
 
-// Trim removes the incomplete layers of earlier agents and the images of release 4, and applies the budget.
+// Trim removes everything that earlier agents left in Config.Dir except complete layers, and
+// applies the budget.
 func (c *Cache) Trim() { c.dirs.Sweep() }
 
 // Close unmounts the snapshots, and waits until evicted layers have been removed. Call it only

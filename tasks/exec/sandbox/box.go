@@ -22,9 +22,9 @@ const SharedCachesDir = "/.scagent-shared-caches"
 var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
 
 // Box describes the mounts that a program sees in place of the host's files. It needs an Overlay,
-// an Image or a Project. All its paths are absolute paths on the host. Several programs may run in
-// a Box, one after the other, and each sees the changes of the earlier ones. The caller must call
-// Close after the last one.
+// an Image or a Project. Its paths are absolute paths on the host, unless a field says otherwise.
+// Several programs may run in a Box, one after the other, and each sees the changes of the earlier
+// ones. The caller must call Close after the last one.
 type Box struct {
 	// Dir is the work directory, which must exist. Without an Image, the Overlay is mounted there,
 	// and Dir may be one of its lower directories. With an Image and no Overlay, Dir is mounted at
@@ -59,8 +59,8 @@ type Image struct {
 	// Name stands for the image in messages. It may be empty.
 	Name string
 	// Login selects a user from the image, like USER in a Dockerfile. The program gets that user's
-	// name and home directory, but keeps its own uid and gid. If Login is empty, the home directory
-	// is Request.Home.
+	// home directory and, unless the user is root, that user's name. It keeps its own uid and gid.
+	// If Login is empty, the home directory is Request.Home.
 	Login string
 	// WorkDir is a directory in the image that is made if it is missing. It may be empty.
 	WorkDir string
@@ -134,7 +134,8 @@ func (b *Box) Inside() string {
 // left it. The path is valid until the next program starts, or until Close.
 //
 // With an Overlay, the last element of the path is a symlink that the caller must follow, as
-// os.OpenRoot does. The result is "" if the Overlay is not mounted.
+// os.OpenRoot does. The result is "" if the Overlay is not mounted. Without an Overlay, the result
+// is Dir, where this process doesn't see the mounts of a Project.
 func (b *Box) Merged() string {
 	switch {
 	case b.Overlay == nil:

@@ -39,9 +39,9 @@ type order struct {
 // answer is a message from the helper process to the agent. There are up to three:
 //
 //  1. The mounts are ready. The merged directory is attached.
-//  2. The program has started. Its pidfd is attached. Without an image, a successful start closes
-//     the socket instead.
-//  3. The program in an image has ended.
+//  2. The program has started. Its pidfd is attached. If the helper becomes the program (see
+//     Box.HasInit), a successful start closes the socket instead.
+//  3. The program has ended. Only a helper that stays as its parent sends this.
 type answer struct {
 	Failure string // set if one of the helper's own steps failed
 	Errno   syscall.Errno

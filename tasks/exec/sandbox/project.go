@@ -28,6 +28,7 @@ type Project struct {
 	Umask string
 
 	// Private lists files and directories on the host that must not overlap with any of the Paths.
+	// It is used only without an Image.
 	Private []string
 }
 
