@@ -68,7 +68,8 @@ type Finder func(program []byte) (*Program, error)
 // IsStarter reports whether this helper process must run StarterMain in place of Main.
 func IsStarter() bool { return os.Getenv(starterVariable) != "" }
 
-// StarterMain is the main function of a starter. It ends with the agent.
+// StarterMain is the main function of a starter. It returns when the agent ends, or after 30 seconds
+// without an order.
 func StarterMain(find Finder) int {
 	runtime.LockOSThread() // the main thread cannot exit, so keep orders off it
 	os.WriteFile("/proc/self/comm", []byte("scagent-starter"), 0)

@@ -2,8 +2,8 @@
 // the agent ends or is killed. It is one of scagent's building blocks, and isn't meant for direct
 // use, though its exported names stay compatible.
 //
-// Each agent that is a worker or has hooks has a supervisor process, which ps shows as "scagent
-// __supervisor". This package treats hooks like tasks.
+// An agent that is a worker has a supervisor process, which ps shows as "scagent __supervisor". An
+// agent with hooks has a separate one for them. This package treats hooks like tasks.
 //
 // # While the agent runs
 //

@@ -55,7 +55,8 @@ type Config struct {
 
 // Run creates an attempt's work directory with its inputs, calls do, adds the outputs to do's
 // outcome, and removes the directory. do gets a spec with the task's command, if it has one. The
-// spec's Dir is Task.Dir if that is set, and otherwise the work directory.
+// spec's Dir is Task.Dir if that is set, and otherwise the work directory. In a project, it is the
+// subdirectory Project.Start.
 func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	if a.Task.Project != nil {
 		return runInProject(ctx, cfg, a, do)

@@ -119,8 +119,8 @@ func (d *Dir) openAgain() (*os.Root, error) {
 //     run the program again (see doubtingSaver). If the outputs don't reach the agent, as on a full
 //     disk, the next attempt starts from the previous copy.
 //   - After any other status, or if a stopped program exits by itself, it is saved unless the
-//     status is 137, the task ran out of memory, or a process that had a checkpoint file open had
-//     to be killed.
+//     status is 137, the task ran out of memory, the grace period ran out, or a process that was
+//     writing a checkpoint file had to be killed.
 //   - If the worker's SIGTERM or SIGINT ends the program, it is saved unless a file was open for
 //     writing, or was last changed in place before the signal.
 //   - After any other signal, and after a stop on Windows, it isn't saved.
@@ -141,7 +141,7 @@ type checkpointer struct {
 	ending ending // belongs to the goroutine that runs the program
 }
 
-// whileCopying calls do, and meanwhile copies the checkpoint at intervals. It pauses while the program is being stopped.
+// whileCopying calls do, and meanwhile copies the checkpoint at intervals. The copying stops when ctx ends.
 func (c *checkpointer) whileCopying(ctx context.Context, do func() tasks.Outcome) tasks.Outcome {
 	var copying sync.WaitGroup
 	defer copying.Wait()

@@ -44,7 +44,7 @@ type ResultSaver interface {
 // to that state.
 const outputLag = 100 * time.Millisecond
 
-// maxNamedFiles limits the length of each list of names in tasks.CheckpointResults.
+// maxNamedFiles limits the length of the lists Unfinished and Remade in tasks.CheckpointResults.
 const maxNamedFiles = 20
 
 // carrier passes a task's results from one attempt to the next, along with its checkpoint. The

@@ -55,9 +55,10 @@
 // read one into memory.
 //
 // The agent accesses the directory through an os.Root, so neither the submitter's inputs nor the
-// task's files can make it read or write elsewhere. An input link that points outside is an error,
-// and an output link that does so is skipped with a note. Only outputs in Task.Dir come from
-// outside the directory, and they are read with the permissions of the task's user.
+// task's files can make it read or write elsewhere. A link in Task.Inputs that points outside is an
+// error, and an output link that does so is skipped with a note. Links in Task.Tree and in a
+// project may point anywhere. Only outputs in Task.Dir come from outside the directory, and they
+// are read with the permissions of the task's user.
 //
 // # Topics
 //

@@ -60,11 +60,12 @@ func (d *Dir) account() string {
 //
 //   - the agent's PATH, LANG and TZ,
 //   - USER and LOGNAME, the user that runs the task,
-//   - HOME (except with Task.HostHome) and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
+//   - HOME (except with Task.HostHome) and TMPDIR, both private to the attempt, and PYTHONUNBUFFERED=1,
 //   - the variables from Config.HostEnv, which replace the ones above,
 //   - TERM, for a task on a terminal,
-//   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX, SCAGENT_SLOTS,
-//     SCAGENT_SLOT and SCAGENT_WORKDIR,
+//   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_SLOTS, SCAGENT_SLOT and
+//     SCAGENT_WORKDIR,
+//   - SCAGENT_INDEX, unless the task has a reuse key and isn't part of an array,
 //   - SCAGENT_MARK in a View, see ViewMark,
 //   - the variables that identify its resources, and TRACEPARENT and TRACESTATE from its metadata,
 //   - the task's own variables, which replace all others.
@@ -190,8 +191,8 @@ func Marks(a *tasks.Attempt) []string {
 // by task id.
 func Running(programs []string) map[string][]string { return process.Owners(taskIDName, programs) }
 
-// Mark returns the prefix of an environment entry that all attempts with a directory below root
-// have, and no others. process.Brood uses it to find their processes.
+// Mark returns the prefix of an environment entry that an attempt has if its SCAGENT_WORKDIR is
+// below root. process.Brood uses it to find the processes of such attempts.
 func Mark(root string) string { return workdirName + "=" + root + string(filepath.Separator) }
 
 // ViewMark is like Mark, but matches the attempts that run in a View, whose SCAGENT_WORKDIR may be

@@ -24,7 +24,7 @@ import (
 // project:
 //
 //	kept/NAME  the files of a cachePlace; kept belongs to the task's user
-//	home       an empty directory, on which each task mounts its own HOME
+//	home       an empty directory, on which a task without a setup or an image mounts its own HOME
 //	times*     the files of a filetimes.Store
 //
 // The shared entry serves all projects of that owner, and contains the sharedCaches. While tasks
@@ -171,8 +171,9 @@ func labelOfCaches(t *tasks.Task, label string) string {
 func (h *heldCaches) files() string       { return dircache.Kept(h.project.Dir()) }
 func (h *heldCaches) sharedFiles() string { return dircache.Kept(h.shared.Dir()) }
 
-// home returns the path at which tasks with mounts see their HOME, or "" if h is nil. It is the
-// same for all the project's tasks, because compilers rebuild a library when its path changes.
+// home returns the path at which a task sees its HOME if its project is mounted and it has no setup
+// or image. The path is the same for all such tasks of the project, because compilers rebuild a
+// library when its path changes. It is "" if h is nil.
 func (h *heldCaches) home() string {
 	if h == nil {
 		return ""

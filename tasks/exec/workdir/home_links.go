@@ -42,9 +42,9 @@ var cachePlaces = []cachePlace{
 	{inHome: ".cargo/.package-cache-mutate", name: "cargo-mutate.lock", isLock: true},
 }
 
-// homeLinks links one task's HOME to the persistent caches. It never replaces a setup's files, so
-// the task finds them as the setup left them. Errors only mean that a cache isn't used. The methods
-// do nothing on a nil *homeLinks.
+// homeLinks links one task's HOME to the persistent caches. Apart from lock files, it doesn't
+// replace a setup's files, so the task finds them as the setup left them. Errors only mean that a
+// cache isn't used. linkMixed, keepNew and close do nothing on a nil *homeLinks.
 type homeLinks struct {
 	home, files *os.Root
 	path        string        // the path of files on the host

@@ -52,8 +52,9 @@ func userCacheDir() string {
 // linkShared links the shared caches into the project's entry. After an error, the project gets a cache of its own.
 // shown is the path at which the task sees the shared entry's files, and dir is the task's directory.
 //
-// The first task in an idle project decides which caches are shared, and replaces what earlier tasks left in
-// their place. Tasks that join it only restore what has been deleted, because a running task may be using the rest.
+// The first task in an idle project decides which caches are shared, and tries to replace what earlier tasks
+// left in their place. Tasks that join it only fix what needsRepair reports, because a running task may be using
+// the rest.
 func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	h.caches.mu.Lock()
 	defer h.caches.mu.Unlock()

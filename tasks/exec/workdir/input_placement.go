@@ -35,8 +35,8 @@ const defaultMode = 0o644
 //
 // Place makes the directories above a file, with mode 0755. It sets the modes of input
 // directories last, so that it can fill read-only ones. It makes symbolic links after the
-// files, so that no file is written through a link. A link must lead to a path inside the
-// directory, which need not exist.
+// files, so that no file is written through a link. A link in Task.Inputs must lead to a path
+// inside the directory, which need not exist. Links in the tree or in a project may lead anywhere.
 //
 // The error is a *process.Error, or the cause of ctx if that has ended.
 func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {

@@ -20,7 +20,8 @@ import (
 )
 
 // MaxOutputs limits the number of files and links that one attempt may return. The same limit
-// applies separately to directories.
+// applies separately to directories. It doesn't apply to packed outputs (Task.PackOutputs), which
+// include a project's changes.
 const MaxOutputs = 10_000
 
 // These limit the notes about skipped outputs, since a task can create any number of files that
@@ -91,8 +92,8 @@ func (c *Collected) Text() string {
 //
 // Files keep their exact bytes and mode. A symbolic link stays a link if it points to a path inside
 // the directory, which need not exist, and an absolute link is made relative. Any other link is
-// skipped with a note. Directories are outputs too, unless they have the usual mode 0755 and are
-// the parent of another output.
+// skipped with a note, except in a project, where links may point anywhere. Directories are outputs
+// too, unless they have the usual mode 0755 and are the parent of another output.
 //
 // If the directory was given to another user, only that user's files are collected, because the
 // agent can read files that the task can't.

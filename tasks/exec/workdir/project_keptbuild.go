@@ -68,7 +68,7 @@ func taskTimesOf(ctx context.Context) *taskTimes {
 }
 
 // beginTimes plans the file times for an attempt, and returns a context that carries the plan. The
-// caller must call end after collecting the results. Function calls always keep the uploaded times.
+// caller must call end after collecting the results. Function calls get no plan.
 func (c *Config) beginTimes(ctx context.Context, a *tasks.Attempt, caches *heldCaches) (_ context.Context, end func()) {
 	if caches == nil || a.Task.Callee != nil {
 		return ctx, func() {}

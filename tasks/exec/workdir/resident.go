@@ -44,7 +44,7 @@ func lowerLayers(s *process.Spec) []string {
 }
 
 // Resident is the work directory of a long-running process that serves many function calls, one at
-// a time. For each call, the caller uses Place, CollectInto and Reset, in that order.
+// a time. For each call, the caller uses UpdateProject, Place, CollectInto and Reset, in that order.
 //
 // Because the process keeps running meanwhile, files are written and read with its user's
 // permissions.

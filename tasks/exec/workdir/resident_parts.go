@@ -17,8 +17,8 @@ import (
 )
 
 // In this file, a part is a large argument that calls only read (package opaque). A process that
-// may read the cache gets a link to the cached file. Any other process gets a copy, which is kept
-// as long as the next call uses the same part.
+// may read the cache gets a symbolic link to the cached file. Any other process gets a hard link or
+// a copy, which is kept as long as the next call uses the same part.
 
 // partCopies records, by name, the copies of large arguments that are kept between calls.
 type partCopies map[string]partCopy
