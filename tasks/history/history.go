@@ -24,7 +24,7 @@ type (
 	What = history.What
 )
 
-// The values of Name and What, and MaxPending, the number of events that a Log can queue.
+// Most values of Name and What, and MaxPending, the number of events that a Log can queue.
 const (
 	Submit         = history.Submit
 	Submitted      = history.Submitted

@@ -14,8 +14,8 @@ import (
 )
 
 // attempt is one execution of a task on a worker. It is open from the time it is offered until its
-// result arrives, the worker's agent is known to have ended, or the master gives up on it
-// (attempt_outcome.go, attempt_loss.go, worker_giveup.go). Master.mu guards it.
+// result and files have been handled, the worker's agent is known to have ended, or the master gives
+// up on it (attempt_outcome.go, attempt_loss.go, worker_giveup.go). Master.mu guards it.
 type attempt struct {
 	t      *task
 	seat   *schedule.Task  // the scheduler's entry for it: t.Task, or a detached copy of t.Task
@@ -162,7 +162,7 @@ func (t *task) openAttempt(number uint32) *attempt {
 	return t.open
 }
 
-// close removes a from its task and its worker. Only finish may call it, except when the whole task
+// close removes a from its task and its worker. Only retire may call it, except when the whole task
 // is ending.
 func (a *attempt) close() {
 	t := a.t

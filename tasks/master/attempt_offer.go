@@ -104,7 +104,8 @@ func keysIn(seats []*schedule.Task) (keys []wire.Key) {
 }
 
 // offer makes a new attempt of t on its worker. If t continues after a restart of this agent, the attempt goes into the
-// journal first, so that the restarted master knows which worker may run it.
+// journal first, so that the restarted master knows which worker may run it. A rejoinable batch may record a first attempt
+// later (journal_lateattempts.go).
 func (t *task) offer() {
 	if t.distrusts(ownerOf(t.Worker).link) {
 		t.leaveUntrusted()

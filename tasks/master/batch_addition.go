@@ -17,7 +17,10 @@ import (
 
 // Add queues a task that needs the given interpreters. It first waits until fewer than Limit tasks
 // are open. The index of the task is the number of tasks before it. Add returns an error if the task
-// is invalid, ErrNoMatch if no worker matches, ErrFull, ErrSealed, or the cause of ctx.
+// is invalid, ErrNoMatch if no worker matches, ErrFull, ErrSealed, ErrClosed, or the cause of ctx.
+//
+// A detached batch only stores the task until Commit. Add then neither waits for open tasks nor
+// looks for a matching worker.
 func (b *Batch) Add(ctx context.Context, t *tasks.Task, needs ...string) (tasks.ID, error) {
 	return b.add(ctx, -1, t, needs)
 }

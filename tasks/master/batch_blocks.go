@@ -19,8 +19,8 @@ import (
 )
 
 // The journal stores the tasks of a durable batch in compressed blocks of up to 1,000. A block is
-// written when it is full, before the first result of one of its tasks, and after a second at the
-// latest.
+// written when it is full, and before the first result of one of its tasks. An attended batch writes
+// it after a second at the latest, and a detached batch in Commit.
 //
 // The tasks of a detached batch initially exist only in the journal, and are loaded when needed
 // (batch_paging.go).

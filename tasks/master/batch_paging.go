@@ -16,12 +16,12 @@ import (
 )
 
 // The waiting tasks of a detached batch exist only in the journal. They are loaded block by block,
-// so a million inputs need no more memory than a few thousand.
+// so a million inputs need little more memory than 20,000.
 
 const (
 	// These limit how many unstarted tasks are in memory. Running tasks are limited by the slots of
 	// the pool.
-	loadedTasks = 20_000 // shared among all detached batches
+	loadedTasks = 20_000 // each batch gets this divided by len(Master.runs)
 	leastLoaded = 2000   // minimum for each batch
 )
 

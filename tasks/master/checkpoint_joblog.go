@@ -74,7 +74,7 @@ func anyUser(t *tasks.Task) {
 	t.Owner = ""
 }
 
-// beginJoblog is called for each new batch. If the batch starts its joblog afresh, earlier
+// beginJoblog is called for each new attended batch. If the batch starts its joblog afresh, earlier
 // checkpoints can no longer be resumed through that joblog.
 func (cs *checkpoints) beginJoblog(o *tasks.Options) {
 	if o.Joblog == "" || o.Resumes {

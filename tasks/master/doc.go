@@ -88,6 +88,10 @@
 // During these writes, the attempt's step is recording, granting or ending. Ephemeral tasks are
 // never written, nor are the tasks of a Batch without Options.Durable.
 //
+// An attended batch doesn't wait for most of these writes. Its client sees each result before it
+// is stored (journal_batchledger.go). Its attempts are recorded only if it is rejoinable, and a
+// first attempt may then be sent before its record is written (journal_lateattempts.go).
+//
 // Package internal/record defines the formats. [New] reads the journal (journal_restore.go), and
 // [Master.Resume] then dials the workers that had attempts, so that the attempts continue.
 //
@@ -105,8 +109,8 @@
 //
 // Master.mu guards the state of the whole package. Functions that require it have names ending in
 // Locked. Some types, such as task and worker, are only used under the lock. Their comments say
-// "Master.mu guards it", and their methods omit the suffix. None of these functions releases the
-// lock: to wait, they return a pause (master_lock.go).
+// "Master.mu guards it", and their methods omit the suffix. To wait, these functions return a
+// pause instead of releasing the lock. The exception is Master.waitLocked (master_lock.go).
 //
 // After changing the scheduler's state, call Master.scheduleLocked before releasing the lock,
 // usually through Master.scheduleAndUnlock. In tests, releasing the lock checks the invariants

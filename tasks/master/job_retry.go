@@ -14,8 +14,8 @@ import (
 // for a batch.
 var ErrNoSubmission = archive.ErrNoSubmission
 
-// ErrNothingToRepeat is returned for a retry of a job whose unsuccessful tasks are being repeated already. It wraps
-// tasks.ErrBadOptions.
+// ErrNothingToRepeat is returned for a retry of a job that has nothing to retry: none of its tasks has failed so far, or
+// its unsuccessful tasks are being repeated already. It wraps tasks.ErrBadOptions.
 var ErrNothingToRepeat error = rounds.ErrNothingToRepeat
 
 // errNothingFailed returns the error for a retry of tasks that are still open or have succeeded.

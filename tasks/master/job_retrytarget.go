@@ -7,8 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// TargetChange replaces parts of a job's target for a retry. Empty fields leave the target
-// unchanged.
+// TargetChange replaces parts of a job's target for a retry. If On or Where is set, they replace
+// both of the target's fields. Except replaces the target's exclusions if it or On is set. The zero
+// value leaves the target unchanged.
 type TargetChange struct {
 	On     []string
 	Where  string

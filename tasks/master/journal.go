@@ -54,7 +54,8 @@ func (t *task) writeThen(number uint32, what history.What, then func(), rs ...jo
 	}, rs...)
 }
 
-// syncJournal waits until all earlier records are on disk, or the journal has failed.
+// syncJournal waits until all earlier records are on disk, unless the disk is full or the journal
+// has failed.
 func (m *Master) syncJournal() { <-m.tryWrite(nil) }
 
 // tryWrite starts writing records, which the journal may refuse if the disk is full. The channel

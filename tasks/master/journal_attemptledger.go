@@ -46,8 +46,8 @@ func (unrecordedAttempts) ack(t *task, l *wire.Link, k wire.Key, weight int) {
 	t.run.m.sendAck(l, k, weight)
 }
 
-// recordedAttempts is the attemptLedger for runs that continue after a restart. It writes each
-// change to the journal.
+// recordedAttempts is the attemptLedger for durable submissions and detached batches, which continue
+// after a restart. It writes each change to the journal.
 type recordedAttempts struct{}
 
 func (recordedAttempts) record(t *task, step schedule.Step, then func(*task)) {

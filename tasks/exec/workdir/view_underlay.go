@@ -23,7 +23,7 @@ type underlay struct {
 	to   *os.Root
 	user *process.User // the owner of the prepared files, or nil for the agent's user
 
-	// These two are set when underlay is used to extract a task's outputs from its overlay.
+	// These two are set when underlay extracts a task's outputs, for example from its overlay.
 	patterns []string                // only the files that match are copied
 	move     func(name string) error // tried first; the file is copied if this fails
 

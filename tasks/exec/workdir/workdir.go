@@ -20,12 +20,12 @@ const tmpName = ".tmp"
 // methods.
 type Dir struct {
 	path string
-	base string        // the directory that Create made: path or, after Sub, a directory above path
+	base string        // the directory that was created: path or, after Sub or with View.Sub, its ancestor
 	root *os.Root      // path as an os.Root; opened on first use, or at once by Sub
 	user *int          // the uid that Give made the owner, or nil for the agent's user
 	ran  *process.Spec // the program that Run has run, or nil
 	cfg  *Config       // the Config that Run was called with
-	link string        // the Shortcut link that points to base, or ""
+	link string        // the Shortcut link that points to base or to a view's scratch directory, or ""
 
 	carrier  *carrier         // nil unless the task has a checkpoint
 	placed   placedInputs     // the inputs' original state, recorded by Place

@@ -21,7 +21,7 @@ var keywords = []string{"not found", "No such file", "not recognized"}
 
 // complaint matches an error about a missing program, and captures the program's name. "No such
 // file" is also printed for missing data files, so it matches only after the name of a program that
-// starts others, such as env, or after a verb such as "execute".
+// starts others, such as env, after a shell's line number, or after a verb such as "execute".
 var complaint = text.MustCompile(`command not found: ` + name + // zsh
 	`|: ` + name + `: (?:command |cannot execute: required file )?not found\s*$` +
 	`|(?:\b(?:env|xargs|find|g?make(?:\[\d+\])?|line \d+):|execute|run command|cannot run) ` + name + `: No such file` +
