@@ -8,7 +8,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// lateInterval is the least time between two flushes of a rejoinable batch.
+// lateInterval is the least time between two flushes that flushSoonLocked schedules for a rejoinable
+// batch.
 const lateInterval = 100 * time.Millisecond
 
 // lateAttempts is the attemptLedger of a rejoinable batch. A first attempt that is covered by the

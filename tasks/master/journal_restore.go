@@ -19,7 +19,7 @@ type restore struct {
 	record.Scanner
 	m          *Master
 	ends       map[tasks.ID]bool // ended tasks; the value is true until their run is found
-	fetched    map[tasks.ID]bool // tasks whose files were downloaded; removed once their run is found
+	fetched    map[tasks.ID]bool // tasks and runs whose files were downloaded; removed once their run is found
 	attempts   map[tasks.ID]record.Attempt
 	stops      map[tasks.ID]tasks.StopReason
 	changes    map[tasks.ID]record.Change // by run; removed once the run is found
@@ -512,7 +512,8 @@ func (t *task) reopen(open record.Open) {
 }
 
 // Resume starts to dial workers. Those with restored attempts or bound tasks have Config.Grace to
-// answer; after that their attempts are lost. It is called once, as soon as links can be opened.
+// answer, and are then treated like any other unreachable worker. It is called once, as soon as
+// links can be opened.
 func (m *Master) Resume() {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()

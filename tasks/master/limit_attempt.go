@@ -124,7 +124,7 @@ func (a *attempt) releaseHold() {
 
 // keepHoldUntilStopped keeps a counting against its shared limits after it is closed, until its
 // worker has stopped it. This applies to the slower attempt of a hedged task, for example. The hold
-// ends when the result arrives, or when the task's grace period is over.
+// ends when the result arrives, or at the latest reconnectTime after the task's grace period.
 func (a *attempt) keepHoldUntilStopped() {
 	h := a.hold()
 	if h == nil || a.worker().link == nil {

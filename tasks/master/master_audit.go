@@ -37,12 +37,12 @@ func (m *Master) audit() {
 }
 
 // auditLocked ends tasks for which no worker is left: a worker has rejected the task, and the others
-// have since got other tasks of the same run. It also lets tasks return to workers on which they
-// failed long ago.
+// have since got other tasks of the same run. It also ends tasks that have waited too long for a
+// matching worker, and lets tasks return to workers on which they failed long ago.
 //
 // Then it looks for tasks that have not ended and cannot make progress, because they are in no queue
 // and have neither a link nor a timer. Only a bug in this package can cause that. Such tasks are
-// counted, logged and queued again.
+// counted and logged. They are then queued again, or their worker is dialled if they have one.
 func (m *Master) auditLocked() {
 	checked := 0
 	for _, t := range m.tasks {

@@ -42,7 +42,7 @@ type Config struct {
 	// returns true.
 	Failed func(node string) bool
 
-	// Lease is the minimum time that a worker must be silent before its tasks get further attempts
+	// Lease is how long a worker must normally be silent before its tasks get further attempts
 	// elsewhere. The required time grows with the age of an attempt, unless FixedLease is set.
 	// FixedLease also disables the long leases of at-most-once tasks. Default: 3s.
 	Lease      time.Duration
@@ -62,8 +62,8 @@ type Config struct {
 	// their workers, if they haven't been fetched yet. Default: 2s.
 	DocumentWait time.Duration
 
-	// MaxQueued bounds the number of tasks that have not ended. Submissions beyond it
-	// fail with ErrFull. Default: 2,000,000.
+	// MaxQueued bounds the number of tasks in memory that have not ended. Submissions beyond it
+	// fail with ErrFull, except for detached batches, whose tasks wait on disk. Default: 2,000,000.
 	MaxQueued int
 	// MaxKept and MaxKeptBytes bound the number of ended tasks in memory and the size of
 	// their results. The oldest are removed first; those in the Journal are then read

@@ -26,7 +26,8 @@ func (m *Master) Keeps() (open, unfetched int) {
 	return m.figures.open() + m.waiting, unfetched
 }
 
-// StoredOpenRuns returns how many runs a restart would continue.
+// StoredOpenRuns returns how many runs a restart would continue, not counting batches that depend
+// on a client.
 func (m *Master) StoredOpenRuns() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -47,8 +48,9 @@ func (m *Master) StoredOpenRuns() int {
 	return len(open)
 }
 
-// Unsettled returns how many tasks are assigned to workers, and how many open runs exist only in
-// memory and would be lost in a restart.
+// Unsettled returns how many tasks are assigned to workers, and how many open runs a restart may
+// interrupt. That number covers the runs that exist only in memory, and the batches that depend on a
+// client.
 func (m *Master) Unsettled() (sent, memory int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

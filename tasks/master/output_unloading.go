@@ -6,8 +6,8 @@ import (
 )
 
 // A run or follower may refer to thousands of ended tasks that are no longer in Master.tasks, each
-// with up to 1 MiB of output. That output is therefore kept only on disk, and is read for one task
-// at a time.
+// with up to 1 MiB of output per stream. That output is therefore kept only on disk, and is read
+// for one task at a time.
 
 // minUnloadBytes is the smallest output that is removed from memory.
 const minUnloadBytes = 4 << 10

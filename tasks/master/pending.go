@@ -18,8 +18,9 @@ import (
 
 // A run is pending while it waits for other jobs (pending_jobwait.go), for its start time, or for
 // the workers that its target selects. A goroutine does the waiting, and the run's tasks aren't
-// queued until it is over (run_pacing.go). A pending run for several workers has a single task.
-// That task later goes to the first worker, and the other workers get new tasks.
+// queued until it is over (run_pacing.go). If its workers are yet to be selected and each will get
+// its own task, as with -all, a pending run has a single task. That task later goes to the first
+// worker, and the other workers get new tasks.
 //
 // A schedule is a run that stays pending, see timetable.go.
 

@@ -191,7 +191,7 @@ func (m *Master) isOtherHostLocked(node string) bool {
 // tells the worker its hash so that it can cache the file. name is the worker's name for it.
 //
 // Outside projects, only files of at least hints.MinBytes are tracked. A project's results of up to
-// 64 KiB in total are sent inline, so they aren't cached either.
+// 32 KiB in total are sent inline, so they aren't cached either.
 func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
 	isOfProject := f.kin.family != ""
 	isWorthKeeping := c.Size >= hints.MinBytes || isOfProject

@@ -11,8 +11,9 @@ import (
 // the id of r or of one of its tasks.
 //
 // It returns the job that may still need the files: one that uses them and hasn't succeeded or, if
-// id is the id of r, r's own job if that was unsuccessful. If it returns the zero ID, the caller
-// may drop the files.
+// id is the id of r, r's own job if that was unsuccessful. For a single task, it doesn't check
+// whether the job that uses the files has succeeded. If it returns the zero ID, the caller may drop
+// the files.
 //
 // Files that are only kept for a possible retry are removed when the disk is full, because the
 // client has a copy.

@@ -122,8 +122,8 @@ func (m *Master) HasReusable(ctx context.Context, s tasks.Submission, promise bo
 
 // FindReusable checks whether a submission with Options.Reuse would reuse an earlier result. It
 // returns nil if so, and otherwise describes the miss. The task may contain placeholders instead of
-// files. If promise is set, the result is kept until the submission arrives or, with Options.Renew,
-// is removed.
+// files. If promise is set, the result is kept for up to 24 hours until the submission arrives or,
+// with Options.Renew, is removed.
 //
 // A task that uses files of other jobs doesn't have a complete key yet, so it always misses. The
 // Miss then lists the files that its latest result lacks.

@@ -17,7 +17,8 @@ type delivery interface {
 	results(context.Context, *Run) iter.Seq[tasks.Result]
 	take(r *Run, i int) []*task
 
-	// read returns the result of t for a follower. left is called when a follower is closed with unread results.
+	// read returns the result of t for a follower. left is called when a follower is closed, with the
+	// number of results that it hasn't read.
 	read(f *Follower, t *task, result *tasks.Result) *tasks.Result
 	left(f *Follower, unread int)
 
