@@ -59,7 +59,7 @@ type Summary struct {
 	// Name is the name of the submission, and Line its command, see tasks.Task.Line. The Line of a
 	// batch is its Options.Command, or else the command of its first task.
 	Name, Line string
-	From       string // see tasks.Options; empty if the run has left memory
+	From       string // see tasks.Options; may be empty if the run has left memory
 	Owner      string // see tasks.Options
 	Several    bool   // see Run.Several
 	Growing    bool   // tasks can still be added
@@ -90,8 +90,8 @@ type Summary struct {
 
 	allRead bool // it had received all its tasks when it was interrupted
 
-	// Waits explains why a task is still queued. While workers are preparing tasks, it describes
-	// their progress instead.
+	// Waits explains what a task is waiting for, such as a slot, a silent worker or disk space. While
+	// workers are preparing tasks, it describes their progress instead.
 	Waits string
 	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
 	Wait *tasks.Wait
@@ -149,7 +149,8 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 	}
 }
 
-// summaryLocked returns the summary of a run. It lacks the Line if no task has ended.
+// summaryLocked returns the summary of a run. Unless the run is a batch, the summary lacks the Line
+// until a task has ended.
 func (r *Run) summaryLocked() Summary {
 	s := Summary{
 		Run:      r.id,
@@ -336,7 +337,7 @@ func countsOf(rec *record.Totals) Counts {
 const maxNotable = 1000
 
 // Overview returns the summary of a run, and its tasks trimmed as in lists. If the run has more
-// than maxNotable (1,000) tasks, it only returns the first maxNotable that are running or
+// than maxNotable (1,000) tasks, it only returns up to maxNotable that are running or
 // unsuccessful. If id refers to a task, it returns that task alone. The error is ErrUnknown if id
 // is neither a run nor a task.
 func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {

@@ -17,8 +17,9 @@ type Choice struct {
 	TooOld bool   // it couldn't, because its release is too old
 }
 
-// DryRun reports for each worker whether it could get the task. If Submit would return an error,
-// DryRun returns this error together with the choices.
+// DryRun reports for each worker whether it could get the task. If Submit would fail because too
+// few workers match, DryRun returns that error together with the choices. For an invalid submission
+// it returns only the error. It doesn't check for a duplicate key or a full queue.
 func (m *Master) DryRun(ctx context.Context, s tasks.Submission) ([]Choice, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err

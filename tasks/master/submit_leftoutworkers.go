@@ -11,8 +11,9 @@ import (
 )
 
 // LeftOut lists the workers that the target selected at the submission, but that got no task. A
-// worker is left out if it is too old, or because of the task's setup, mounts, image or lack of an
-// image. The result is one line with the reasons, or "".
+// worker is left out if it is too old or untrusted, if it lacks a function's interpreter, or because
+// of the task's setup, mounts, image or lack of an image. The result is one line with the reasons,
+// or "".
 func (r *Run) LeftOut() string { return leftOut(r.LeftOutWorkers()).line() }
 
 // LeftOutWorkers returns the same information as LeftOut, in structured form.

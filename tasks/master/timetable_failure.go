@@ -16,8 +16,8 @@ import (
 // Failure describes the first task of a run that has ended without success.
 type Failure struct {
 	Reason string // one line
-	// Host is the name of the task's worker. If the task had none, Host has the names that the target asks for, separated
-	// by commas. It is empty if the target names no worker.
+	// Host is the name of the task's worker. If the task had none, Host has the names in the target for which no
+	// worker accepts tasks, or else all names in the target, separated by commas. It is empty if the target names no worker.
 	Host string
 }
 

@@ -115,7 +115,8 @@ func (a *attempt) timeOut() {
 	a.finish(life.Abandon(&tasks.Outcome{Code: tasks.Timeout, Text: text}, a.facts()))
 }
 
-// watchAway checks the tasks of w periodically until w has a link. since is when w became silent.
+// watchAway checks the tasks of w periodically until w has a link or no tasks. since is when w became
+// silent.
 func (w *worker) watchAway(since time.Time) {
 	w.silentSince = cmp.Or(w.silentSince, since)
 	if w.watching {

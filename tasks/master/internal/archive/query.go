@@ -6,8 +6,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Query selects the tasks to list. The cost of a query depends on the number of tasks that it
-// returns, not on the number of tasks in other states.
+// Query selects the tasks to list. The cost of a query depends mainly on the number of tasks that it
+// returns. But successful tasks and owners have no index, so a query that selects by either may
+// also scan tasks that it omits.
 type Query struct {
 	Owner  OwnerFilter
 	States []tasks.State // empty selects all states

@@ -20,7 +20,7 @@ func (r Rank) compare(o Rank) int {
 func (r Rank) isBefore(o Rank) bool { return r.compare(o) < 0 }
 
 // sorted is a list of values ordered by their ranks, which must be distinct. Most values are added
-// at the end and removed from the front, which takes constant time.
+// at the end and removed from the front, which doesn't move the other values.
 type sorted[T any] []ranked[T]
 
 type ranked[T any] struct {

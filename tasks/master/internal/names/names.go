@@ -1,8 +1,8 @@
 // Package names indexes a master's jobs by name. It does no locking and no I/O.
 //
-// The index contains every named job, and the newest job of each owner. When the newest job of a
-// name or of an owner is removed, the index keeps a trace of it. This prevents a name from silently
-// resolving to an older job, on this master or on another.
+// The index contains every named job, and the newest job of each submitter, which is an owner on one
+// node. When the newest job of a name or of a submitter is removed, the index keeps a trace of it.
+// This prevents a name from silently resolving to an older job, on this master or on another.
 package names
 
 import (

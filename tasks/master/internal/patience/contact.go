@@ -32,7 +32,8 @@ type Observation struct {
 	Offline       bool // no network interface works
 }
 
-// Observe updates c. The master calls it regularly while a worker is silent, and when a link opens.
+// Observe updates c. The master calls it regularly while a worker is silent, and when a link opens
+// while it is in doubt.
 func (c *Contact) Observe(o Observation) {
 	if !o.HearsWorker && o.SilentWorkers < 2 {
 		c.aloneAt = o.Now
@@ -62,7 +63,8 @@ func (c *Contact) Observe(o Observation) {
 // Reach returns the present state.
 func (c *Contact) Reach() Reach { return c.reach }
 
-// InDoubt reports whether the master hears no other host.
+// InDoubt reports whether the master may be cut off: no worker on another host answers, and either
+// several are silent or the host has no network.
 func (c *Contact) InDoubt() bool { return !c.doubtSince.IsZero() }
 
 // Silence returns how long a worker has been silent, given that its silence began at since. Time

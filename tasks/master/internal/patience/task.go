@@ -118,8 +118,8 @@ func (t *Task) wait(a *Attempt) time.Duration {
 }
 
 // FurtherIn returns how much longer the workers must stay silent before t needs an additional
-// attempt, or 0 if it needs one immediately. needed is false while any attempt is on a responsive
-// worker, or if t may not start another attempt.
+// attempt, or 0 if it needs one immediately. needed is false while an attempt that hasn't failed is
+// on a responsive worker, or if t may not start another attempt.
 func (t *Task) FurtherIn() (left time.Duration, needed bool) {
 	if t.Once || t.Stopping || len(t.Open) >= MaxOpen {
 		return 0, false

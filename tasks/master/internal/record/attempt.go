@@ -10,7 +10,8 @@ import (
 )
 
 // Attempt is the journal record of a task's newest attempt and the attempts before it. It is
-// written before an attempt is sent, and again before the attempt is granted permission to start.
+// written before an attempt is sent, unless a Reservation covers the attempt, and again before an
+// at-most-once attempt is granted permission to start.
 type Attempt struct {
 	N       uint32
 	Starts  uint16 // attempts that have started or may have, including this one

@@ -22,7 +22,8 @@ type Checkpoint struct {
 	// workers may still send copies.
 	LateWorkers []string
 
-	// Resumable is set if a later batch with the same joblog may continue from this checkpoint.
+	// Resumable is set if a later batch with the same joblog, or a later task with the same Key, may
+	// continue from this checkpoint.
 	Resumable *Resumable `codec:",omitempty"`
 
 	// Key is the key for tasks.Options.Reuse, if all tasks that used the checkpoint had the same

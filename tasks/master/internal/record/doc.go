@@ -1,7 +1,7 @@
 // Package record defines what a master stores in its journal, and reads it back.
 //
-// Each record has a kind and an id. Its value is a version byte followed by a struct in msgpack.
-// The field names are part of the format, so fields may be added but not renamed or removed.
+// Each record has a kind and an id. Its value is usually a version byte followed by a struct in
+// msgpack. The field names are part of the format, so fields may be added but not renamed or removed.
 //
 //   - record.go: the table of all record kinds, and the basic encoding
 //   - version.go: the record versions, and the rules that let an older release skip a newer job
@@ -9,6 +9,7 @@
 //   - change.go: changes to a run's hold, priority and limits after its submission
 //   - block.go: the tasks of a durable batch
 //   - attempt.go: a task's newest attempt, with the attempts before it
+//   - reservation.go: a batch's first attempts, recorded in advance
 //   - pastoutput.go: the output of attempts that didn't produce the result
 //   - end.go: results
 //   - extremes.go: the slowest and the largest tasks of a batch
