@@ -9,14 +9,15 @@ import (
 
 // groupKey is the metadata key that marks a group, which is a task that makes several short calls.
 // The task's arguments are the argument lists of these calls. Its value lists the values of the
-// calls that were made, and the caller resubmits the rest. If a call after the first fails, the
-// list ends with a Failure.
+// calls that were made, and the caller resubmits the rest. A failed call ends the list. If it
+// isn't the first call and has no value that describes an exception, a Failure takes its place.
 //
 // An older worker passes all the lists to the function, which then makes only the first call.
 
 const groupKey = "scagent-group"
 
-// Failure describes a failed call in a group of calls. It is the last element of the group's value.
+// Failure describes a call in a group that failed without a value, for example because its process
+// crashed. It is the last element of the group's value.
 type Failure struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`

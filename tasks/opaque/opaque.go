@@ -30,9 +30,9 @@ const (
 	ResultPrefix = PartPrefix + "result-"
 
 	// UnpackedVariable is the environment variable that is set to UnpackedName when a process
-	// starts. Release 7 of the Python package then writes the caller's modules to the work
-	// directory. It lists them in that file, each followed by a NUL, so that they aren't mistaken
-	// for outputs.
+	// starts for the calls of a client package. Release 7 of the Python package then writes the
+	// caller's modules to the work directory. It lists them in that file, each followed by a NUL,
+	// so that they aren't mistaken for outputs.
 	UnpackedVariable = "SCAGENT_UNPACKED_LIST"
 	UnpackedName     = ".scagent-unpacked"
 )

@@ -7,9 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Warnings returns a warning for each list in p that is present but empty. An empty list allows
-// everything, as a missing one does, although its author may have meant the opposite. Lists that
-// other settings make irrelevant are skipped.
+// Warnings returns a warning for each list of allowed values in p that is present but empty. An
+// empty list allows everything, as a missing one does, although its author may have meant the
+// opposite. Lists that other settings make irrelevant are skipped.
 func Warnings(p *Policy) (lines []string) {
 	if isEmpty(p.Kinds) {
 		lines = append(lines, `"kinds" (or "allow") is an empty list, which allows all kinds of tasks; hint: to run none, start the agent with -role master`)

@@ -29,7 +29,8 @@
 //	                                     and the task fails
 //	  },
 //	  "git": {
-//	    "schemes": ["https", "ssh"],     default: all; "file" works only if "kinds" allows "command"
+//	    "schemes": ["https", "ssh"],     default: all, but https, http and git with require;
+//	                                     "file" works only if "kinds" allows "command"
 //	    "hosts": ["github.com", "*.example.org"],  default: all
 //	    "credentials": "store --file=/etc/scagent/git"   credential helper for https; default:
 //	                                     none. It is used only if the pool has a secret. Tasks
@@ -108,7 +109,8 @@ func (l Limits) Wall() time.Duration { return time.Duration(l.WallSeconds * floa
 // Grace returns GraceSeconds as a duration; 0 is no limit.
 func (l Limits) Grace() time.Duration { return time.Duration(l.GraceSeconds * float64(time.Second)) }
 
-// Git says which repositories may be cloned. An empty list places no restriction.
+// Git says which repositories may be cloned. An empty list places no restriction, except that
+// requiring images limits the schemes (see [Policy.GitSchemes]).
 type Git struct {
 	Schemes []string `json:"schemes,omitempty"`
 	Hosts   []string `json:"hosts,omitempty"`

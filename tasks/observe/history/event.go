@@ -21,7 +21,7 @@ type Event struct {
 	State  tasks.State `json:"state,omitempty"`
 	Hash   string      `json:"hash,omitempty"` // hash of an outcome (Hash) or a request body (HashBytes)
 	Spec   string      `json:"spec,omitempty"` // hash of the encoded task (HashBytes)
-	Key    string      `json:"key,omitempty"`  // idempotency key of a submission
+	Key    string      `json:"key,omitempty"`  // idempotency key of a submission; agents leave it empty
 	What   What        `json:"what,omitempty"`
 	Why    string      `json:"why,omitempty"` // free text, except for task codes and histories.WhyMissed
 
@@ -47,15 +47,15 @@ type Name string
 // Events of the agent that owns a task, which is the agent to which the task was submitted. Each
 // comment says what the event means, and then lists the fields of Event that are set.
 const (
-	// Submit means that a job was requested. It sets Run and, if they are known, Key and the Hash
-	// of the request body.
+	// Submit means that a job was requested. It sets Run.
 	Submit Name = "submit"
-	// Submitted means that the task is on disk, and its ID is about to be returned. It sets Task,
-	// Run, Kind, Spec, AtMostOnce, Ephemeral, Attempts, Hedge, Key and the Hash of the request
-	// body. Worker is set if only that worker may run the task. Ephemeral means that the task does
-	// not continue after its owner restarts.
+	// Submitted means that the task was accepted, and its ID is about to be returned. It sets Task,
+	// Run, Kind, Spec, AtMostOnce, Ephemeral, Attempts and Hedge. Worker is set if only that worker
+	// may run the task. Ephemeral means that the task may not survive a restart of its owner.
+	// Otherwise the task is on disk.
 	Submitted Name = "submitted"
-	// Refused means that a submission is about to be rejected. It sets Key and Why.
+	// Refused means that a submission is about to be rejected, because the journal can't store it.
+	// It sets Run and Why.
 	Refused Name = "refused"
 	// Targets means that a job is meant for several workers. It sets Run and Workers.
 	Targets Name = "targets"
@@ -83,7 +83,7 @@ const (
 	// Task and N.
 	Saved Name = "saved"
 	// LeaseLost means that the owner or the worker gives up an attempt, and What says which of the
-	// two. It also sets Task, N and Worker.
+	// two. It also sets Task and N, and the owner adds Worker and Why.
 	LeaseLost Name = "lease_lost"
 	// ResultReceived means that a result for a known task has arrived, perhaps late. It sets Task,
 	// N, Worker and Hash. Why is the outcome's code, or empty on success.
@@ -105,7 +105,8 @@ const (
 	// Recovered lists tasks that were found in the journal at startup. Tasks contains at most 1000
 	// IDs. They all have the same State, which is empty if they have not ended.
 	Recovered Name = "recovered"
-	// Forgotten means that the retention period of the tasks in Tasks has ended.
+	// Forgotten means that the owner has removed the tasks in Tasks, for example because their
+	// retention period has ended.
 	Forgotten Name = "forgotten"
 	// JournalOn means that the journal is in use. At startup, it follows the last Recovered event.
 	JournalOn Name = "journal_on"
@@ -118,7 +119,8 @@ const (
 	// Rejected means that the worker is about to reject an attempt. It sets Task and N, and Why is
 	// the code.
 	Rejected Name = "rejected"
-	// Started means that an attempt starts. It sets Task, N, Kind, Slots and the Spec of the offer.
+	// Started means that an attempt starts. It sets Task, Run, N, Kind, Slots and the Spec of the
+	// offer.
 	Started Name = "started"
 	// Finished means that all processes of the attempt have ended, and it has an outcome. It sets
 	// Task, N and Hash. Why is the outcome's code, which is empty on success, and "busy" if the

@@ -11,7 +11,7 @@
 //
 //	[INFO] membership: joined: seed="10.0.0.1" members=3
 //
-// scagent's exported configuration types take a *log.Logger, and [From] returns the slog.Logger for
+// Configuration types such as agent.Config take a *log.Logger, and [From] returns the slog.Logger for
 // it. To pass a different sink through such a configuration, wrap it with [New]. The sink then
 // receives structured entries rather than formatted lines.
 //

@@ -61,7 +61,7 @@ import (
 //	                             (tasks/master/journal_reservation.go)
 //	30       its own             a recent start under a rate of -limit, since release 10
 //	                             (tasks/master/limit_journal.go)
-//	32       zero                the total uptime, which measures the age of records (tasks/store/uptime)
+//	32       a fixed id          the total uptime, which measures the age of records (tasks/store/uptime)
 //	48       half of a hash      a file of a replica (agent/internal/keeper/storage.go)
 //	64       zero                the state of a replica, as JSON
 //	65       zero                the vote of Raft

@@ -38,14 +38,14 @@ type Run struct {
 	Stored bool `codec:",omitempty"`
 	Blocks int  `codec:",omitempty"` // the number of blocks in a detached batch; 0 before release 5
 	Limit  int  `codec:",omitempty"` // the most tasks that run at once, as in master.Batch.Limit
-	// Complete is true once the client has sent all tasks. A restart ends an attended run that
-	// isn't complete.
+	// Complete is true once the client has sent all tasks. If a restart ends an attended run that
+	// isn't complete, the run counts as interrupted.
 	Complete bool `codec:",omitempty"`
 	Unsent   int  `codec:",omitempty"` // the number of inputs that the client couldn't turn into tasks
 	// AllRecorded is true if every attempt of a rejoinable batch has its own record.
 	AllRecorded bool `codec:",omitempty"`
 	// List is the stored list of a followed batch's tasks. It is nil if the client stored none, or
-	// has sent all its tasks.
+	// if the batch has ended with all its tasks.
 	List *List `codec:",omitempty"`
 	// Stopped is true if every task of the run that has no result was cancelled.
 	Stopped   bool `codec:",omitempty"`
@@ -99,7 +99,7 @@ type Start struct {
 	LeftOutList    []tasks.LeftOutWorker `codec:",omitempty"` // WorkersLeftOut in structured form
 
 	// Only schedules have the fields below.
-	Last       schedule.Stamp // the last scheduled time that was run or skipped
+	Last       schedule.Stamp // the scheduled times up to this time were run or skipped
 	LastRun    tasks.ID
 	LastResult string // ResultDone, ResultFailed or ResultRemoved; empty until that run has ended
 	LeftOut    int
@@ -121,7 +121,7 @@ type Missing struct {
 }
 
 // Totals stores an ended run's summary and the data that retention needs. A run with a single task
-// has no Totals if that task's result is short.
+// has no Totals if its records are small, unless it is a batch.
 type Totals struct {
 	Name, Line                      string
 	Several                         bool
@@ -129,7 +129,7 @@ type Totals struct {
 	QueuedAt, StartedAt, FinishedAt schedule.Stamp
 	Clock                           time.Duration // when the last task ended, by master.Config.Clock
 	Bytes                           int64         // size of its records
-	Files                           []File        // its tasks' files that aren't inlined in the results
+	Files                           []File        // its tasks' files that aren't inlined in the results; empty for a batch
 	Interrupted                     bool          `codec:",omitempty"` // the client left before the end, or the run was stopped before its last input
 	Stored                          bool          `codec:",omitempty"` // the tasks are stored in blocks
 	Unfetched                       bool          `codec:",omitempty"` // its files were not fetched yet

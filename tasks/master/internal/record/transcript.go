@@ -9,5 +9,5 @@ type Transcript struct {
 	Segments []File
 	IsCut    bool // later segments are missing
 	HasGaps  bool // some output was never received
-	Detached bool // no client has followed the task
+	Detached bool // no client has read the output yet
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 )
 
-// RemoveBulk removes data from each class, oldest first, until it has freed the wanted number of
-// bytes or the class is empty. It returns the bytes freed in each class.
+// RemoveBulk removes data from each class except rules.Records, until it has freed the wanted
+// number of bytes or the class is empty. In most classes the oldest data goes first, but unread
+// output is removed largest first. It returns the bytes freed in each class.
 func (s *Store) RemoveBulk(wanted rules.Stock, why tasks.RemovalReason) (freed rules.Stock) {
 	for class := range rules.DeliveredClasses {
 		freed[class] = s.removeDelivered(class, wanted[class], why)

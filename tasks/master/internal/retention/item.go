@@ -37,7 +37,7 @@ type Item struct {
 
 	Durable   bool // it is stored in the journal
 	HasFailed bool // a task has ended without success
-	HadFiles  bool // its tasks made files, which may have been removed since
+	HadFiles  bool // it has had output or input files, which may have been removed since
 	HasOutput bool // the run is detached, and its tasks have printed or returned something
 	Unfetched bool // the run is detached and made files, and no client has confirmed fetching them all
 	Spare     bool // its outputs were fetched, but are kept for a retry; see Run.KeepFetched

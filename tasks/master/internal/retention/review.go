@@ -86,8 +86,8 @@ func (s *Store) jobs(yield func(*Item, rules.Job) bool) {
 
 func (s *Store) isNewest(e *Item) bool { return e == s.ended[len(s.ended)-1] }
 
-// Usage returns the bytes that count against the size limit. Its Stock omits the classes that only
-// a full disk removes from jobs.
+// Usage returns the bytes that count against the size limit. Its Stock omits rules.Spare and
+// rules.Records, whose bytes are included in Jobs.
 func (s *Store) Usage() rules.Usage {
 	u := rules.Usage{Stock: s.DeliveredStock(), Jobs: s.size.Bytes}
 	for e := range s.open {

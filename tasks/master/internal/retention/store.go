@@ -124,8 +124,8 @@ func (s *Store) Items() iter.Seq[*Item] { return maps.Values(s.byID) }
 // Ended returns the ended items, the oldest first.
 func (s *Store) Ended() []*Item { return slices.Clone(s.ended) }
 
-// Open creates and returns the item for a batch that hasn't ended. The item doesn't count against
-// the limits until it is passed to Add.
+// Open creates and returns the item for a batch that hasn't ended. Its bytes count in Usage at
+// once, but no review removes the item until it is passed to Add.
 func (s *Store) Open(run tasks.ID) *Item {
 	s.byID[run] = &Item{ID: run, Blocks: []Block{}, Durable: true, hasClient: true}
 	s.open[s.byID[run]] = true
@@ -199,8 +199,8 @@ func (s *Store) insert(e *Item, hasClient bool) {
 	}
 }
 
-// Delivered records that a client has received an item's results. From then on, the item is
-// protected only for as long as a client may still fetch its files.
+// Delivered records that a client has received an item's results. From then on, that client
+// protects the item only for as long as it may still fetch the files.
 func (s *Store) Delivered(id tasks.ID) {
 	if e := s.FindEnded(id); e != nil {
 		e.hasClient = false

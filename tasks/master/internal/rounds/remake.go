@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxRemakes is the most times that a task is repeated to recreate its temporary files.
+	// maxRemakes is the most times that a task may recreate its temporary files. Failed repetitions
+	// don't count.
 	maxRemakes = 5
 	// remakeWorkerWait is how long a round that recreates files waits for a required worker that
 	// the master doesn't know.

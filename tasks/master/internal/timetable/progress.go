@@ -10,7 +10,7 @@ import (
 )
 
 // NoteRun records run as the schedule's last run in p, unless p already has a later one. at is the
-// scheduled time, or zero for a run that was started manually.
+// time at which the schedule started the run, or zero for a run that was started manually.
 func NoteRun(p *record.Start, run tasks.ID, at time.Time) {
 	if p.LastRun.Compare(run) >= 0 {
 		return

@@ -59,7 +59,8 @@ type RunState struct {
 	Report   func()          // tells users of a failure; call it without the lock; may be nil
 }
 
-// Submit starts a run for the scheduled time at. at is zero for a run that is started manually.
+// Submit starts a run. at is the current time for a run that is due, and zero for a run that is
+// started manually.
 type Submit func(ctx context.Context, at time.Time) (run tasks.ID, _ error)
 
 // Config describes a schedule.

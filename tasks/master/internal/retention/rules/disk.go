@@ -1,10 +1,12 @@
 package rules
 
 const (
-	// Step is the least space that is freed at a time, so that not every task has to free some.
+	// Step is the least space that is freed at a time from the caches or from records, so that not
+	// every task has to free some.
 	Step = 1 << 20
 
-	// Reserve is the free space that output leaves for results. It is also the most that is freed for data of unknown size.
+	// Reserve is the free space that output leaves for results. It is also the most delivered data
+	// that is removed at a time for a write of unknown size.
 	Reserve = 16 << 20
 )
 

@@ -42,7 +42,7 @@
 // always at least half of that limit. It must also leave its own size plus Reserve free on the
 // disk. With 1,016 MiB of free space, for example, it takes at most 500 MiB.
 //
-// When this share is used up, output that was already read or cut is removed to make space for a
-// running task's output. That stops once the task has half of the share, so a task that prints
-// endlessly can't evict the output of all others.
+// When this share is used up, output that was cut, was already read or belongs to an Overdue run is
+// removed to make space for a running task's output. That stops once the task has half of the
+// share, so a task that prints endlessly can't evict the output of all others.
 package rules
