@@ -41,6 +41,10 @@ func newCostLab(t *testing.T) *costLab {
 	secret := filepath.Join(l.dir, "secret")
 	hosts[0].scagent("secret", "new", "-secret-file", secret).ok(t)
 
+	// An agent syncs files one by one if the machine has much unwritten data, so hide the writes of other tests from it.
+	meminfo := filepath.Join(l.dir, "meminfo")
+	hosts[0].sh(fmt.Sprintf(`sed -E 's/^(Dirty|Writeback):.*/\1: 0 kB/' /proc/meminfo >%s && mount --bind %[1]s /proc/meminfo`, meminfo)).ok(t)
+
 	traced := hosts[0].Command("strace", "-D", "-f", "-qq", "--seccomp-bpf", "-e", "signal=none", "-e", "trace=fsync,fdatasync,syncfs",
 		"-o", filepath.Join(l.dir, "syncs"),
 		binary(t), "agent", "-name", "m", "-role", "master", "-secret-file", secret, "-state-dir", filepath.Join(l.dir, "state"))
