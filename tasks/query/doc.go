@@ -36,8 +36,8 @@
 // The grammar is a subset of expr-lang/expr:
 //
 //	== != < <= > >=  in  not in  contains  startsWith  endsWith  matches
-//	and && or || not !  a ? b : c  if a { b } else { c }  ??  + - * / % **
-//	[1, 2]  x in data.list  "key" in data.object  1 < data.n < 5  data.list | len()
+//	and && or || not !  a ? b : c  if a { b } else { c }  ??  + - * / % ** ^
+//	[1, 2]  x in data.list  "key" in data.object  1 < data.n < 5  data.list | len()  data.a?.b
 //	any(data.disks, .size > 100)  all  none  one  count  filter  map  sum
 //	has version len min max abs lower upper trim int float
 //

@@ -227,8 +227,9 @@ func (u *unknown) sentence() string {
 	return source(u.node) + " " + string(u.cause)
 }
 
-// reader collects the fields that a clause reads. complex is set if the clause has more than one
-// comparison, in which case a missing field isn't the whole explanation.
+// reader collects the fields that a clause reads. complex is set if the clause contains "or", a
+// conditional or a term on a list's items, in which case a missing field isn't the whole
+// explanation.
 type reader struct {
 	fields  []ast.Node
 	complex bool

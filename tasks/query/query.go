@@ -59,7 +59,7 @@ func (c *compiled) String() string { return c.source }
 // Query is a compiled condition. It is immutable, and safe for concurrent use.
 type Query struct{ *compiled }
 
-// Compile compiles src, which must be boolean. An error is one line, which says
+// Compile compiles src, which must be boolean. An error is one line, which usually says
 // where the source is wrong and what to write instead.
 func Compile(src string) (*Query, error) {
 	c, _, err := compile(src, isBool)

@@ -75,7 +75,8 @@ func (o Occurrences) Next(sum digest.Sum) uint32 {
 // key.
 func SetOccurrence(t *tasks.Task, n uint32) { set(t, taskmeta.Occurrence, fmt.Sprint(n)) }
 
-// SetIndex makes the index of t a part of its key. Only then does the task get SCAGENT_INDEX.
+// SetIndex makes the index of t a part of its key. Without that, a task with a reuse key doesn't
+// get SCAGENT_INDEX.
 func SetIndex(t *tasks.Task, index uint32) { set(t, taskmeta.ArrayIndex, fmt.Sprint(index)) }
 
 // SetKey stores the reuse key in the metadata of t.

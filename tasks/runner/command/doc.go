@@ -2,9 +2,9 @@
 // is one of scagent's building blocks, and isn't meant for direct use, though its exported names
 // stay compatible.
 //
-// Each attempt gets a new work directory and a clean environment (package workdir), and its own
-// process tree (package process). When Run returns, the processes have ended, the outputs have been
-// collected, and the directory has been removed.
+// Each attempt gets a clean work directory and environment (package workdir), and its own process
+// tree (package process). When Run returns, the processes have ended and the outputs have been
+// collected. The directory is removed, unless it is kept for reuse or for Task.KeepFailed.
 //
 // A submitter can ask whether the worker has the programs that a command needs, and which builds
 // they are (package programs). programs.go and builds.go answer these requests.

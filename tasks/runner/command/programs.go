@@ -133,7 +133,7 @@ func (s search) inWorkDir(path string) (own string, isOwn bool) {
 	return "", false
 }
 
-// declined returns the outcome for a shell command that this worker doesn't start because it lacks
+// declined returns the outcome for a command that this worker doesn't start because it lacks
 // program, so that the master can try another worker.
 func declined(program string) tasks.Outcome {
 	return tasks.Outcome{

@@ -3,8 +3,8 @@
 // compatible.
 //
 // The file is placed in the attempt's work directory under its base name, with mode 0700, next to
-// the task's inputs. It runs in that directory or in Task.Dir, with the first of these that
-// applies:
+// the task's inputs. In a project, it keeps its path within the project. It starts in the same
+// directory as a command would, and is run by the first of these that applies:
 //
 //   - Task.Interpreter, the name or path of one program. It is not split into words, so a program
 //     that needs options belongs in a #! line.

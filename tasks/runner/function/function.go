@@ -38,7 +38,8 @@ func NewRegistry() *Registry {
 }
 
 // Register adds a function. Its name must have 1 to 128 letters, digits and
-// _ . / -. It must be unused, and must not begin with "scagent.".
+// _ . / -, and begin with a letter, a digit or _. It must be unused, and must not begin with
+// "scagent.".
 func (r *Registry) Register(f tasks.Registered) error {
 	if f == nil {
 		return errors.New("function: got nil; hint: create a function with tasks.NewFunc")

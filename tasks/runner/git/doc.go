@@ -13,7 +13,8 @@
 // and one that had to wait skips its fetch if another attempt began one during the wait. No fetch
 // is needed if the ref is a full commit id that is already in the mirror. If the repository cannot
 // be reached and the ref is a tag that is in the mirror, the attempt uses that tag, with a warning
-// on standard error. Tasks with PinnedKey share one fetch per run (submission), whatever their ref.
+// on standard error. Tasks with PinnedKey fetch even if the mirror has their commit, but only once
+// per run (submission) and commit.
 //
 // A mirror contains all branches and tags, and other commits only if a task or a submodule asked
 // for their full id. It only grows, until the disk budget removes it. An attempt keeps its mirrors

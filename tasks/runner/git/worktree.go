@@ -75,7 +75,8 @@ func writeNote(a *tasks.Attempt, note string) {
 
 // largeFiles replaces Git LFS pointers with the contents of the files. It leaves the pointers if
 // the policy restricts hosts, because the repository chooses where the contents come from. It also
-// leaves them on a worker without git-lfs. In those cases, note is a warning for the user.
+// leaves them with Config.NoLargeFiles, on a worker without git-lfs, and if the download fails for a
+// work tree that won't be cached. In those cases, note is a warning for the user.
 func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 	pointers, err := j.gitIn(tree, "ls-files", "-z", "--", ":(attr:filter=lfs)")
 	if err != nil || pointers == "" {

@@ -13,8 +13,8 @@
 // The result is encoded as JSON, as JSON.stringify would encode it, even if the script has replaced
 // that function. undefined becomes null. The task fails if the result is a function or a symbol,
 // contains a BigInt or a cycle, is nested more than MaxDepth levels deep, or is larger than
-// tasks.MaxValueBytes. The error gives the kind of the offending value and its position in the
-// result.
+// tasks.MaxValueBytes. The error says which of these applies, and gives the position of a BigInt or
+// a cycle in the result.
 //
 // An exception or an unhandled rejection ends the task with the code Failed. The outcome's text
 // includes the position, as in "TypeError: x is not a function (at line 3:14)", with columns
@@ -30,9 +30,10 @@
 // NaN, 1n, [Function: f], [Circular], [Map] and the stacks of errors. At most tasks.MaxValueBytes
 // and 100 levels of one value are printed.
 //
-// There is no require, import, process, timer, fetch or file access. These names are undefined, so
-// scripts can test for them with typeof. Using one throws an exception which says that scagent's js
-// lacks it. Math.random is seeded with the attempt's id and number.
+// There are no modules, timers, network or file access. Names such as require, process, setTimeout
+// and fetch are undefined, so scripts can test for them with typeof. Using one throws an exception
+// which says that scagent's js lacks it, and import is a syntax error with the same explanation.
+// Math.random is seeded with the attempt's id and number.
 //
 // # Limits
 //
@@ -53,7 +54,7 @@
 // Config.MemoryBytes or overflows the stack ends with the code Failed. A child that doesn't react
 // within a second after the context has ended is killed. A call to an idle child takes about 25 µs
 // longer than a call inside the process. Each slot can use Config.MemoryBytes. If the machine has
-// less memory than that, the kernel kills the children first.
+// less memory than that, the kernel kills the children first. Memory is limited only on Linux.
 //
 // # Inside the process
 //

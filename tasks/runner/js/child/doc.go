@@ -19,8 +19,8 @@
 // files that the agent has inherited, and cannot open others. It runs in its own process group, in
 // /, as Config.User. A script can use Config.MemoryBytes in addition to the memory of the process
 // itself (RLIMIT_DATA), and the engine's stack can grow to 64 MiB. If the machine runs out of
-// memory, the kernel kills a child first. On other systems, a child is merely a separate process
-// with its own user.
+// memory, the kernel kills a child first. On other systems, a child's memory, files and network
+// are not limited.
 //
 // When the agent dies, the child reads EOF on its standard input and exits, even in the middle of a
 // script.
@@ -39,7 +39,8 @@
 // # Trust
 //
 // A script that breaks out of the engine controls its child, and sees the scripts that the child
-// gets later. It cannot harm the agent. The agent checks the length of a frame before it allocates
+// gets later. It has the permissions of Config.User, or of the agent's own user if that is nil. The
+// agent doesn't trust what a child sends. It checks the length of a frame before it allocates
 // memory, and accepts only the codes that a script can end with, and a JSON value of at most
 // tasks.MaxValueBytes. It reduces the text to one line of at most 8 KiB, and kills a child that
 // sends anything else.
