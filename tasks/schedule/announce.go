@@ -177,7 +177,8 @@ func (s *Scheduler) isPromisedElsewhere(t *Task, w *Worker) bool {
 }
 
 // isOverdue reports whether an announced task has waited long enough for its worker that another
-// may take it. That is so once it has been skipped as many times as there are announced tasks.
+// may take it. That is so once it has been skipped as many times as there are announced tasks,
+// unless its worker already had the inputs.
 func (s *Scheduler) isOverdue(a *announcement) bool {
 	return !a.held && a.skipped >= s.announced.queued
 }

@@ -311,7 +311,7 @@ func (s *Scheduler) leavesRoom(t *Task, w *Worker) bool {
 	return w.savesFor != nil && t.mustRespect(w.savesFor, w) && s.savedFor(w) != nil
 }
 
-// nextBound returns the first of the tasks that only w may run, and refuses those that need more than w has.
+// nextBound returns the first of the tasks that only w may run, and refuses those that w can never run (see neverFits).
 func (s *Scheduler) nextBound(w *Worker) *Task {
 	t := w.firstBound()
 	if t != nil && w.Draining && !w.hasCallerOf(t.Class) {

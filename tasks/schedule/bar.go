@@ -109,7 +109,8 @@ func (s *Scheduler) Succeeded(t *Task) {
 	}
 }
 
-// HasSucceeded reports whether a task of t's run has succeeded on the worker of t.
+// HasSucceeded reports whether a task of t's run has succeeded on the worker of t. Successes are
+// recorded only for runs that have their own Class and whose tasks start processes.
 func (s *Scheduler) HasSucceeded(t *Task) bool { return s.succeeded[t.Group][t.Worker.ID] }
 
 // GiveUpIfBarred makes the scheduler emit GiveUp for each of g's queued tasks that has only barred

@@ -74,7 +74,7 @@ type key struct {
 	need, ship                            string
 
 	lone       bool   // a command submitted by itself; the next three fields are set only then
-	from       string // the submitter's node, if that isn't the master's own
+	from       string // the submitter's node, if it handed the job to the keepers
 	hasProject bool
 	usesPath   bool // the command or a build file contains the project's path
 
@@ -368,7 +368,8 @@ func (c *Class) Matches(w *Worker) bool {
 // Score returns how much the tasks of c prefer w.
 func (c *Class) Score(w *Worker) float64 { return c.fits[w.index].score }
 
-// Matched reports whether some worker matches c, even if all its slots are busy.
+// Matched reports whether some worker matches c, even if all its slots are busy. It is always false
+// if a query of c uses the number of free slots.
 func (c *Class) Matched() bool { return c.matching > 0 && !c.usesFree }
 
 // Matching returns the workers that match c now, in any order.

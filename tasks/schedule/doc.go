@@ -18,21 +18,21 @@
 //
 // When a worker has room, it gets the first task that it may run, in this order:
 //
-//  1. the highest priority, except that calls for which a function is waiting come first
-//     (nested.go)
+//  1. the highest priority, except that tasks without a slot come first, followed by calls for
+//     which a function is waiting (nested.go)
 //  2. the owner who holds the fewest slots (share.go)
 //  3. a task that is bound to this worker
 //  4. the run whose turn it is: none of an owner's runs gets a second turn while another is waiting
 //  5. the oldest task
 //
 // A worker may run a task if it matches the target and hasn't refused the task. A task doesn't
-// return to a worker on which it failed as long as other workers match.
+// return to a worker on which it failed until it has failed on the other matching workers too.
 //
 // If several workers have room for a task, it goes to the one that the target prefers. Among
 // equally preferred workers, it goes to one with a free slot that can mount its project, or else
 // has its environment, or else has its inputs. After that, the least loaded worker wins. A command
-// that was submitted by itself goes to the worker whose load would be lowest with it, and prefers
-// another host to the submitter's own (lone.go).
+// that was submitted by itself goes to the worker whose load would be lowest with it. In a tie,
+// it prefers another host to the submitter's own (lone.go).
 //
 // Tasks with input files deviate a little from the order of age. A worker skips tasks that were
 // announced to another worker, and prefers tasks whose inputs it already has. A task is skipped

@@ -79,9 +79,9 @@ func (c *Class) runsPrograms() bool {
 	return k.kind.RunsPrograms() || k.ship != ""
 }
 
-// environmentMismatch returns why w can't run c's tasks because of their setup, image or
-// checkpoint, or because w accepts only tasks with an image. It returns the zero value if there is
-// no such problem.
+// environmentMismatch returns why w can't run c's tasks because of their setup or image, because
+// w is too old for a feature that they use, or because w accepts only tasks with an image. It
+// returns the zero value if there is no such problem.
 func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	k, info := &c.key, &w.Info
 	hasImage := k.platforms != ""

@@ -7,7 +7,8 @@ import (
 )
 
 // Need says how much scheduling depends on workers' current figures, meaning their busy slots and
-// their load. A worker reports these only while it has a link to the master.
+// their load. A worker reports its busy slots regularly on its link to the master. Other figures may
+// be out of date unless the caller polls them.
 type Need uint8
 
 const (

@@ -5,8 +5,8 @@ package schedule
 type lacks map[string]map[string]string
 
 // Lacks records that t's worker is missing t's program. The run's tasks that use this program then
-// avoid the worker, as if it had been Unable to start each of them. This ends when a function call
-// succeeds there, or when the worker restarts.
+// avoid the worker, as if it had been Unable to start each of them. This ends when a Python or Node
+// call succeeds there, or when the worker restarts.
 func (s *Scheduler) Lacks(t *Task) {
 	if s.lacks[t.Group] == nil {
 		s.lacks[t.Group] = lacks{}

@@ -15,8 +15,9 @@ import (
 // about that many later tasks. Only a task's 8 largest inputs are considered.
 //
 // The master remembers which workers have a file of at least 128 KiB, and other workers fetch it
-// from them. A restarted agent, a newly elected leader of the keepers and a temporary master don't
-// have that knowledge, so the inputs of their first tasks may be transferred again.
+// from them. A restarted agent, a newly elected leader of the keepers and a temporary master start
+// without that knowledge. They ask a worker for its inventory only when they send it a task with
+// such inputs, so the inputs of their first tasks may be transferred again.
 
 const (
 	// A worker chooses among windowPerWorker tasks for each worker that matches, within these bounds.

@@ -5,9 +5,9 @@ import (
 	"iter"
 )
 
-// maxCompared is the most workers that pick compares exhaustively. If there are more, it compares
-// two random ones, which spreads the load nearly as well (Mitzenmacher, "The Power of Two Choices",
-// 2001).
+// maxCompared is the most workers that pick compares exhaustively. If there are more, and only
+// their load matters to the task, it compares two random ones, which spreads the load nearly as well
+// (Mitzenmacher, "The Power of Two Choices", 2001).
 const maxCompared = 16
 
 // pick returns the worker for t, or nil if none has room. Lone tasks use placeLone instead.

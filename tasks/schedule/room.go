@@ -48,9 +48,9 @@ func (w *Worker) hasFreeSlots(c *Class) bool {
 }
 
 // ahead returns how many tasks of c may be sent to w beyond its slots, to wait there. This is about
-// as many as end during a round trip, so that w never idles waiting for the next. It is 0 for long
-// tasks, which another worker might start sooner, and for at-most-once tasks, which each wait for a
-// grant anyway.
+// as many as end during two round trips, so that w doesn't idle waiting for the next. It is 0 for
+// long tasks, which another worker might start sooner, and for at-most-once tasks, which each wait
+// for a grant anyway.
 func (w *Worker) ahead(c *Class) int {
 	if c.typicalRun == 0 || !w.Linked {
 		return 0

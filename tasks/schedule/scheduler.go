@@ -96,7 +96,7 @@ type ActionKind uint8
 const (
 	Assign    ActionKind = iota + 1 // send Task to Worker
 	Recall                          // ask Worker to return Tasks, which have not started
-	Refuse                          // end Task: it is bound to Worker, which is too small for it even when idle
+	Refuse                          // end Task: it is bound to Worker, which is too small even when idle or can't provide its environment
 	Limit                           // show Text, which says why Worker gets fewer tasks of Program, to the followers of the runs of Tasks
 	Lift                            // Worker gets all tasks of Program again
 	Wait                            // call Wake for Worker after the duration For

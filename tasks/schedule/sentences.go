@@ -15,8 +15,9 @@ const Unavailable = "unavailable"
 // query, and leaves slots and resources to TooLarge.
 func (c *Class) Lacks(w *Worker) string { return wording.Mismatch(c.abilityMismatch(w)) }
 
-// LacksEnvironment returns a sentence that says why w can't provide c's setup, image or checkpoint,
-// or "" if it can.
+// LacksEnvironment returns a sentence that says why w can't provide c's setup or image, is too old
+// for a feature that c's tasks use, or accepts only tasks with an image. It returns "" if none of
+// these applies.
 func (c *Class) LacksEnvironment(w *Worker) string { return wording.Mismatch(c.environmentMismatch(w)) }
 
 // TooLarge returns a sentence that says which slots or resources w lacks for a task of c even when

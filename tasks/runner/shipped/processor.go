@@ -16,8 +16,8 @@ import (
 // binary needs, or after an illegal instruction.
 var processorComplaint = text.MustCompile(`(?m)^(This program can only (be )?run on |runtime: this CPU has no |SIGILL: )`)
 
-// lowestLevels maps each build setting that selects a processor level to the value that runs on the
-// most processors.
+// lowestLevels maps each build setting that selects a processor level to the low level that the
+// hint of wrongProcessor recommends.
 var lowestLevels = map[string]string{"GOAMD64": "v1", "GOARM": "6", "GOARM64": "v8.0", "GO386": "softfloat"}
 
 // needsNewerProcessor reports whether a process has ended at its start because the processor cannot execute it.

@@ -33,7 +33,7 @@ const (
 // blobs. It copies the chunks that the bases contain, and gets the rest in one request
 // (assemble.go). Peers supply the rest if it is at least 128 KiB, and the sender otherwise. The
 // whole blob is downloaded if the bases contain less than 1/32 of it, or if that is faster, as it
-// is above about 150 MB/s. The guarantees are:
+// is above about 150 MB/s. For a download without WithKin, the guarantees are:
 //
 //   - An assembled blob is compared with its hash. If it differs, or if the sender is too old to
 //     support chunks, the whole blob is downloaded.

@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
-// Suffixes of a blob's URL path for the requests of a chunked transfer. Package chunk defines the
-// formats.
+// Suffixes of a blob's URL path for the requests of a chunked transfer. Packages chunk and listing
+// define the formats.
 const (
 	outlinePath = "/outline" // GET: its outline; for a blob below chunk.MinBytes, its size and its data
 	chunksPath  = "/chunks"  // GET: the list of its chunks

@@ -22,9 +22,10 @@ import (
 // connections in a row that brought no data. Once it has received a whole chunk, it also keeps
 // trying for fetchIdle, which is long enough for the sender to restart.
 //
-// For a result that another worker could compute again, the master waits at most as long as the
-// attempt and its transfer have taken. So a short task soon starts elsewhere, while a long one
-// keeps its result through a restart of the worker.
+// If the sender of a result goes silent and another worker could compute the result again, the
+// master waits longer the longer the attempt has run (see tasks/master/internal/patience). So a
+// short task soon starts elsewhere, while a long one keeps its result through a restart of the
+// worker.
 const (
 	fetchTries = 5
 	fetchIdle  = 30 * time.Second // maximum time without data

@@ -33,8 +33,8 @@ type Member struct {
 // Kin tells a download which stored blobs may contain some of the new blob's files. The sender of
 // the new blob must be allowed to read those blobs.
 type Kin struct {
-	// Family names a group of related blobs, such as the blobs of one user's projects. The new blob
-	// is added to it. It may be empty.
+	// Family names a group of related blobs, such as the versions of one user's project. The new
+	// blob is added to it. It may be empty.
 	Family string
 	// Bases, if not nil, are used instead of the family's members.
 	Bases []Member

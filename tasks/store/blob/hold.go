@@ -108,7 +108,7 @@ func (s *Store) SetHolds(hash string, n int) {
 }
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
-// again.
+// again. A retained or temporary blob moves to the cache instead.
 func (s *Store) Expire(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +154,7 @@ func (s *Store) Withdraw(hash string) {
 }
 
 // Discard releases a blob that no task will use again. Unlike Release, it removes the blob at once,
-// unless others hold it or have put it within Grace.
+// unless it is in the cache, or others hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
 	s.Release(hash)
 
