@@ -11,7 +11,8 @@ import (
 )
 
 // Inventory returns the keys of cached blobs: first the ones in use, and then the most recently
-// used. The argument most limits their number.
+// used. The argument most limits their number. It leaves out blobs below hints.MinBytes, and the
+// files of snapshots.
 func (s *Store) Inventory(most int) (keys []hints.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,7 @@ const (
 
 type holesKey struct{}
 
-// WithHoles returns a context with which Fetch stores long runs of zeros as holes.
+// WithHoles returns a context with which Fetch stores long runs of zeros as holes, on Linux.
 func WithHoles(ctx context.Context) context.Context { return context.WithValue(ctx, holesKey{}, true) }
 
 // holePuncher returns a function that frees the blocks of zeros that have arrived since its last call. The function

@@ -20,7 +20,7 @@ const (
 )
 
 // keptBases keeps hard links to received blobs, so that they can still serve as bases after the
-// blobs are removed. The methods of a nil *keptBases do nothing.
+// blobs are removed. On a nil *keptBases, add and list do nothing.
 type keptBases struct {
 	dir string // constant
 
@@ -36,9 +36,10 @@ type keptBase struct {
 }
 
 // KeepBases takes the place of UseChunks in a store that has no cache, such as a keeper's. The
-// store keeps a hard link to each blob that came with a Kin.Family or over a slow link (under 30
-// MB/s), until TrimBases or Shrink removes it. These bases are used for downloads from any sender,
-// so all senders must be allowed to read each other's blobs.
+// store keeps a hard link to each blob that came with a Kin.Family, and to each blob of at least
+// 128 KiB that Pull got over a slow link (under 30 MB/s), until TrimBases or Shrink removes it.
+// These bases are used for downloads from any sender, so all senders must be allowed to read each
+// other's blobs.
 //
 // A keeper keeps a base for an hour after its blob is released. Its bases take at most 10 GiB and a
 // tenth of the free space, and are removed first when the disk is full.

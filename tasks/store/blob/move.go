@@ -15,11 +15,12 @@ import (
 // MoveTo moves the blob's file to path, which must not exist, if that is better than copying it. It
 // reports whether it did.
 //
-// It moves a blob that was just downloaded and has no other user, and makes the cache's copy in the
-// background. The caller may change the file at once: a copy that does not match the hash is
-// stopped and dropped. MoveTo doesn't move a file that was passed on to other nodes, or one that
-// came over a slow link and fits in the cache. If the disk has no space for a copy, MoveTo calls
-// Surrender.
+// It moves a blob that has no other user and hasn't been hashed on this node, which means a blob
+// over 4 MiB that came straight from its sender. If the blob is to stay in the cache, MoveTo makes
+// the cache's copy in the background. The caller may change the file at once: a copy that does not
+// match the hash is stopped and dropped. MoveTo doesn't move a file that was passed on to other
+// nodes, or one that came over a slow link and fits in the cache. If the disk has no space for a
+// copy, MoveTo calls Surrender.
 func (h *Held) MoveTo(path string) (bool, error) {
 	s, e := h.s, h.e
 	if e != nil && s.freeBytes(filepath.Dir(path)) < tree.CopyBytes(h, e.size) {

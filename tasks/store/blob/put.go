@@ -79,13 +79,13 @@ type inbound struct {
 	sums *sums
 	size int64 // bytes written and added to sums
 
-	source   *putReader // nil unless the data comes from Put or Take
+	source   *putReader // set by put and pull.replace; otherwise nil
 	original bool       // the blob is not just a cached copy
 
 	ownWork atomic.Int64 // nanoseconds of writing and hashing; any goroutine may use it
 }
 
-// begin creates an incomplete blob. The name of its file has the given prefix.
+// begin creates an incomplete blob. The name of its file starts with incoming and then prefix.
 func (s *Store) begin(prefix string) (*inbound, error) {
 	if s.closed() {
 		return nil, ErrClosed
@@ -186,7 +186,7 @@ func readPiece(r io.Reader, size int64) (b []byte, err error) {
 }
 
 // commit stores the complete blob under its hash, with the holds and flags of e, and returns its entry.
-// If the store has the blob already, commit adds the holds to that one and drops the new file.
+// If the store already has a verified copy, commit adds the holds to that copy and drops the new file.
 func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	s := in.s
 	truncateErr := in.f.Truncate(in.size) // frees the space that was reserved beyond the end

@@ -42,8 +42,9 @@ func (s *Store) makeFile(size int64, create func() error) error {
 
 // Shrink tries to free n bytes, and returns how many it freed. It first removes all bases kept by
 // KeepBases. Until it has freed enough, it then removes unused entries from all of the budget's
-// caches, the least recently used first, and then the leftovers of broken transfers. Call Settle to
-// wait until the space is free.
+// caches, the least recently used first, and then the leftovers of broken transfers and the staged
+// blobs that nobody holds. If all that frees nothing, it removes the files that only a Snapshot is
+// keeping. Call Settle to wait until the space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	freed = s.TrimBases(0)
 	freed += s.budget.Shrink(n)

@@ -15,7 +15,8 @@ import (
 // Speeds in bytes a second.
 const (
 	// ChunkSpeed is roughly how fast two nodes can split a blob into chunks, and the receiver can
-	// copy and hash it. Over a faster link, blobs are downloaded whole.
+	// copy and hash it. Over a faster link, blobs are downloaded whole, unless the caller names
+	// related blobs (WithKin, FetchVersion).
 	ChunkSpeed = 150e6
 	// slowSpeed is the link speed below which making a local copy of a blob is negligible compared
 	// with downloading it.
@@ -38,8 +39,8 @@ const (
 	sendersFile = "-senders.json"
 )
 
-// senders remembers the hosts whose links are slower than ChunkSpeed, and the blobs that came from them. The methods
-// of a nil *senders do nothing, and report no slow link.
+// senders remembers the hosts whose links are slower than ChunkSpeed, and the blobs that came from them. A nil
+// *senders records nothing and reports no slow link, but doesn't support blobsOf or encode.
 type senders struct {
 	file delayedFile
 

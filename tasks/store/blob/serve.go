@@ -31,8 +31,9 @@ const sumHeader = "Scagent-Crc32c"
 // response: marksPath, checkedPath, or one that ServeChunks handles. The response may be compressed
 // (package squeeze).
 //
-// A header of the response contains the blob's checksum. The exception is a GET of a large staged
-// blob: its checksum is computed while the blob is sent, and a later HEAD returns it.
+// A response with the blob itself or its marks has a header with the blob's checksum. The exception
+// is a GET of a large staged blob: its checksum is computed while the blob is sent, and a later
+// HEAD returns it.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	squeeze.Serve(w, r, func(w http.ResponseWriter) { s.serve(w, r) })
 }

@@ -72,7 +72,7 @@ type Store struct {
 
 	lostTrials sync.Map // lostTrial by host
 
-	senders  *senders   // nil without UseChunks
+	senders  *senders   // nil without UseChunks or KeepBases
 	families *families  // nil without UseChunks
 	kept     *keptBases // nil without KeepBases
 	indexes  indexes
@@ -81,7 +81,7 @@ type Store struct {
 	expectsSync  atomic.Bool                   // set by ExpectSync
 	startWriting func(f *os.File, at, n int64) // tests replace it
 
-	// mu guards the fields below. Except in Open, it is not held over I/O.
+	// mu guards the fields below. Except in Open, lend and breakSnapshotsLocked, it is not held over I/O.
 	mu       sync.Mutex
 	blobs    map[string]*entry    // by hash; a partial download's key is its name with the prefix incoming
 	lastN    uint64               // the highest N used in a file name of the form HASH-N
@@ -101,7 +101,7 @@ type Store struct {
 
 	ctx     context.Context // cancelled by Close, while holding mu
 	stop    context.CancelFunc
-	wg      sync.WaitGroup // background hashing
+	wg      sync.WaitGroup // background work: marks, descriptions, reports and cache copies
 	filling sync.Mutex     // held while a cache copy is made, so that there is one at a time
 }
 
@@ -112,13 +112,13 @@ type entry struct {
 	holds    int
 	puts     int                    // calls of Put without a Withdraw; they expire after Grace
 	since    time.Time              // when the blob was last stored
-	expiry   *time.Timer            // fires at since plus Grace; nil if the blob is cached or staged
+	expiry   *time.Timer            // fires Grace after it was stored; nil if it began in the cache or came from Stage
 	cached   bool                   // it is in the cache, and stays while there is space
 	unused   *list.Element          // its element of Store.unused, or nil
 	verified bool                   // the contents match the hash
 	staged   bool                   // constant; Stage added it under a random name
-	source   string                 // constant; the host that an unverified blob came from, or empty if a previous agent left it
-	marks    func() ([]byte, error) // returns the marks; set once the blob is verified
+	source   string                 // constant; the host from which this Store's Fetch downloaded it, or empty
+	marks    func() ([]byte, error) // returns the marks; may be nil until the blob is verified
 	passed   bool                   // a reader without a hold has opened the file, so no task may change it
 	damaged  bool                   // it is waiting for the function set by SetRepair to replace it
 
@@ -139,7 +139,7 @@ type entry struct {
 	evictions int  // counts EvictWhenUnused calls, each of which cancels the earlier fresh holds
 
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
-	sealed    bool // it is staged, and seal has written its marks to a file
+	sealed    bool // it is staged, and seal has recorded its marks
 
 	isSynced atomic.Bool // the file and its name are on the disk
 

@@ -23,8 +23,8 @@ const FreshTime = 2 * time.Minute
 // their cache.
 const tempMarker = "temp-"
 
-// KeepTemp adds a regular file to the cache as the only copy of a blob, which only the budget removes. It moves the file
-// if it can.
+// KeepTemp adds a regular file to the cache as the only copy of a blob, which stays until it is evicted. It moves the
+// file if it can.
 func (s *Store) KeepTemp(ctx context.Context, path string) (hash string, size int64, err error) {
 	hash, size, err = s.adopt(WithHoles(ctx), path, &entry{verified: true, cached: true, holds: 1})
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 
 // FetchVersion downloads a blob that is a new version of stored blobs, and holds it once. earlier
 // lists the hashes of those blobs, which the sender must be allowed to read. Only the chunks that
-// they lack are downloaded, whatever the speed of the link.
+// they lack are downloaded, whatever the speed of the link. A blob below chunk.MinBytes, or one
+// that has too little in common with them, is downloaded whole.
 //
 // The blob is compared with its hash. It doesn't enter the cache, and Discard removes it.
 // FetchVersion returns the same errors as Fetch.

@@ -92,7 +92,7 @@ func (v vouchedFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// FromTrustedSender returns ctx. Fetch hashes all data for which no trusted node vouches, whatever its context.
+// FromTrustedSender returns ctx. The context has no effect on whether Fetch hashes a blob.
 //
 // Deprecated: set Bulk.Trusts, which decides for each connection.
 func FromTrustedSender(ctx context.Context) context.Context { return ctx }

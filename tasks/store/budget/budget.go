@@ -22,7 +22,7 @@ type Config struct {
 }
 
 // Budget removes the unused entries of caches. It is safe for concurrent use. A nil *Budget removes nothing.
-// A cache must not hold its own lock while it calls a method.
+// A cache must not hold its own lock while it calls a method other than ReleaseAfter.
 type Budget struct {
 	brief briefHolds
 
@@ -105,7 +105,8 @@ func (b *Budget) UnusedBytes() (bytes int64) {
 	return bytes
 }
 
-// Entries returns the entries of all caches, the least recently used one first.
+// Entries returns the entries of all caches, the least recently used one first, followed by the
+// entries of the surpluses.
 func (b *Budget) Entries() (entries []Entry) {
 	for _, it := range b.items() {
 		it.InUse = it.InUse && !it.Brief // Clear can remove an entry that is only held briefly

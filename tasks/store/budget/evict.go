@@ -72,7 +72,8 @@ func (b *Budget) MakeRoom(bytes int64) (freed int64) {
 
 // Shrink removes unused entries until it has freed the given number of bytes, or none are left. If
 // that frees nothing, it also releases and removes the entries that are only being kept for a job's
-// next tasks. It returns the bytes that were freed during the call, including by concurrent calls.
+// next tasks, by ReleaseAfter, or by idle processes. It returns the bytes that were freed during
+// the call, including by concurrent calls.
 func (b *Budget) Shrink(bytes int64) (freed int64) {
 	if b == nil {
 		return 0

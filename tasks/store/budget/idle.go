@@ -1,7 +1,8 @@
 package budget
 
 // SetIdleProcesses sets the function that ends idle processes that hold entries, such as warm
-// interpreters. Clear calls it, and so does MakeRoom if there are no unused entries.
+// interpreters. Clear and Attempt.MakeRoom call it. So do Shrink and Budget.MakeRoom, if there are
+// no unused entries.
 func (b *Budget) SetIdleProcesses(end func()) {
 	if b == nil {
 		return

@@ -48,8 +48,9 @@
 // only microseconds. So the snapshots that a Live makes rely more on events:
 //
 //   - If there were no events, a comparison takes one system call.
-//   - A checksum is compared only if its file was open for writing. If the system provides no
-//     events, and on a network file system, only the state is compared.
+//   - A checksum is compared only if its file was open for writing or had its metadata changed. If
+//     the system provides no events, and on a network file system, only a file that was just
+//     written gets a checksum.
 //   - Directories report writes to their files. Files of at least 1 MiB, and files among the first
 //     1,024 entries, also have their own watches, which report opens and new hard links.
 //   - A memory map causes an event only when it is unmapped. So the 16 largest files that were

@@ -7,7 +7,7 @@ import (
 )
 
 // Stamp is the state of a file, a directory or a symbolic link, without its contents. Each write or replacement changes it, if the
-// file system keeps change times.
+// file system keeps change times and the last change is old enough (see IsSettled).
 //
 // Compare stamps with their methods, which differ in the fields that count:
 //

@@ -18,7 +18,8 @@ const drainInterval = 256
 var errDoubt = errors.New("the events do not explain the directory")
 
 // watch uses inotify events to track which entries of a snapshot may differ from their records.
-// These entries are called suspects. The methods of a nil *watch do nothing.
+// These entries are called suspects. On a nil *watch, drain, noteRead, forget and
+// suspectWritable do nothing, and isIdle returns false.
 type watch struct {
 	*queue
 	snapshot *Snapshot
@@ -199,8 +200,8 @@ func (w *watch) noteRead() {
 // startWatching watches a recorded entry, and reports whether the watch is new. If a directory
 // can't be watched, the whole snapshot stops watching.
 //
-// Each file gets its own watch, because its directory isn't told when a hard link to the file is
-// created, and a task could write through that link.
+// A file usually gets its own watch (see wantsWatch), because its directory isn't told when a hard
+// link to the file is created, and a task could write through that link.
 func (s *Snapshot) startWatching(root *os.Root, name string, r *record) (isNew bool) {
 	w := s.watch
 	if w == nil {

@@ -71,7 +71,7 @@ func (o *Outline) SharesAnEnd(base *io.SectionReader) bool {
 
 // Find returns the samples that occur in base near their expected positions. It measures positions
 // both from the beginning and from the end, because inserting or removing bytes shifts everything
-// after them. It reads at most 5 MiB.
+// after them. It reads up to about 5 MiB.
 func (o *Outline) Find(base *io.SectionReader) (found Found) {
 	shift := base.Size() - o.Size
 	starts := []int64{0, shift}
