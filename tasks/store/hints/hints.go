@@ -9,9 +9,9 @@
 // wrong, and a wrong hint must cost no more than a little time. A worker that has lost a content
 // costs one request. A silent worker costs 1.5 s, once a minute.
 //
-// The Table lists up to 8 workers for each of the latest 32,768 contents of at least 128 KiB. A new
-// master learns up to 4,096 of a worker's contents when it first sends that worker a task with an
-// input of that size.
+// The Table lists up to 8 workers for each of the latest 32,768 contents. The master tracks contents
+// of at least 128 KiB, and also smaller results of projects. A new master learns up to 4,096 of a
+// worker's contents when it first sends that worker a task with a tracked input.
 //
 // Knowing a content's hash is the permission to read it, and a download reveals the hash to its
 // source. So a caller must only note a node that already knows the hash, or that has reported the

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// maxGroup is how many bytes are written and synced at once, unless one call has more.
+	// maxGroup is how many bytes of records are written and synced at once, unless one call has
+	// more. Value files don't count.
 	maxGroup = 4 << 20
 	// maxCall is how many bytes the records of one call may have, without value files.
 	maxCall = 64 << 20

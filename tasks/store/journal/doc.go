@@ -19,6 +19,7 @@
 //	values/<sha256>  a value file
 //	about            explains the directory to people
 //	ffffffff.log     makes programs that only know format 1 reject the journal
+//	salvaged         marks a salvaged journal or a backup, which may lack records
 //	damaged-<time>/  the files that Salvage found
 //
 // Later records reuse the pages of deleted ones. When three quarters of the file are free, the
@@ -35,9 +36,9 @@
 // until there is space. Config.MinFree bytes are reserved for Write, and free pages in the database
 // count as space. On a 32-bit system, Try also fails before the database gets too large to map.
 //
-// After a failed sync, the journal cannot know what is on disk. So all calls fail with ErrFailed
-// until the next Open, which reads whatever records are there. These may include records whose call
-// failed.
+// After a failed sync, the journal cannot know what is on disk. So Write and Try fail with
+// ErrFailed until the next Open, which reads whatever records are there. These may include records
+// whose call failed.
 //
 // Only one process may open a journal at a time. The lock on the state directory ensures that, not
 // this package.

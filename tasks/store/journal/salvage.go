@@ -23,7 +23,7 @@ type Report struct {
 
 	Damage []string // descriptions of the damage, one line each; empty if there is none
 	Gaps   []Gap    // missing or damaged records of a journal of format 1
-	Kept   string   // directory where Salvage put copies of the damaged files
+	Kept   string   // directory where Salvage put copies of all files
 }
 
 // Gap is a range of sequence numbers. Each record of a journal of format 1 has a number. The

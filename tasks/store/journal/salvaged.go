@@ -42,7 +42,8 @@ func markSalvaged(dir string) error {
 	return fsutil.SyncDirStrict(dir)
 }
 
-// WasSalvaged reports whether Salvage has rebuilt a journal since the last AcceptSalvaged. It may then lack records.
+// WasSalvaged reports whether Salvage has rebuilt a journal, or MarkBackup has marked it, since the
+// last AcceptSalvaged. It may then lack records.
 func WasSalvaged(dir string) bool {
 	_, err := os.Lstat(filepath.Join(dir, salvagedFile))
 	return err == nil

@@ -41,7 +41,8 @@ type Shortage struct {
 	MinValueBytes int
 	// Delay is how long removed data may continue to take up space.
 	Delay time.Duration
-	// Exempt says that no old data may be removed, because other hosts have space for the new data.
+	// Exempt says that no old data may be removed, for example because other hosts have space for
+	// the new data.
 	Exempt bool
 }
 

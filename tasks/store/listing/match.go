@@ -42,7 +42,7 @@ type wantedFile struct {
 	names
 
 	equal   found // a file in a base with the same content
-	earlier found // a file in a base with the same path, or else the same base name
+	earlier found // a file in a base with the same path, or else the same base name, or else a similar size
 
 	earlierChunks []chunk.Chunk // the chunks of earlier, set by CutEarlier
 }

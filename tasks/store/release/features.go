@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// This is the table of features. A feature has a named variable only if other code refers to it.
+// This is the table of features. A feature needs a named variable only if other code refers to it.
 
 // Release 3.
 var (

@@ -10,7 +10,7 @@ type Peer struct {
 	Announced Number
 
 	// Earlier releases can be recognized only by these signs. No more will be added.
-	RunsCheckpoints   bool // from a worker's description
+	RunsCheckpoints   bool // from a worker's description, or a member's document
 	KnowsEnvironments bool // from a worker's description, which says whether it runs setups or images
 	KnowsRemovals     bool // from a member's traits
 	KnowsKeepers      bool // from a member's traits

@@ -11,7 +11,7 @@ import (
 const (
 	headerBytes = 8
 	blockBytes  = 64 << 10 // the maximum uncompressed size of a small block, which every release can read
-	maxCodecs   = 4        // how many blocks the process compresses at once, and how many it decompresses
+	maxCodecs   = 4        // how many blocks the process compresses at once, and how many small ones it decompresses
 )
 
 const (

@@ -58,7 +58,8 @@ func Open(dir string) (*Store, error) {
 	return &Store{dir: dir, streams: map[string]*stream{}}, os.RemoveAll(dir)
 }
 
-// Close drops all streams. Their readers and writers get errors.
+// Close drops all streams. Readers of an unfinished stream get an error, and its Write stops and
+// returns nil.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,9 +16,9 @@
 // The data of a large file can be sent separately from the tree (Entry.Apart), so that it can be
 // cached, or moved instead of copied. A note in place of an entry says that a file was left out.
 //
-// In a task's outputs, each entry also says whether it is an input that the task has not changed. A
-// project's result includes a Former, which describes the earlier state, for each entry that it
-// replaces or removes.
+// In a task's outputs, each file or link also says whether it is an input that the task has not
+// changed. A project's result includes a Former, which describes the earlier state, for each entry
+// that it replaces or removes.
 //
 // The package also provides these helpers:
 //

@@ -23,7 +23,7 @@ func (l *NameList) Add(name string) {
 	}
 }
 
-// String returns the names in one line, such as: "a", "b" and 3 more.
+// String returns the names in one line, such as: "a", "b", "c", "d", "e" and 3 more.
 func (l NameList) String() string {
 	text := strings.Join(l.first, ", ")
 	if more := l.Count - len(l.first); more > 0 {

@@ -64,9 +64,9 @@ type Packer struct {
 func NewPacker(w *Writer) *Packer { return &Packer{w: w, seen: Links{}} }
 
 // Add adds a file, or a directory with everything below it, to the tree under name, where "." is
-// the top of the tree. If file is a symbolic link, Add adds its target. It does not follow links
-// below file. Entries that are removed meanwhile are skipped, but the directory itself must stay in
-// place.
+// the top of the tree. If file is a symbolic link, Add adds its target. It follows links below file
+// only as CopyOutside describes. Entries that are removed meanwhile are skipped, but the directory
+// itself must stay in place.
 func (p *Packer) Add(file, name string) error {
 	st, err := StatBefore(file)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // Selection is the list of patterns that choose which files a fetch downloads. An invalid pattern
-// selects only the name that equals it.
+// selects only the file or directory whose path equals it.
 type Selection []string
 
 // Has reports whether any pattern matches name, its last element, or a directory above it. An empty

@@ -20,6 +20,7 @@ import (
 )
 
 // ParentMode is the mode of directories that are created only because a file needs them as parents.
+// An Unpacker with Replace uses 0777 minus the umask instead.
 const ParentMode = 0o755
 
 // Unpacker unpacks trees, and files that are sent separately from them, below a directory. It never
@@ -250,8 +251,9 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 	return d.setTime(name, e.ModTime)
 }
 
-// TemporaryPrefix starts the names of files and directories that exist only while results are being
-// downloaded.
+// TemporaryPrefix starts the names of temporary files and directories, such as results that are
+// still being downloaded. scagent's own directories in a project, such as .scagent-conflicts, have
+// the same prefix.
 const TemporaryPrefix = ".scagent-"
 
 // WithoutTemporary removes the name of a temporary file, which would mean nothing to the user, from
