@@ -1,6 +1,7 @@
-// Package taskerr declares the errors of the master and the blob store that reach clients of the
-// local API, so that a client can check for them without linking bbolt. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package taskerr declares the errors of the master, the blob store and the keepers that reach
+// clients of the local API, so that a client can check for them without linking bbolt. It is one of
+// scagent's building blocks, and isn't meant for direct use, though its exported names stay
+// compatible.
 package taskerr
 
 import "errors"

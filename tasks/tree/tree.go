@@ -84,7 +84,8 @@ func IsPattern(name string) bool { return tree.IsPattern(name) }
 // directory to which name is relative. It doesn't access the file system.
 func LeadsInside(name, target string) bool { return tree.LeadsInside(name, target) }
 
-// Linked reports whether a file has more than one hard link.
+// Linked reports whether a file has more than one hard link. It returns false for directories, and
+// on systems other than Unix.
 func Linked(st fs.FileInfo) bool { return tree.Linked(st) }
 
 // Matched returns the length of the first prefix of the path name that matches one of the patterns.

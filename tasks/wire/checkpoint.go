@@ -15,7 +15,7 @@ type CheckpointAnswer uint8
 // The answers. The protocol uses these numbers, so they never change.
 const (
 	CheckpointKept     CheckpointAnswer = 1
-	CheckpointUnwanted CheckpointAnswer = 2 // the attempt is over, or the master has a copy with more running time
+	CheckpointUnwanted CheckpointAnswer = 2 // the attempt is over, the master has a better copy, or it couldn't store all the results
 	CheckpointFailed   CheckpointAnswer = 3 // the worker may report it again later
 )
 

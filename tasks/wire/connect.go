@@ -37,9 +37,9 @@ func (d *dialing) finish(l *Link, err error) {
 }
 
 // Connect returns the existing link to the node or a new one. The hub makes one dial at a time
-// for each node, and all callers share its outcome. ctx limits the wait. Errors wrap the error of
-// Dial (syscall.ECONNREFUSED, ...) or one of this package. The node may be this node itself.
-// Connect blocks and must not be called from a handler.
+// for each node, and all callers share its outcome. ctx limits the wait. Most errors wrap the error
+// of Dial (syscall.ECONNREFUSED, ...), the cause of ctx, or an error of this package. The node may
+// be this node itself. Connect blocks and must not be called from a handler.
 func (h *Hub) Connect(ctx context.Context, node string) (*Link, error) {
 	l, d, err := h.linkOrDial(node)
 	if d != nil {
@@ -353,8 +353,8 @@ func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) 
 
 // A node that is both master and worker has a link to itself, so that neither role needs a special
 // case. The two ends of this link are two Links of one hub. The master uses the near end, which
-// Connect returns and Events reports. The worker uses the far end, for which only Events.Down is
-// called.
+// Connect returns and Events reports. The worker uses the far end, for which Events.Up and
+// Config.Opened are not called.
 
 // openSelf creates both ends of this node's link to itself. It starts the worker's (far) end, and
 // returns the master's (near) end.

@@ -21,16 +21,17 @@
 // or results that are received together reach their handler as a Burst.
 //
 // The writer writes all pending frames in one system call, so a busy link needs fewer calls per
-// frame. In steady state, neither goroutine allocates memory for a frame. A hub has one goroutine
-// that accepts connections, and one for each dial and each handshake.
+// frame. In steady state, neither goroutine allocates memory for an offer, output or a plain
+// result. A hub has one goroutine that accepts connections, and one for each dial and each
+// handshake.
 //
 // # Order and limits
 //
 // A frame is either output or control. Sending a control frame never blocks: it appends to a
 // buffer, or writes only what the socket accepts at once. Control frames arrive in the order in
-// which they were sent. They are delayed only by output that is already on its way, which is at
-// most one batch of 64 KiB plus what the kernel has accepted. On Linux, the kernel accepts at most
-// 128 KiB beyond the network's window.
+// which they were sent, except that acks may be held back (see Link.SendAck). The others are
+// delayed only by output that is already on its way, which is at most one batch of 64 KiB plus what
+// the kernel has accepted. On Linux, the kernel accepts at most 128 KiB beyond the network's window.
 //
 // Output also arrives in order, and after any control frames that were sent before it. Later
 // control frames may overtake it, except that an attempt's result arrives after all of that

@@ -31,7 +31,7 @@ const (
 	offerBytes  = 55 // the size of an offer without its spec
 	pingBytes   = 37
 	callBytes   = 16
-	resultBytes = 64       // the maximum size of a result without its text, value and files
+	resultBytes = 64       // the usual size of a result without its text, value and files
 	listItems   = 16 << 10 // most elements of a list in one frame
 	outputBytes = 32 << 10 // most output in one frame
 )
@@ -162,8 +162,8 @@ type frameType uint8
 // Offers and their terms:
 //   - A master sends "terms" before the first offer on a link, and then before each offer whose
 //     terms differ. If it gets no terms, a worker treats no attempt as detached, and treats each
-//     attempt with spec field 71 as forced.
-//   - With the lease flag, a worker of release 6 keeps an at-most-once attempt running for that
+//     attempt with spec field 71, or with "on" in field 72, as forced.
+//   - With the lease flag, a worker since release 6 keeps an at-most-once attempt running for that
 //     long without a link. If the attempt isn't detached, this applies only while the stream that
 //     carries its terminal's keystrokes is open or, if there is no such stream, only if the link
 //     ended because of silence.
@@ -282,8 +282,8 @@ type Offer struct {
 	Priority   int16         // the highest runs first
 	Timeout    time.Duration // the attempt's maximum run time; 0 means no limit
 	AtMostOnce bool          // the worker waits for a grant before it starts the attempt
-	Durable    bool          // the task is in the master's journal, so the worker stores the outcome on disk
-	Spec       []byte        // the task as encoded by AppendTask; the same bytes in all offers of a run
+	Durable    bool          // the task is in the master's journal, so the worker may store the outcome on disk
+	Spec       []byte        // the task as encoded by AppendTask or AppendOffered
 	Terms      Terms         // sent in a separate frame
 }
 

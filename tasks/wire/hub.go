@@ -78,8 +78,8 @@ type Config struct {
 	// twice KeepAlive. The default is 3s, or three times KeepAlive if that is longer.
 	//
 	// The break is noticed up to a quarter of KeepAlive later, and time during which this process
-	// was suspended doesn't count. If the other host's kernel still answers, the node is considered
-	// slow rather than gone, and gets ten times the Lease.
+	// was suspended doesn't count. On Linux, if the other host's kernel still answers, the node is
+	// considered slow rather than gone, and gets ten times the Lease.
 	Lease time.Duration
 	// MaxLinks is the highest number of links; the hub refuses more. Default: 4096.
 	MaxLinks int
@@ -125,7 +125,7 @@ type HubStats struct {
 	Links     int    // links that are up now
 	Accepted  uint64 // links that other nodes opened
 	Dialed    uint64 // links that this node opened
-	Refused   uint64 // connections that did not become links
+	Refused   uint64 // incoming connections that did not become links
 	Malformed uint64 // links closed because of a malformed frame
 	Forbidden uint64 // links closed because the other node had no right to send a frame
 	Traffic          // total of all links to other nodes

@@ -35,7 +35,8 @@ type keyedProspect struct {
 // MoveHandler is implemented by a FromMaster that can give up an attempt that it is still
 // preparing.
 type MoveHandler interface {
-	// Move ends an attempt with tasks.CauseMoved if its program has not started. Otherwise it does nothing.
+	// Move ends an attempt with tasks.CauseMoved if it is still waiting for a preparation step or an
+	// input. Otherwise it does nothing.
 	Move(l *Link, k Key)
 }
 

@@ -21,8 +21,8 @@ func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	return end(b, at)
 }
 
-// AppendOutcome appends the encoding of o for links and journals, without its fault and its cause.
-// Times are Unix nanoseconds, or 0 for the zero time.
+// AppendOutcome appends the encoding of o for links and journals, without its fault, its cause, its
+// cost and what AppendTempDetails encodes. Times are Unix nanoseconds, or 0 for the zero time.
 //
 // # Values of functions
 //

@@ -9,7 +9,7 @@ import (
 
 // Preparation is the progress of an attempt before its program starts.
 type Preparation struct {
-	Step string        // such as "sets up"; empty once the preparation has ended
+	Step string        // such as "is setting up"; empty once the preparation has ended
 	Age  time.Duration // since the preparation began or, without a step, since it ended
 	Prospect
 }

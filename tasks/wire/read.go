@@ -192,7 +192,8 @@ type fault struct {
 	cause tasks.Fault
 }
 
-// readResult decodes a result into l.outcome, with the fault and the cause that came before it.
+// readResult decodes a result into l.outcome, with the fault, the cause, the cost and the details of
+// temporary files that came before it.
 func (l *Link) readResult(b []byte) (k Key, ok bool) {
 	if !decodeResult(b, &k, &l.outcome) {
 		return k, false

@@ -12,7 +12,7 @@ import (
 type Rights uint8
 
 const (
-	// Member allows a node to greet, ping and close. Every link has it.
+	// Member allows a node to greet, ping, close and call (see Link.SendCall). Every link has it.
 	Member Rights = 1 << iota
 	// Submit allows a node to run tasks on this one.
 	Submit

@@ -203,7 +203,7 @@ func (l *Link) SendLoad() {
 // Result is the encoded outcome of an attempt.
 type Result struct {
 	key   Key
-	frame []byte // the result frame, preceded by any frames with its fault and its cause
+	frame []byte // the result frame, preceded by any frames with its fault, cause, cost and details of temporary files
 }
 
 // NewResult encodes an outcome. It returns ErrFrameTooLarge for one that does not fit into a

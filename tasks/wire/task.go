@@ -63,8 +63,8 @@ var ErrBadSpec = errors.New("not a task")
 //	37      terminal: rows and columns (2 bytes each), the value of TERM
 //	38      draft, only in journals: reason, standard input, place, user, and a list of path, name and pattern
 //	39      project: path, alias, start, job log, umask, a list of program directories, a list of logs, time
-//	40      only in an offer that would be too long: the lists of the inputs of the task and of its setup, by DEFLATE;
-//	        each input has its time and its holder
+//	40      only in an offer or an announcement that would be too long: the lists of the inputs of the task and of its
+//	        setup, by DEFLATE; each input has its time and its holder
 //	41      field 21 is the only argument, in JSON
 //	42      the changes of the project apply whatever the exit status
 //	43      the image is a snapshot
@@ -181,7 +181,7 @@ const (
 	fieldDraft        = 38 // only in journals
 	fieldProject      = 39
 
-	fieldCompressedInputs = 40 // only in offers, see AppendOffered
+	fieldCompressedInputs = 40 // only in offers and announcements, see AppendOffered
 	fieldArgInBlob        = 41
 	fieldAppliesAlways    = 42
 	fieldSnapshot         = 43 // fieldImage is a snapshot
@@ -323,7 +323,7 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 	b = flagField(b, fieldBound, t.Bound)
 
 	if t.Origin != nil {
-		origin, _ := json.Marshal(t.Origin) // can't fail, because Origin contains only strings
+		origin, _ := json.Marshal(t.Origin) // can't fail for strings, integers, booleans and current times
 		b = appendBytes(append(b, fieldOrigin), origin)
 	}
 	if t.Grace > 0 {

@@ -2,8 +2,8 @@
 // JSON strings. It is one of scagent's building blocks, and isn't meant for direct use, though its
 // exported names stay compatible.
 //
-// It is meant for fields that agents only store and return. Older agents would reject a second
-// field for the raw bytes, but they pass an escaped string on unchanged.
+// The escaped string takes the place of the original one, because older agents would reject a
+// second field for the raw bytes. They store and return an escaped string unchanged.
 package rawtext
 
 import (

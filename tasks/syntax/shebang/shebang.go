@@ -61,8 +61,8 @@ func (l Line) Command() []string {
 	return append([]string{program}, strings.Fields(argument)...)
 }
 
-// Program returns the interpreter, or the program that env starts. isCertain is false if env gets options or variables,
-// which may have arguments or change the PATH.
+// Program returns the interpreter, or the program that env starts. isCertain is false if env gets variables, or options
+// other than a leading -S, because these may change the PATH or have arguments.
 func (l Line) Program() (program string, isCertain bool) {
 	if !l.usesEnv() {
 		return l.Path(), true

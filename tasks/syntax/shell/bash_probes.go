@@ -33,7 +33,7 @@ var probes = []struct{ construct, line string }{
 }
 
 // Probe returns a command without side effects that succeeds only in a shell that supports
-// construct, a name returned by BashSyntax.
+// construct, a name returned by BashSyntax or RecordedBashSyntax.
 func Probe(construct string) string {
 	for _, p := range probes {
 		if p.construct == construct {

@@ -2,6 +2,6 @@
 // isn't meant for direct use, though its exported names stay compatible.
 //
 // It is the only package that uses the parser mvdan.cc/sh. A line that cannot be parsed is treated
-// as having no commands and no special syntax. It therefore runs in /bin/sh on any worker, and that
+// as having no commands and no special syntax. It may therefore run on any worker, whose default
 // shell reports the error.
 package shell

@@ -6,8 +6,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// These limits protect the stack of the recursive parser. No system would run a longer command line
-// anyway.
+// These limits protect the stack of the recursive parser. Linux wouldn't pass a longer command line
+// to a shell anyway.
 const (
 	maxLineBytes = 128 << 10
 	maxBrackets  = 10_000

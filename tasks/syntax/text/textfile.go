@@ -119,7 +119,8 @@ func Check(b []byte, mark Mark) error {
 	return fmt.Errorf("isn't UTF-8 (byte 0x%02x), and looks like a code page such as Windows-1252; hint: save it as UTF-8", b[i])
 }
 
-// firstBad returns the index of the first byte that is not text, or -1.
+// firstBad returns the index of the first NUL or, if there is none, of the first invalid character.
+// It returns -1 if b is valid text.
 func firstBad(b []byte, mark Mark) int {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		return i
