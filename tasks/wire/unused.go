@@ -29,7 +29,8 @@ func (l *Link) noteUse(t frameType) {
 	}
 }
 
-// closeIfUnused closes a link that has carried no task for unusedAfter. Only tick calls it.
+// closeIfUnused closes a link that has carried no task for unusedAfter, if Config.Needed says that it
+// isn't needed and more than keptLinks links are up. Only tick calls it.
 func (l *Link) closeIfUnused(now time.Duration) {
 	h := l.hub
 	wasUsed := l.used.Swap(false)

@@ -13,7 +13,7 @@ import (
 // attempt is one execution of a task that the worker has accepted. Worker.mu guards its fields,
 // unless they are atomic or their comments say otherwise.
 type attempt struct {
-	// These fields are constant once the attempt has started.
+	// These fields are constant once the attempt has started, except that Detach sets terms.Lease.
 	w                  *Worker
 	master, masterName string // id and name of the node that offered it
 	key                wire.Key

@@ -286,8 +286,8 @@ func (a *attempt) sendOutcomeLocked(l *wire.Link) {
 }
 
 // audit logs the end of an attempt: which user of which node submitted it, the user that it ran
-// as, and how it ended. Functions are not logged: they run inside this process, which has
-// registered them, and hundreds of thousands may end in a second.
+// as, and how it ended. Go functions are not logged: unless they are shipped, they run inside this
+// process, which has registered them, and hundreds of thousands may end in a second.
 func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	if a.task.Kind == tasks.Function {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// fullDiskTexts are the operating systems' messages for a full disk, without the first letter, whose case varies. They
+// fullDiskTexts are the operating systems' messages for a full disk, without their beginning, whose case varies. They
 // are the only sign if a program removes its partial files before it fails.
 var fullDiskTexts = [][]byte{
 	[]byte("o space left on device"),

@@ -8,7 +8,7 @@ type stopCause uint8
 const (
 	byCancel   stopCause = iota + 1 // its master asked for it
 	byTimeout                       // it reached its time limit
-	byMove                          // Move returned it to its master before its program started
+	byMove                          // giveBackLocked returned it to its master before its program started
 	byGiveUp                        // its master is gone or does not want it, but may still want its checkpoint
 	byDrop                          // nobody wants its outcome or its checkpoint
 	byShutdown                      // BeginStop or Stop
@@ -45,9 +45,9 @@ type stop struct {
 //     its outcome keeps its files.
 //   - Only tasks.StopKill cuts the grace period short, because a master repeats its request on each
 //     new link.
-//   - After byGiveUp, the master gets at most the checkpoint. After byDrop or byClose, it gets
-//     nothing. However, if the attempt was stopped for the worker's sake, byClose undoes an earlier
-//     drop instead.
+//   - After byGiveUp, the master gets at most the checkpoint. After byDrop, it gets nothing.
+//   - byClose undoes an earlier drop if the attempt is stopped for the worker's sake, which
+//     includes byClose as the first cause. Otherwise it acts like byDrop.
 func (s *stop) add(cause stopCause, reason tasks.StopReason) {
 	cancelsTask := cause == byCancel && reason != tasks.StopSuperfluous
 	switch {

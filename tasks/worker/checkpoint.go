@@ -26,7 +26,7 @@ const maxCheckpointRetry = time.Minute
 
 // checkpoints sends the saved copies of an attempt's checkpoint to its master. The attempt's
 // outcome waits for them, so that the next attempt resumes from the last one. Worker.mu guards it.
-// The methods that end in Locked accept a nil receiver, which stands for a task without a
+// Most methods that end in Locked accept a nil receiver, which stands for a task without a
 // checkpoint.
 type checkpoints struct {
 	a *attempt // constant

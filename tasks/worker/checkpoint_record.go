@@ -11,8 +11,8 @@ import (
 )
 
 // While the master is disconnected, the newest copy of a checkpoint is recorded in the journal, so
-// that it survives a restart of the worker. The restarted worker reports the copy before it reports
-// the end of the attempt.
+// that it survives a restart of the worker. That applies only if the master has the task on disk.
+// The restarted worker reports the copy before it reports the end of the attempt.
 
 // kindCheckpoint is the journal kind for checkpoint records. Each record is the byte outcomeVersion
 // followed by a checkpointRecord in msgpack.

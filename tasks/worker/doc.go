@@ -1,6 +1,5 @@
-// Package worker runs the task attempts that masters offer to this node. Some of its types appear
-// in scagent's API. Apart from those, it is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// Package worker runs the task attempts that masters offer to this node. It is one of scagent's
+// building blocks, and isn't meant for direct use, though its exported names stay compatible.
 //
 // An attempt is one execution of a task, and a link is the connection to a master. A [Worker]
 // checks each offered task against its policy (Config.Check), and starts the attempt at once if
@@ -10,9 +9,9 @@
 // and the outcome is kept until the master acknowledges it. attempt_stop.go lists the reasons for
 // stopping an attempt, and their precedence.
 //
-// The worker does not know where a task came from. Each master counts resources such as GPUs for
-// its own tasks, and the worker counts them again across all masters. The master gets a start
-// message only if the attempt is still running after a millisecond.
+// Each master counts resources such as GPUs for its own tasks, and the worker counts them again
+// across all masters. The master gets a start message only if the attempt is still running after a
+// millisecond.
 //
 // # Topics
 //
@@ -44,8 +43,8 @@
 // # When the host's user needs the machine
 //
 // List describes the running attempts of all masters. Vacate sends them back to their masters,
-// which run the tasks elsewhere, and rejects all offers until Reopen. After SetAvailable(false),
-// only forced attempts start.
+// which run the tasks elsewhere, and rejects new offers until Reopen. After SetAvailable(false),
+// the worker starts only forced attempts and calls that its own functions are waiting for.
 //
 // # When a link breaks
 //
@@ -69,10 +68,11 @@
 // # When this agent is killed
 //
 // Running attempts are lost. Outcomes survive if the master has stored the task on disk
-// (Offer.Durable). The worker writes them to its journal, with any output that is not in the spool,
-// and keeps them until they are acknowledged or Config.Retain expires. After a restart, it sends
-// them on the master's next link. That includes attempts that the master has given up on, since
-// their outcomes may make another attempt unnecessary.
+// (Offer.Durable), unless the task belongs to a batch that isn't detached. The worker writes them
+// to its journal, with any output that is not in the spool, and keeps them until they are
+// acknowledged or Config.Retain expires (Config.KeepDetached for a detached job). After a restart,
+// it sends them on the master's next link. That includes attempts that the master has given up on,
+// since their outcomes may make another attempt unnecessary.
 //
 // The worker sends a result without waiting for the write. If it is killed before the write
 // completes, the outcome is lost unless the master has already received it. When the disk is full,

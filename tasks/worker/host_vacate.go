@@ -55,7 +55,8 @@ func (w *Worker) Reopen() {
 	w.limitIdleLocked()
 }
 
-// rejectsAllLocked reports whether the worker accepts no attempts.
+// rejectsAllLocked reports whether the worker is draining or vacated, so that it accepts only calls
+// that its own functions are waiting for.
 func (w *Worker) rejectsAllLocked() bool { return w.draining || w.vacated }
 
 // declineGrantLocked gives up an at-most-once attempt whose permission to start arrives after

@@ -11,7 +11,7 @@ import (
 )
 
 // open returns a reader for c. It reads inline content from the task itself, and fetches other
-// content from the master by its hash.
+// content by its hash with Config.Open.
 func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.ReadCloser, error) {
 	if c.Blob == "" {
 		return io.NopCloser(bytes.NewReader(c.Inline)), nil

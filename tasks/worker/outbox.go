@@ -23,7 +23,7 @@ type Journal interface {
 
 // kindOutcome is the journal kind for outcome records. Their ids are sequence numbers, in the order
 // in which the attempts ended. The worker shares the agent's journal with the master, which uses
-// the kinds below 16.
+// the kinds below 16 and from 20 to 31.
 const kindOutcome journal.Kind = 16
 
 // outcomeVersion is the first byte of each record. It is followed by an outcomeRecord in msgpack,

@@ -25,9 +25,9 @@ func (a *attempt) giveBackLocked() {
 	a.endLocked(&tasks.StopError{Reason: tasks.StopSuperfluous})
 }
 
-// giveBackWaitingLocked returns to their masters the attempts that are only waiting for disk space
-// or for a path. Like queued attempts, they aren't treated as started when the worker stops taking
-// tasks.
+// giveBackWaitingLocked returns to their masters the attempts that are only waiting for disk space,
+// file descriptors or a path. Like queued attempts, they aren't treated as started when the worker
+// stops taking tasks.
 func (w *Worker) giveBackWaitingLocked() {
 	for _, a := range w.attempts {
 		isWaiting := a.aside != nil || a.preparation != nil && a.preparation.isWaiting
@@ -52,8 +52,8 @@ func (a *attempt) hasLiveInput() bool {
 	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == tasks.StreamSize
 }
 
-// markMoved replaces o with the outcome for an attempt that Move has given up. Masters of all
-// versions understand from it that the program never started.
+// markMoved replaces o with the outcome for an attempt that giveBackLocked has given up. Masters of
+// all versions understand from it that the program never started.
 func (w *Worker) markMoved(o *tasks.Outcome) {
 	for i := range o.Outputs {
 		w.cfg.Release(&o.Outputs[i].Content)

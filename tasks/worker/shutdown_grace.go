@@ -12,7 +12,10 @@ import (
 // A stopped attempt may save its state during its grace period. A worker that is shutting down
 // waits for that, and for all results to be transferred.
 
-// LongestGrace returns the longest time that an attempt may take to end when it is stopped.
+// LongestGrace returns how long a shutdown should wait for the stopped attempts. That is the longest
+// grace period of their tasks, plus the time to transfer the checkpoint if the task has one. The
+// default grace period counts only for a task that has a checkpoint, or that was already cancelled
+// or has timed out.
 func (w *Worker) LongestGrace() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

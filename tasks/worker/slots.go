@@ -133,7 +133,7 @@ func (w *Worker) fillLocked() (first *attempt) {
 
 // nextLocked removes and returns the next queued attempt that can start, or returns nil. An attempt
 // that is waiting for resources lets later attempts take the free slots. An attempt that is waiting
-// for slots can be overtaken only by attempts that need none.
+// for slots can be overtaken only by attempts that need none, or that borrow lent slots.
 func (w *Worker) nextLocked() *attempt {
 	free := max(0, w.cfg.Slots-w.busy)
 	w.queue.sort()

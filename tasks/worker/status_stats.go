@@ -11,7 +11,7 @@ import (
 // Stats counts attempts since the start of the worker.
 type Stats struct {
 	Ran         map[Ending]histogram.Times // run times of attempts that have ended
-	Rejected    map[tasks.Code]uint64      // offers that were not accepted
+	Rejected    map[tasks.Code]uint64      // offers that were rejected, at once or while they were queued
 	OutputBytes uint64                     // written by attempts that have ended
 }
 

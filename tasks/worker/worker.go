@@ -36,7 +36,8 @@ type Runner interface {
 // IdleProcesses are processes that runners keep for later attempts. They hold resources that the worker counts as free.
 type IdleProcesses interface {
 	// MakeRoom ends the idle processes that hold resources which attempt a needs, and waits for
-	// them to exit. The remaining ones may use at most freeMemoryBytes in total.
+	// them to exit. If a needs memory, it also ends the ones that don't fit into freeMemoryBytes.
+	// Processes that could run a itself are kept.
 	MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64)
 	// AllowIdle(false) ends them all, and no process is kept until AllowIdle(true). It must not block.
 	AllowIdle(allowed bool)
@@ -93,15 +94,17 @@ type Config struct {
 	// attempts run to their end. Default: 7 days, as long as a master keeps their files.
 	KeepDetached time.Duration
 	// Reconnect tries to open a link to a master. It is called periodically while that master is
-	// disconnected and the worker has attempts or outcomes of its detached jobs. Default: nil, so
-	// only masters open links.
+	// disconnected and the worker has attempts or outcomes of its detached jobs, or the last
+	// checkpoint of a task that the master has on disk. Default: nil, so only masters open links.
 	Reconnect func(ctx context.Context, master string)
 
 	// Journal stores outcomes so that they survive a restart of this agent. It is used for tasks
-	// that their masters have on disk, and keeps an outcome until it is acknowledged or Retain
-	// expires. MaxRetained and MaxRetainedBytes limit the number and total size of the outcomes,
-	// and the oldest are dropped first. All of them are in memory too, so that they can be sent on
-	// a new link at once. Default: no Journal, 24h, 10,000 and 32 MiB.
+	// that their masters have on disk, except in batches that aren't detached. It keeps an outcome
+	// until it is acknowledged or Retain expires. For a detached job, KeepDetached applies instead
+	// of Retain, and for other outcomes with files, KeepOutcome does. MaxRetained and
+	// MaxRetainedBytes limit the number and total size of the outcomes, and the oldest are dropped
+	// first. All of them are in memory too, so that they can be sent on a new link at once.
+	// Default: no Journal, 24h, 10,000 and 32 MiB.
 	Journal          Journal
 	Retain           time.Duration
 	MaxRetained      int
@@ -114,15 +117,16 @@ type Config struct {
 	Clock *uptime.Clock
 
 	// SpoolDir is a directory for this worker's exclusive use. If it is set, the worker keeps all
-	// output of the tasks that their masters have on disk until the outcome is acknowledged, up to
-	// MaxSpoolBytes per attempt. Default: none, and 1 GiB.
+	// output of an attempt until the outcome is acknowledged, up to MaxSpoolBytes per attempt. That
+	// applies to tasks that their masters have on disk and to tasks with a checkpoint, unless they
+	// use a terminal. Default: none, and 1 GiB.
 	SpoolDir      string
 	MaxSpoolBytes uint64
 	// FreeBytes returns the free space on the disk of SpoolDir. Default: unlimited.
 	FreeBytes func() int64
 
-	// Open opens a blob that a task refers to by hash, fetching it from the node that offered the
-	// task.
+	// Open opens a blob that a task refers to by hash, fetching it if necessary. node is the master
+	// that offered the task, though the data may come from another worker.
 	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
 	// Cache is where Open stores the blobs that it has fetched. If it is set, inputs are prefetched
 	// before their attempts run. Default: none.
@@ -222,7 +226,7 @@ func DefaultConfig() Config {
 // implementing wire.FromMaster.
 type Worker struct {
 	cfg Config         // constant except Slots, which mu guards; see SetSlots
-	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link or remove a spool
+	wg  sync.WaitGroup // the goroutines of runAll, and background work such as reporting on a new link or removing a spool
 
 	inputs *prefetch.Fetcher // nil without Config.Cache
 	failed *kept.Store

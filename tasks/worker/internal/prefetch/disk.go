@@ -65,7 +65,7 @@ func (f *Fetcher) shedLocked(limit int64) (shed []<-chan struct{}) {
 	return shed
 }
 
-// discardLocked removes an input from the disk, unless a runner has opened it. It stops a download that no task wants.
+// discardLocked removes an input from the disk, unless a runner has opened it. It also stops the input's download.
 func (f *Fetcher) discardLocked(in *input) {
 	if in.stop != nil {
 		in.stop()
