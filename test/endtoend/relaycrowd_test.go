@@ -174,8 +174,8 @@ func TestRelayServesOthersWhileOneClientFloods(t *testing.T) {
 	})
 	close(stop)
 	_, peak := memory(t, relay.pid())
-	if peak > 100<<20 {
-		t.Errorf("the relay has taken %d MB; want at most 100", peak>>20)
+	if added := peak - idle; added > 75<<20 { // idle includes the resident part of the binary, which depends on the machine
+		t.Errorf("the clients cost the relay %d MB; want at most 75", added>>20)
 	}
 	slices.Sort(delays)
 	t.Logf("%d packets of the one that floods; the others' %d took %v at the median and %v at the 99th percentile; the relay had %d MB, and %d before it had clients",
