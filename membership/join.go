@@ -19,7 +19,7 @@ import (
 const maxJoins = 8
 
 // Join is for scagent's own use; programs call Agent.Join. It contacts the given addresses, which
-// have the forms listed at Config.Seeds, and returns the number of nodes that answered. It returns
+// have the forms listed at Config.Seeds, and returns how many addresses answered. It returns
 // an error if none answered, or [ErrNotRunning] if the Pool isn't running. Joining a node of
 // another pool with the same cluster name merges the two pools.
 func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {

@@ -24,7 +24,7 @@ const (
 	// maxShortLinks is how many short links in a row are tolerated. After one more, the worker's
 	// attempts are lost.
 	maxShortLinks = 8
-	// minPause is how long a worker gets no new tasks after it has lost attempts.
+	// minPause is the shortest time for which a worker gets no new tasks after it has lost attempts.
 	minPause = 250 * time.Millisecond
 )
 

@@ -22,7 +22,8 @@ func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 }
 
 // AppendOutcome appends the encoding of o for links and journals, without its fault, its cause, its
-// cost and what AppendTempDetails encodes. Times are Unix nanoseconds, or 0 for the zero time.
+// cost, TrustedWorker, Reused, TempUsed and what AppendTempDetails encodes. Times are Unix
+// nanoseconds, or 0 for the zero time.
 //
 // # Values of functions
 //

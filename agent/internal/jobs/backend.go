@@ -58,8 +58,8 @@ type (
 	// master.Master.Repeat for details.
 	Repeater interface {
 		Repeat(id tasks.ID) (tasks.Submission, error)
-		// Unfinished returns the unsuccessful tasks of a stored batch, such as a run of scagent map,
-		// each with its index, so that they can be retried.
+		// Unfinished returns the tasks that a retry of a stored batch should run, each with its
+		// index. These are the unsuccessful tasks, or all tasks if the whole job has succeeded.
 		Unfinished(id tasks.ID) (*master.Repetition, error)
 	}
 )

@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Wait parses an older agent's explanation of why a task is waiting. It recognizes the reasons that
-// commands act on, and returns tasks.WaitOther for the rest. It returns nil if text is empty.
+// Wait parses an older agent's explanation of why a task is waiting. It recognizes a later start, a
+// schedule and files that wait for disk space, and returns tasks.WaitOther for the rest. It returns
+// nil if text is empty.
 func Wait(text string) *tasks.Wait {
 	if text == "" {
 		return nil
