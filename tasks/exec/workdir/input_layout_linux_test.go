@@ -142,28 +142,35 @@ func namesBelow(top string) (names []string) {
 	return names
 }
 
-// changeTimes runs an attempt, and returns the change times of the files of the project.
-func (h *layoutHost) changeTimes() map[string]int64 {
-	times := map[string]int64{}
+// inodes runs an attempt, and returns the inode numbers of the project's files. Unlike change times, these stay the same when
+// an unrelated process on the machine makes the worker move the files to a new directory.
+func (h *layoutHost) inodes() map[string]uint64 {
+	inodes := map[string]uint64{}
 	h.run(func(dir string) {
 		for _, name := range namesBelow(dir) {
+			// The descriptor stays open, so that no new file gets the same number.
+			fd, err := unix.Open(filepath.Join(dir, name), unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+			h.must(err)
+			h.t.Cleanup(func() { unix.Close(fd) })
+
 			var st unix.Stat_t
-			if unix.Lstat(filepath.Join(dir, name), &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG && !strings.HasPrefix(name, "own/") {
-				times[name] = st.Ctim.Nano()
+			h.must(unix.Fstat(fd, &st))
+			if st.Mode&unix.S_IFMT == unix.S_IFREG && !strings.HasPrefix(name, "own/") {
+				inodes[name] = st.Ino
 			}
 		}
 	})
-	return times
+	return inodes
 }
 
-// writtenAfter returns the files that an attempt gets anew after a step.
+// writtenAfter returns the files that are written again for the attempt that follows step.
 func (h *layoutHost) writtenAfter(step func()) (names []string) {
-	before := h.changeTimes()
+	before := h.inodes()
 	time.Sleep(20 * time.Millisecond) // the clock of the file system must tick
 	step()
 
-	for name, changed := range h.changeTimes() {
-		if changed != before[name] {
+	for name, inode := range h.inodes() {
+		if inode != before[name] {
 			names = append(names, name)
 		}
 	}
@@ -180,7 +187,7 @@ func (h *layoutHost) wantWritten(want string, step func()) {
 
 func (h *layoutHost) wantNewDirectory(step func()) {
 	h.t.Helper()
-	if got, all := h.writtenAfter(step), h.changeTimes(); len(got) != len(all) {
+	if got, all := h.writtenAfter(step), h.inodes(); len(got) != len(all) {
 		h.t.Errorf("the next task got only %q anew, want all files", got)
 	}
 }
