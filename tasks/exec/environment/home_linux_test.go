@@ -108,6 +108,7 @@ func (w *projectWorker) attempt(line string) *tasks.Attempt {
 
 	return &tasks.Attempt{
 		Task:   task,
+		ID:     newTaskID(),
 		Stdout: new(bytes.Buffer),
 		Stderr: new(bytes.Buffer),
 		Keep:   func(string) (tasks.Content, error) { return tasks.Content{}, nil },

@@ -3,6 +3,7 @@ package environment_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -87,6 +88,13 @@ func newSnapshotRig(t *testing.T, hasFUSE bool, files ...string) *snapshotRig {
 	return r
 }
 
+// newTaskID returns a random ID. Attempts that overlap need different IDs, because the end of an attempt kills the processes
+// that have its ID in their environment.
+func newTaskID() (id tasks.ID) {
+	rand.Read(id[:])
+	return id
+}
+
 func hashOf(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
 func (r *snapshotRig) note(hash string) func(context.Context) error {
@@ -146,7 +154,7 @@ func (r *snapshotRig) run(ctx context.Context, task tasks.Task) (string, tasks.O
 	task.Shell = r.Expand(task.Shell)
 
 	var printed bytes.Buffer
-	a := &tasks.Attempt{Task: &task, Run: r.runID, Stdout: &printed, Stderr: io.Discard}
+	a := &tasks.Attempt{Task: &task, ID: newTaskID(), Run: r.runID, Stdout: &printed, Stderr: io.Discard}
 	a.Keep = func(path string) (tasks.Content, error) {
 		b, err := os.ReadFile(path)
 		return tasks.Content{Inline: b}, err
