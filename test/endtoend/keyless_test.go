@@ -140,8 +140,8 @@ func TestHostWithoutSecretCannotHarmSecuredPool(t *testing.T) {
 	s := besieged(t, "-secret-file", file)
 
 	// The connections of strangers hold about 11 MiB with their stacks, and Go allows as much garbage. agent.TuneHeap allows
-	// 12 MiB more, and the rest is room for noise.
-	did := s.withstand(t, 44<<20, 0)
+	// 12 MiB more, and the rest is room for noise: the usual growth is 40 MiB, and on an overloaded machine it has reached 45.
+	did := s.withstand(t, 56<<20, 0)
 
 	heard, certificates := s.readAll(t, "heard"), s.readAll(t, certificatesOf("heard"))
 	wantNot := func(where string, text []byte, what, secret string) {
