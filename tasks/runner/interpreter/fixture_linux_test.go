@@ -68,6 +68,7 @@ func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config))
 		r.pool.Close()
 		cache.Close()
 		cfg.Images.Close()
+		cfg.Work.HomeCaches.Close()
 		if left, _ := os.ReadDir(r.root); len(left) > 0 {
 			t.Errorf("Close has left %v", left)
 		}
