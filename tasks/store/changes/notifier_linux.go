@@ -143,8 +143,13 @@ func (n *notifier) read(each func(event)) (isComplete bool) {
 // haveMountsChanged reports whether the mount table has changed since the last call. A mount hides
 // entries without causing an event.
 func (n *notifier) haveMountsChanged() bool {
-	ready, err := unix.Poll([]unix.PollFd{{Fd: int32(n.mounts), Events: unix.POLLPRI}}, 0)
-	return err != nil || ready > 0
+	for {
+		// A signal can interrupt poll(2) even when it doesn't wait.
+		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(n.mounts), Events: unix.POLLPRI}}, 0)
+		if err != unix.EINTR {
+			return err != nil || ready > 0
+		}
+	}
 }
 
 func (n *notifier) close() {

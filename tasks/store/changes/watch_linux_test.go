@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -153,5 +156,33 @@ func TestFilesBeyondTheLimitOfWatchesAreCompared(t *testing.T) {
 	}
 	if got, err := d.snapshot.Compare(d.Root); fmt.Sprint(got) != fmt.Sprint([]Change{{"a", Changed}}) {
 		t.Errorf("Compare = %v, %v; want only a", got, err)
+	}
+}
+
+// An agent receives a signal whenever a task ends, and the Go runtime sends signals to preempt goroutines.
+func TestSignalsCauseNoScan(t *testing.T) {
+	d := newWatchedDir(t)
+
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	thread := unix.Gettid()
+
+	// A signal must arrive during one short system call, so this takes many tries.
+	var isDone atomic.Bool
+	var sender sync.WaitGroup
+	sender.Go(func() {
+		for !isDone.Load() {
+			unix.Tgkill(os.Getpid(), thread, unix.SIGURG)
+			time.Sleep(time.Microsecond)
+		}
+	})
+	for range 300_000 {
+		d.snapshot.watch.drain(true)
+	}
+	isDone.Store(true)
+	sender.Wait()
+
+	if got, err := d.snapshot.Compare(d.Root); err != nil || len(got) > 0 || d.snapshot.Scans() > 0 {
+		t.Errorf("Compare = %v, %v, with %d scans; want no changes and no scan", got, err, d.snapshot.Scans())
 	}
 }
