@@ -152,7 +152,7 @@ suite_crossing() { crossing 500; }
 suite_scale() { scale 10,100; }
 suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
 
-# The program in test/compat stands for the first release, and the gate has the last one.
+# The program in test/compat stands for the first release. `test/lint/apicheck.sh` compares with the last one.
 suite_api() {
   local commit
   for commit in $(sed '1d;$d' test/releases.txt); do
