@@ -25,7 +25,8 @@ const (
 	Eight  Number = 8  // 59aa6e19
 	Nine   Number = 9  // 77ac944c
 	Ten    Number = 10 // a9659a2e
-	Eleven Number = 11
+	Eleven Number = 11 // b8f5c285
+	Twelve Number = 12
 
 	// Deprecated: Use Current. The stable API exposes Number, so the values of its constants cannot change.
 	This = Five
@@ -34,7 +35,7 @@ const (
 // Current is the release of this program. Its value grows with each release, and so is exempt from
 // the compatibility promise. It is an untyped constant, because the constants of type Number cannot
 // change.
-const Current = 11
+const Current = 12
 
 // Has reports whether the release has a feature.
 func (n Number) Has(f *Feature) bool { return n >= f.Since }
