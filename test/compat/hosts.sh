@@ -22,6 +22,13 @@ export CLI
 mount -t tmpfs -o mode=755 tmpfs /run
 mount -t tmpfs -o mode=755 tmpfs /var/lib
 
+# Root's default secret and configuration are in /etc/scagent. An overlay provides the mount point
+# for an empty directory there, without changing the machine's /etc.
+mkdir /run/etc /run/etc/upper /run/etc/work /run/etc/upper/scagent
+cp -L /etc/hosts /run/etc/upper # in a container this file is a mount, which the overlay would hide
+mount -t overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work overlay /etc
+mount -t tmpfs -o mode=755 tmpfs /etc/scagent
+
 ip link add bridge type bridge mcast_snooping 0
 ip link set bridge up
 for i in 1 2 3 4 5; do
