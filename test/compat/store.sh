@@ -161,6 +161,49 @@ store_jobs_of_release_10() (
   soon "sc 1 status $(id_of limited) | grep '2/3 done'"
 )
 
+store_jobs_of_release_11() (
+  mkdir "$T/stopped"
+  cd "$T/stopped"
+  ln -s "$T/archive/ids" ids
+
+  # The higher rate lets a second task start, and the third waits for a week.
+  job raised map -limit weekly=1/168h echo ::: a b c
+  soon "sc 1 status $(id_of raised) | grep '1/3 done'"
+  sc 1 change -limit weekly=2/168h "$(id_of raised)" >&2
+  soon "sc 1 status $(id_of raised) | grep '2/3 done'"
+
+  # Without an ID, the change applies to both the job and the schedule.
+  job lowered map -after "$(id_of timed)" -limit api=5,mail=10/1s echo ::: a b
+  job recurring submit -at 2137-01-10T00:00 -every 24h -limit api=5 true
+  sc 1 change -limit api=1 >&2
+
+  job stopped submit -project -exclude ids -shell 'echo half >built; echo begun; sleep 99'
+  soon "sc 1 logs $(id_of stopped) | grep begun"
+  sc 1 cancel "$(id_of stopped)" >&2
+  finish stopped
+)
+
+# store_file_times makes n1 record that it gave an edited file a new modification time. The last job
+# uploads the same file, dated 2021, and sees the newer time only if the worker can read that record.
+store_file_times() (
+  mkdir "$T/dated"
+  cd "$T/dated"
+  ln -s "$T/archive/ids" ids
+  build=(submit -on n1 -project -exclude ids -host-home -shell 'find source -newermt 2022-01-01')
+
+  echo first >source
+  touch -d 2020-01-01 source
+  job original "${build[@]}"
+  finish original
+
+  echo second >source
+  touch -d 2021-01-01 source
+  job edited "${build[@]}"
+  finish edited
+
+  job unchanged "${build[@]}" -after "$(id_of timed)"
+)
+
 # store_hook_positions runs the hooks of n2 and n3 for one event. An agent doesn't record its own events, so this needs a pool.
 store_hook_positions() {
   [ "$hosts" != 1 ] || return 0
@@ -264,6 +307,8 @@ store_jobs_of_release_7
 store_jobs_of_release_8
 store_jobs_of_release_9
 store_jobs_of_release_10
+store_jobs_of_release_11
+store_file_times
 store_hook_positions
 store_snapshot
 store_deliveries

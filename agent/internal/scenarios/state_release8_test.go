@@ -74,18 +74,21 @@ func (s *storedJobs) checkAlways() {
 
 // checkKeptChanges reads the changes of a task that has failed without -always.
 func (s *storedJobs) checkKeptChanges() {
-	task, err := s.client.Task(s.t.Context(), s.ids["withheld"])
-	s.must(err)
+	if kept := s.keptChanges("withheld"); kept["test.log"] != "why\n" {
+		s.t.Errorf("the job withheld has the changes %q, want test.log with the line why", kept)
+	}
+}
+
+// keptChanges returns the project files that an unsuccessful task changed, by name.
+func (s *storedJobs) keptChanges(name string) map[string]string {
+	task := s.task(name)
 	if task.KeptChanges == nil {
-		s.t.Fatal("the job withheld has lost its changes")
+		s.t.Fatalf("the job %s has lost its changes", name)
 	}
 
 	changes := *task.KeptChanges
 	changes.Type = api.TypeTree
-	kept := s.files(&api.TaskStatus{ID: task.ID, Outputs: []api.OutputStatus{changes}})
-	if kept["test.log"] != "why\n" {
-		s.t.Errorf("the job withheld has the changes %q, want test.log with the line why", kept)
-	}
+	return s.files(&api.TaskStatus{ID: task.ID, Outputs: []api.OutputStatus{changes}})
 }
 
 // checkSnapshot reads the file of a snapshot as a worker does. Its job cannot run, because the archive has no program.
