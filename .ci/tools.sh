@@ -165,6 +165,9 @@ install_everyday_programs() {
   install_tools "${packages[@]}"
 }
 
+# describe_secret prints a text that changes if root's default secret, or a file beside it, is created or written. It doesn't read them.
+describe_secret() { stat -c '%n %i %s %z' /etc/scagent/secret* /var/lib/scagent/secret* 2>/dev/null || true; }
+
 check_format() {
   local unformatted
   unformatted=$(git ls-files '*.go' | xargs -r gofmt -l)

@@ -18,22 +18,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// DefaultSecretFile returns the path of the secret file that this user's scagent commands use, or
-// "" if there is none. That is the file named by $SCAGENT_SECRET_FILE, or else the one written by
-// `scagent secret new` or by an invitation. Assign it to Config.SecretFile to join the same pool as
-// this user's `scagent agent`.
-func DefaultSecretFile() string { return secret.Find("", os.Getenv) }
-
-// access returns the rules for who may connect to an agent with this configuration. The keys are
-// left unset; openAccess adds them.
-func (c *Config) access() (a reach.Access, err error) {
+// access returns the rules for who may connect to an agent with this configuration, given whether it
+// has a secret. The keys are left unset; openAccess adds them.
+func (c *Config) access(isOpen bool) (a reach.Access, err error) {
 	a.Insecure = c.Insecure
 	switch {
-	case c.Insecure && c.SecretFile != "":
-		err = errors.New("-insecure can't be used with a secret; hint: remove one of them")
-	case c.PKI != nil && c.SecretFile == "":
-		err = errors.New("-tls-ca, -tls-cert and -tls-key also need a secret, for gossip and discovery; hint: create one with: scagent secret new")
-	case !c.Insecure && c.SecretFile == "" && c.Network == port.Machine: // a custom network has no known LAN
+	case c.PKI != nil && isOpen:
+		err = errors.New("-tls-ca, -tls-cert and -tls-key also need a secret, for gossip and discovery; hint: remove -open, -insecure and SCAGENT_OPEN")
+	case !c.Insecure && isOpen && c.Network == port.Machine: // a custom network has no known LAN
 		a.LAN = port.NewNeighbours(c.Iface)
 	}
 	return a, err
@@ -41,7 +33,7 @@ func (c *Config) access() (a reach.Access, err error) {
 
 // openAccess determines who may connect to this node, and as which user tasks run.
 func (a *Agent) openAccess(context.Context) (err error) {
-	if a.access, err = a.cfg.access(); err != nil {
+	if a.access, err = a.cfg.access(a.cfg.SecretFile == ""); err != nil {
 		return err
 	}
 
@@ -50,6 +42,8 @@ func (a *Agent) openAccess(context.Context) (err error) {
 			return err
 		}
 		a.id.ID = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
+	} else {
+		_ = secret.RecordShared(a.home.StateDir, "") // a record that stays only prevents a start without a secret
 	}
 
 	if !a.access.Submits() { // this node has a worker token or a worker's certificate
@@ -62,12 +56,10 @@ func (a *Agent) openAccess(context.Context) (err error) {
 	if err := a.access.CheckSeeds(a.cfg.Join); err != nil {
 		return err
 	}
-	if err := a.openInvitations(); err != nil {
-		return err
-	}
+	a.openInvitations()
 
 	if a.cfg.has(membership.RoleWorker) {
-		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool.RunAs)
+		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.cfg.SecretFile, a.settings.OpenPool.RunAs)
 	}
 	return err
 }
@@ -77,6 +69,9 @@ func (a *Agent) openKeys() (*secret.Keyring, error) {
 	a.rotation.File = a.cfg.SecretFile
 	a.rotation.Copy = a.home.Path("secret")
 	a.rotation.PKI = a.cfg.PKI
+	if !a.cfg.Temporary {
+		a.rotation.StateDir = a.home.StateDir
+	}
 
 	switch {
 	case a.host != nil:
@@ -106,23 +101,21 @@ func (a *Agent) closeRejected() {
 	a.public.CloseRejected()
 }
 
-// nobody is the default user for tasks when the agent runs as root without a secret, because any
-// host on the LAN may then submit tasks.
+// nobody is the user for the tasks of an agent that runs as root, unless its user has chosen a secret.
 const nobody = "nobody"
 
-// taskUser returns the user that tasks run as, or nil for the agent's own user. If the node was in
-// an open pool before it got its secret, before is the user that its tasks ran as then.
-func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
+// taskUser returns the user that tasks run as, or nil for the agent's own user. secretFile is empty
+// if there is no secret yet. before is state.OpenPool.RunAs.
+func (c *Config) taskUser(stateDir, secretFile, before string) (*process.User, error) {
 	root := os.Geteuid() == 0
-	secured := c.SecretFile != ""
 
 	name := c.Policy.RunAs
-	if name == "" && secured {
+	if name == "" && secretFile != "" {
 		name = before
 	}
 	if name == "" {
 		startsNoProcess := slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function})
-		isExposedRoot := root && !secured && c.onRealNetwork()
+		isExposedRoot := root && c.onRealNetwork() && (secretFile == "" || secret.IsUnasked(secretFile))
 		if !isExposedRoot || startsNoProcess {
 			return nil, nil
 		}
@@ -132,7 +125,7 @@ func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	u, err := process.LookupUser(name)
 	switch {
 	case err != nil && c.Policy.RunAs == "":
-		return nil, fmt.Errorf("without a secret, an agent that runs as root runs tasks as %s, but %w; hint: choose another user with -run-as", nobody, err)
+		return nil, fmt.Errorf("an agent that runs as root runs tasks as %s, but %w; hint: choose another user with -run-as", nobody, err)
 	case err != nil:
 		return nil, fmt.Errorf("-run-as: %w", err)
 	case int(u.UID) == os.Geteuid():

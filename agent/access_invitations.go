@@ -1,11 +1,14 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/admission"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/beacon"
 )
 
 // Invite creates an invitation with which another host can join this agent's pool, as `scagent
@@ -17,14 +20,16 @@ func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	return a.invitations.Invite(r)
 }
 
-// JoinInvited joins a pool with an invitation code, and returns the name of the inviting node.
+// JoinInvited joins a pool with a long invitation or a short code, and returns the name of the
+// inviting node. It looks for the node with a short code by multicast and at the addresses in
+// Config.Join. To name other addresses, append them, as in "k7mq-2xvd-5rtw@host1,host2".
 //
-// An agent without a secret closes Done soon afterwards, and the program must create it again with
-// the new secret (see Config.NewSecretFile). If now is true, the agent interrupts its running tasks
-// instead of waiting for them.
+// The agent keeps running, with its jobs. Only a worker token needs a restart, and Config.KeepSettings:
+// the agent closes Done once its tasks have finished, or interrupts them if now is true, and the
+// program must create it again (see StartsAgain).
 //
-// An agent that already has a secret never replaces it. For such an agent, JoinInvited succeeds
-// only if it already has the invitation's secret and rights.
+// A secret that other hosts may have is never replaced. For an agent with such a secret, JoinInvited
+// succeeds only if it already has the invitation's secret and rights.
 func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 	if err := a.running(); err != nil {
 		return "", err
@@ -34,71 +39,68 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 
 // StartsAgain reports whether the program must create a new agent after closing this one. That is
 // the case if the state directory turned out to be a copy (see Copied), or if the agent has
-// received a secret (see Config.NewSecretFile).
-func (a *Agent) StartsAgain() bool { return a.invitations.StartsAgain() || a.Copied() }
+// received a worker token (see JoinInvited).
+func (a *Agent) StartsAgain() bool { return a.restartsWithToken.Load() || a.Copied() }
 
 // openInvitations prepares this node to invite hosts and to be invited.
-func (a *Agent) openInvitations() error {
-	return a.invitations.Open(admission.Config{
-		Agent:         admissionAgent{a},
-		Identity:      a.id,
-		Name:          a.name,
-		Cluster:       a.cfg.Cluster,
-		Access:        a.access,
-		OwnAuthority:  a.cfg.PKI != nil,
-		SecretFile:    a.cfg.SecretFile,
-		NewSecretFile: a.cfg.NewSecretFile,
-		Settings:      a.settings,
-		Refused:       func() { a.public.Refused.Add(1) },
-		Logger:        a.logger,
+func (a *Agent) openInvitations() {
+	a.invitations.Open(admission.Config{
+		Agent:        admissionAgent{a},
+		Identity:     a.id,
+		Name:         a.name,
+		Cluster:      a.cfg.Cluster,
+		Access:       a.access,
+		OwnAuthority: a.cfg.PKI != nil,
+		Rotation:     &a.rotation,
+		Settings:     a.settings,
+		Refused:      func() { a.public.Refused.Add(1) },
+		Logger:       a.logger,
 	})
 }
 
 // admissionAgent implements admission.Agent.
 type admissionAgent struct{ *Agent }
 
-func (a admissionAgent) OnlyWorks() bool {
-	return a.cfg.has(membership.RoleWorker) && a.master.Stats().Open == 0
-}
+func (a admissionAgent) Seeds() []string { return *a.seeds.Load() }
 
-func (a admissionAgent) Unsettled() (w admission.Work) {
-	if a.worker != nil {
-		w.Here = int(a.worker.Load().Busy) + a.worker.OutcomesFor(func(node string) bool {
-			m, ok := a.pool.Member(node)
-			return ok && m.Status != membership.Left
-		})
+func (a admissionAgent) LAN() beacon.Network {
+	if !a.cfg.Multicast {
+		return nil
 	}
-
-	w.Sent, w.InMemory = a.master.Unsettled()
-	return w
+	return cmp.Or(a.cfg.BeaconNetwork, beacon.Multicast())
 }
 
-func (a admissionAgent) Hold(ctx context.Context, reason string) {
-	a.master.Suspend(reason)
-	a.health.Drain(ctx)
-}
+func (a admissionAgent) Interfaces() []string { return a.beaconConfig().Interfaces }
 
-func (a admissionAgent) Release() {
-	a.master.Suspend("")
-	available, _ := a.health.WantedLocally()
-	a.health.SetAvailable(available)
-}
+func (a admissionAgent) HasKeepers() bool { return a.hostHasKeepers() }
 
-func (a admissionAgent) DescribePool() (members []api.Member, runAs string) {
-	for m := range a.pool.Present() {
-		members = append(members, a.directory.Member(m))
+func (a admissionAgent) CheckToken() error {
+	switch {
+	case !a.cfg.KeepSettings:
+		return errors.New("the invitation is only for a worker, which takes a restart, but this agent is part of a program" +
+			"; hint: stop the program, run the command again, and then start the program")
+	case !a.cfg.has(membership.RoleWorker) || a.master.Stats().Open > 0:
+		return errors.New("the invitation is only for a worker, but this host isn't a worker or has submitted tasks; hint: create an invitation without -worker")
 	}
-
-	if a.runAs != nil {
-		runAs = a.runAs.Name
-	}
-	return members, runAs
+	return nil
 }
 
-func (a admissionAgent) End() {
-	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
-	defer cancel()
+func (a admissionAgent) RestartAsWorker(now bool) {
+	a.conns.Go(func(ctx context.Context) {
+		if !now {
+			a.logger.Info("agent: restarting with the worker token once the running tasks have finished")
+			if a.Drain(ctx) != nil { // the agent has been closed, or made available again
+				return
+			}
+		}
 
-	a.Interrupt(ctx)
-	a.end()
+		if a.restartsWithToken.Swap(true) {
+			return
+		}
+
+		ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+		defer cancel()
+		a.Interrupt(ctx)
+		a.end()
+	})
 }

@@ -77,7 +77,8 @@ func (a *Agent) publicServer() *http.Server {
 	s.Handle("POST "+mounts.ProjectPath, reach.Submitters, mounts.CheckProject(a.projectMismatch).ServeHTTP)
 
 	// Invitations, new secrets and removals.
-	if a.invitations.Keys() != nil {
+	if a.invitations.IsAble() {
+		s.Handle("GET "+invite.EnvelopesPath, reach.Invited, a.invitations.ServeEnvelopes)
 		s.Handle("POST "+invite.Path, reach.Invited, a.invitations.Serve)
 	}
 	if a.access.Secured() {

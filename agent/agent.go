@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/facts"
@@ -83,6 +84,7 @@ type Agent struct {
 	removals    *removal.Remover  // tracks hosts that were removed from the pool
 	copies      copies            // detects other nodes with this node's identity
 	invitations admission.Invitations
+	secrets     *secret.Source // where the agent has looked for its secret
 	runAs       *process.User  // the user that tasks run as; nil for the agent's own user
 	runners     *host.Runners  // nil without the worker role
 	gpus        *facts.GPUs    // nil without the worker role
@@ -104,6 +106,11 @@ type Agent struct {
 
 	returnTimer *time.Timer  // makes the worker available again after a set time; guarded by the settings lock
 	returnAt    atomic.Value // the time.Time of that return, for readers that must not wait for the disk
+
+	seeds             atomic.Pointer[[]string] // Config.Join, or the addresses of the last SetJoin
+	restartsWithToken atomic.Bool              // the agent is stopping, because it has received a worker token
+
+	neighbours neighbours
 
 	parts metrics.Parts
 	bench bench.Runner
@@ -127,14 +134,15 @@ func New(cfg Config) (*Agent, error) {
 	cfg.Logger, cfg.Slog = loggers(cfg.Logger, cfg.Slog)
 
 	a := &Agent{
-		cfg:       cfg,
-		functions: function.NewRegistry(),
-		opened:    make(chan struct{}),
-		done:      make(chan struct{}),
-		health:    doctor.NewHealth(!cfg.Unavailable),
-		settings:  &state.Settings{},
-		copies:    copies{known: map[netip.AddrPort]bool{}},
-		rotation:  rotation.Rotation{Announced: wake.New()},
+		cfg:        cfg,
+		functions:  function.NewRegistry(),
+		opened:     make(chan struct{}),
+		done:       make(chan struct{}),
+		health:     doctor.NewHealth(!cfg.Unavailable),
+		settings:   &state.Settings{},
+		copies:     copies{known: map[netip.AddrPort]bool{}},
+		neighbours: neighbours{changed: wake.New()},
+		rotation:   rotation.Rotation{Announced: wake.New()},
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 
@@ -143,6 +151,7 @@ func New(cfg Config) (*Agent, error) {
 		a.unlisted = true
 	}
 
+	a.seeds.Store(&cfg.Join)
 	a.logger = logs.From(cfg.Logger)
 	a.stdLogger = cfg.Logger
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access, figures: &a.figures}
@@ -184,8 +193,6 @@ func (a *Agent) Start(ctx context.Context) error {
 	}
 
 	a.planStoredReturn()
-	a.warnOfOpenListener()
-	a.warnOfUnusedSecret()
 	a.warnOfStrandedJobs()
 
 	runsForeignCode := slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) })

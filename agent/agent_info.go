@@ -27,7 +27,6 @@ import (
 func (a *Agent) Info() api.Info {
 	self := a.pool.Self()
 	_, draining := a.health.Wanted()
-	securing := a.invitations.Waits()
 
 	i := api.Info{
 		ID:         a.id.ID,
@@ -44,7 +43,6 @@ func (a *Agent) Info() api.Info {
 		Slots:      self.Slots,
 		Available:  self.Available,
 		Draining:   draining,
-		Securing:   securing,
 		Pid:        os.Getpid(),
 		StateDir:   a.home.StateDir,
 		Socket:     a.home.Where(),
@@ -84,14 +82,12 @@ func (a *Agent) Info() api.Info {
 	} else {
 		i.Trust += " can join, but this host runs no tasks for others"
 	}
-	if !a.access.Secured() && a.invitations.Keys() != nil {
-		i.Trust += " (to secure the pool, see: scagent help secret)"
-	}
 
 	if err := a.JoinError(); err != nil {
 		i.JoinError = err.Error()
 	}
 
+	i.Neighbours = a.describeNeighbours()
 	i.UnavailableUntil = a.unavailableUntil()
 	i.QueuesAside = a.idle.Reasons()
 	i.StaleSecretFile = a.rotation.StaleFile()
@@ -115,16 +111,6 @@ func (d *ownDocument) mayRun(runAs *process.User) string {
 // embeds an agent may not expect that.
 func warnTrust(logger *log.Logger, trust string) {
 	warnAloud(logger, "agent: "+trust+" (to allow only registered functions, use agent.EmbeddedConfig)")
-}
-
-// warnOfOpenListener warns if a custom Config.Network without a secret lets hosts from outside the
-// LAN join.
-func (a *Agent) warnOfOpenListener() {
-	isOpen := !a.cfg.onRealNetwork() && a.cfg.SecretFile == "" && !a.cfg.Insecure
-	if isOpen && a.host == nil && a.port.IsOfSystem() && !a.port.Addr().Addr().IsLoopback() {
-		warnAloud(a.cfg.Logger, "agent: with a custom Config.Network and no secret, any host that reaches the listener can join, "+
-			"even from outside the LAN (set Config.SecretFile, or Config.Insecure if you intend this)")
-	}
 }
 
 // warnAloud logs a warning. If the agent's log is turned off, it uses slog's default logger, so

@@ -83,7 +83,7 @@ func (a *Agent) startAPI(context.Context) error {
 		Name:       a.name,
 		HTTP:       a.local.url,
 		TokenFile:  a.local.tokenFile,
-		SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile),
+		SecretFile: a.cfg.SecretFile,
 		Program:    cmp.Or(a.cfg.Program, home.Command),
 	})
 }

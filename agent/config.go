@@ -72,21 +72,24 @@ type Config struct {
 	Join []string
 	// Multicast makes the agent find other agents on the LAN by itself. Default: true.
 	Multicast bool
-	// SecretFile is the path of the file with the pool's secret, such as DefaultSecretFile(). The
-	// agent rereads the file when it changes, and rewrites it when the pool gets a new secret. See
-	// package agent/secret. Default: no secret, in which case the agent accepts any host on its own
-	// networks, and no others.
+	// SecretFile is the path of an existing file with the pool's secret. The agent rereads the file
+	// when it changes, and rewrites it when the pool gets a new secret. See package agent/secret.
+	//
+	// Default: the secret that this user's scagent commands use, which Start creates if it is missing.
+	// The agent then joins only this user's agents, and the hosts that have been paired with them.
 	SecretFile string
-	// NewSecretFile is where an agent without a secret saves the secret that it receives through an
-	// invitation. The agent then closes Done, and the program must create it again with this path
-	// as SecretFile. Invitations also require KeepSettings. Default: empty, so an agent without a
-	// secret rejects invitations.
+	// NewSecretFile replaces the default for SecretFile with a secret of the program's own, which
+	// Start creates at this path if it is missing. Default: none.
 	NewSecretFile string
-	// PKI provides certificates from your own certificate authority, and requires SecretFile.
+	// Open runs the agent without a secret, so that it trusts every host on its LAN, or every host
+	// that reaches a custom Network. Start fails if there is a secret that other hosts may have. The
+	// variable SCAGENT_OPEN=true has the same effect, except that such a secret then wins. Default:
+	// false.
+	Open bool
+	// PKI provides certificates from your own certificate authority, and requires a secret.
 	// Default: nil, so certificates are derived from the secret.
 	PKI *secret.PKI
-	// Insecure lets an agent without a secret accept hosts from outside its LAN. It can't be
-	// combined with SecretFile. Default: false.
+	// Insecure implies Open, and also accepts hosts from outside the LAN. Default: false.
 	Insecure bool
 	// NoRelay stops this node from relaying traffic between nodes that cannot connect to each
 	// other; see docs/operate/networks.md. Nodes without a secret never relay. Default: false.
@@ -99,8 +102,8 @@ type Config struct {
 	// EmbeddedConfig allows only registered functions.
 	//
 	// Policy.RunAs defaults to the agent's own user, or to "nobody" if the agent runs as root
-	// without a secret. Only root can choose another user. Registered functions run inside the
-	// agent, so they always run as the agent's user.
+	// and has no secret, or one that scagent made unasked. Only root can choose another user. Registered
+	// functions run inside the agent, so they always run as the agent's user.
 	Policy policy.Policy
 	// Slots is how many tasks this node runs at once, and must be at least 1. Default: the number
 	// of CPUs that the agent may use.
@@ -251,8 +254,8 @@ const (
 )
 
 // DefaultConfig returns the configuration that `scagent agent` starts from. Unlike that command, it
-// uses no secret (see DefaultSecretFile) and leaves KeepSettings off. It lets members run any
-// command on this host, so most programs should use EmbeddedConfig instead.
+// leaves KeepSettings off. It lets members run any command on this host, so most programs
+// should use EmbeddedConfig instead.
 func DefaultConfig() Config {
 	return Config{
 		Roles:       []membership.Role{membership.RoleWorker, membership.RoleMaster},
@@ -412,12 +415,16 @@ func (c *Config) CheckHost() error {
 		return err
 	}
 
-	access, err := c.access()
+	file, isOpen, err := c.chooseSecret()
 	if err != nil {
 		return err
 	}
-	if c.SecretFile != "" {
-		if _, err := secret.Load(c.SecretFile); err != nil {
+	access, err := c.access(isOpen)
+	if err != nil {
+		return err
+	}
+	if file != "" {
+		if _, err := secret.Load(file); err != nil {
 			return err
 		}
 	}
@@ -425,10 +432,9 @@ func (c *Config) CheckHost() error {
 		return err
 	}
 
-	maySwitchUser := c.SecretFile == "" || c.Policy.RunAs != ""
-	if c.has(membership.RoleWorker) && maySwitchUser {
+	if c.has(membership.RoleWorker) {
 		// Without StateDir the agent creates a directory that its tasks can reach.
-		if _, err := c.taskUser(cmp.Or(c.StateDir, "/"), ""); err != nil {
+		if _, err := c.taskUser(cmp.Or(c.StateDir, "/"), file, ""); err != nil {
 			return err
 		}
 	}
@@ -449,7 +455,13 @@ func (a *Agent) SetJoin(addrs []string) error {
 	if err := a.access.CheckSeeds(addrs); err != nil {
 		return err
 	}
-	return a.pool.SetSeeds(invite.Seeds(addrs, a.cfg.SecretFile))
+	if err := a.pool.SetSeeds(invite.Seeds(addrs, a.cfg.SecretFile)); err != nil {
+		return err
+	}
+
+	addrs = slices.Clone(addrs)
+	a.seeds.Store(&addrs)
+	return nil
 }
 
 // SetSlots changes Config.Slots in a running agent. Running tasks continue, even if they exceed the

@@ -9,7 +9,7 @@ import (
 
 // poolAgentConfig starts from the defaults, because the member pool must not get the listeners, hooks and state of its host.
 func TestEachConfigFieldIsClassedForPool(t *testing.T) {
-	ofHost := strings.Fields("Cluster Version Profile Lease FixedLease SecretFile Network Iface Logger")
+	ofHost := strings.Fields("Cluster Version Profile Lease FixedLease SecretFile Open Network Iface Logger")
 	own := strings.Fields("Name Program Roles Temporary Multicast NoRelay Retain RetainTasks RetainBytes Bind Advertise Join")
 	defaults := strings.Fields(`
 		NewSecretFile PKI Insecure BeaconNetwork

@@ -77,9 +77,13 @@
 //
 // # Trust
 //
-// Without a secret, every host on the LAN may call the functions that an agent offers. Set
-// Config.SecretFile, for example to [DefaultSecretFile], to admit only the hosts that have the same
-// secret. An agent with [EmbeddedConfig] runs nothing but its own functions, whereas one with
+// By default, an agent uses the same secret as the user's scagent commands, and Start creates that
+// secret if it is missing. The agent therefore joins the user's pool, and no other host until that
+// host has the secret: pair the hosts with "scagent invite", or give them all one file in
+// Config.SecretFile. Config.Cluster keeps a program out of the user's pool, and Config.Open trusts
+// every host on the LAN instead.
+//
+// An agent with [EmbeddedConfig] runs nothing but its own functions, whereas one with
 // [DefaultConfig] lets members run any command.
 package agent
 
@@ -156,7 +160,7 @@ package agent
 //	start    the steps of a start
 //	program  an agent in a user's program: its copies on a host, taking over their jobs, its errors
 //	state    the state directory: copies of it, earlier names of the host
-//	access   who may connect: the routes of the port, invitations, removals
+//	access   who may connect: the secret, the routes of the port, invitations, neighbours, removals
 //	pool     the members, this node's document, the load of workers, benchmarks
 //	events   events between nodes
 //	api      the local HTTP API: its listeners, its backend, the services behind single routes

@@ -31,7 +31,7 @@ func FuzzMessage(f *testing.F) {
 		meant := a.OnMessage(slices.Clone(b))
 		if want := len(b) >= 33 && b[0] == agent.MessageAnnounce && (len(b)-33)%5 == 0 ||
 			len(b) == 22 && b[0] == agent.MessageCall || len(b) == 30 && b[0] == agent.MessageMeet ||
-			len(b) > 0 && b[0] == agent.MessageBus; meant != want {
+			len(b) == 1 && b[0] == agent.MessageRotated || len(b) > 0 && b[0] == agent.MessageBus; meant != want {
 			t.Errorf("OnMessage(%x) accepts the message: %v, want %v", b, meant, want)
 		}
 		if !a.Ready() {

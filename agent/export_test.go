@@ -63,6 +63,7 @@ const (
 	MessageAnnounce = reach.MessageAnnounce // an announcement of a run
 	MessageCall     = reach.MessageCall     // a request for a connection
 	MessageBus      = reach.MessageBus      // of the bus
+	MessageRotated  = reach.MessageRotated  // news of a new secret
 	MessageMeet     = reach.MessageMeet     // a request to connect to a relay
 )
 

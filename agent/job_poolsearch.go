@@ -68,6 +68,8 @@ func (s *poolSearch) hasEnded() bool {
 	switch {
 	case s.lacksSeed(&search):
 		return false
+	case search.Elapsed < quickSearch && s.a.rotation.IsReplaceable() && !s.a.hostHasKeepers():
+		return true // no other host has the secret
 	case search.Elapsed < quickSearch:
 		return !s.a.cfg.Multicast && !search.TriesPeers && search.UntriedSeeds == 0
 	}

@@ -28,8 +28,6 @@ import (
 //   - it gets another cluster name, or the secret of another pool.
 
 const (
-	// keeperMemoryFile is the file with the knownKeepers in the state directory.
-	keeperMemoryFile    = "keepers.json"
 	keeperMemoryVersion = 1
 
 	// keeperMemoryInterval is the time between periodic updates, which make sure that a new secret
@@ -71,7 +69,7 @@ func (a *Agent) openKeeperMemory() *keeperMemory {
 		return m
 	}
 
-	m.path = a.home.Path(keeperMemoryFile)
+	m.path = a.home.Path(home.KeepersFile)
 	isStored := home.ReadJSON(m.path, &m.stored)
 	if isStored && m.isOfThisPool(m.stored) {
 		m.known = m.stored

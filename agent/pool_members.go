@@ -81,6 +81,8 @@ func (a *Agent) Self() membership.Member {
 func (a *Agent) onEvent(e membership.Event) {
 	if !e.Member.Self && e.Member.Status.Present() {
 		a.metMember.Store(true)
+		a.noteSharedSecret(&e.Member)
+		a.neighbours.noteMember()
 	}
 
 	m := &e.Member
@@ -176,11 +178,10 @@ func words[To, From ~string](list []From) []To {
 }
 
 // APIMembers is for scagent's HTTP API; programs use Members. It returns the members in the API's
-// format, followed by nodes with a copied identity, former members that haven't been invited since
-// the pool got its secret, and hosts that speak only the sc-discovery protocol. Like KnownMembers,
-// it doesn't refresh the busy slots and the load.
+// format, followed by nodes with a copied identity, and hosts that speak only the sc-discovery
+// protocol. Like KnownMembers, it doesn't refresh the busy slots and the load.
 func (a *Agent) APIMembers() []api.Member {
-	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.invitations.Uninvited(), a.directory.Externals())
+	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.directory.Externals())
 }
 
 // ForceLeave is for scagent's HTTP API. It removes a failed member from the member lists of all
@@ -247,6 +248,9 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 			return alone
 		},
 	}
+	d.Here.HasOtherHosts = a.hasOtherHosts()
+	d.Here.Secured = a.access.Secured()
+	d.Here.Pairing = a.pairing()
 	d.StaleSecretFile = a.rotation.StaleFile()
 	if a.removals.HasRemoved() {
 		d.RemovedAt = a.removals.RemovedAt

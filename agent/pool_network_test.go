@@ -4,10 +4,8 @@ package agent_test
 
 import (
 	"context"
-	"log"
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +36,7 @@ func (ownListener) Listen(_ context.Context, addr string) (net.Listener, net.Pac
 func TestGossipOfOwnListenerReachesOpenPool(t *testing.T) {
 	t.Parallel()
 	c := agenttest.Loopback(t, 2, func(i int, cfg *agent.Config) {
+		cfg.Open = true
 		if i == 2 {
 			cfg.Network = ownListener{cfg.Network}
 		}
@@ -64,35 +63,21 @@ func TestGossipOfOwnListenerReachesOpenPool(t *testing.T) {
 	}
 }
 
-// wideListener is on the loopback interface, and claims to listen on all.
-type wideListener struct{ *net.TCPListener }
-
-func (l wideListener) Addr() net.Addr {
-	return &net.TCPAddr{IP: net.IPv4zero, Port: l.TCPListener.Addr().(*net.TCPAddr).Port}
-}
-
-type ownWideListener struct{ ownListener }
-
-func (n ownWideListener) Listen(ctx context.Context, addr string) (net.Listener, net.PacketConn, error) {
-	tcp, packets, err := n.ownListener.Listen(ctx, addr)
-	if err != nil {
-		return nil, nil, err
-	}
-	return wideListener{tcp.(*net.TCPListener)}, packets, nil
-}
-
-func TestOwnListenerWithoutSecretGetsWarning(t *testing.T) {
+func TestOwnListenerGetsDefaultSecret(t *testing.T) {
 	t.Parallel()
-	var logged strings.Builder
+	cfg := alone()
+	cfg.Network = ownListener{cfg.Network}
 
-	c := agenttest.Loopback(t, 1, func(_ int, cfg *agent.Config) {
-		cfg.Network = ownWideListener{ownListener{cfg.Network}}
-		cfg.Advertise = "127.0.0.1"
-		cfg.Logger = log.New(&logged, "", 0)
-	})
-	c.Kill(1)
+	a, err := agent.New(cfg)
+	if err == nil {
+		err = a.Start(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
 
-	if !strings.Contains(logged.String(), "even from outside the LAN") {
-		t.Errorf("the log has no warning: %s", &logged)
+	if posture := a.Info().Posture; posture != "secured" {
+		t.Errorf("the agent is %s", posture)
 	}
 }

@@ -67,6 +67,8 @@ var fieldsForFlags = []string{
 	"-retain-tasks", "Config.RetainTasks",
 	"-retain", "Config.Retain",
 	"-secret-file", "Config.SecretFile",
+	"-open", "Config.Open",
+	"-insecure", "Config.Insecure",
 	"-role", "Config.Roles",
 	"-key", "Key",
 }

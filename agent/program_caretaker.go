@@ -200,6 +200,7 @@ func (a *Agent) guestConfig() Config {
 	c.Lease = a.cfg.Lease
 	c.FixedLease = a.cfg.FixedLease
 	c.SecretFile = a.cfg.SecretFile
+	c.Open = !a.access.Secured()
 	c.Network = a.cfg.Network
 	c.Iface = a.cfg.Iface
 	c.Logger = a.cfg.Logger

@@ -455,28 +455,6 @@ func TestScheduleOfAnotherProgramIsNotReplaced(t *testing.T) {
 	}
 }
 
-func TestProgramWithoutSecretOfItsUserWarns(t *testing.T) {
-	h := &programHost{t: t, env: &home.Env{Root: t.TempDir()}}
-	t.Setenv("SCAGENT_SECRET_FILE", h.secretFile("pool"))
-
-	for _, file := range []string{agent.DefaultSecretFile(), ""} {
-		cfg := agent.EmbeddedConfig()
-		cfg.Bind = "127.0.0.1:0"
-		cfg.Multicast = false
-		cfg.Temporary = true
-		cfg.SecretFile = file
-		cfg.Logger.SetOutput(h)
-
-		a, err := agent.New(cfg)
-		h.must(err)
-		h.must(errors.Join(a.Start(t.Context()), a.Close()))
-
-		if got := h.logged("agent.DefaultSecretFile()"); got != (file == "") {
-			t.Errorf("with the secret %q, the log has a warning: %v", file, got)
-		}
-	}
-}
-
 func TestWarningAboutKeysOfForgottenJobs(t *testing.T) {
 	onProgramHost(t, func(t *testing.T, h *programHost) {
 		old := h.deploy(deployment{name: "web-v1", secret: "a"})

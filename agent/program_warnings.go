@@ -3,7 +3,6 @@ package agent
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,21 +15,6 @@ import (
 
 // An embedded agent has no log by default. The warnings in this file then go to slog's default
 // logger.
-
-// warnOfUnusedSecret warns if the program forms an open pool although the user's scagent commands
-// have a secret.
-func (a *Agent) warnOfUnusedSecret() {
-	isOpen := a.cfg.SecretFile == "" && !a.cfg.Insecure
-	if a.cfg.Program == "" || !isOpen || !a.port.IsOfSystem() {
-		return
-	}
-
-	file := DefaultSecretFile()
-	if _, err := os.Stat(file); err == nil {
-		warnAloud(a.cfg.Logger, fmt.Sprintf("agent: this program has no secret, so it won't join the pool whose secret is in %s "+
-			"(to join it, set Config.SecretFile = agent.DefaultSecretFile())", file))
-	}
-}
 
 // warnOfTakeover warns if this agent takes over the jobs in dir from an agent with a different
 // name.

@@ -78,6 +78,7 @@ func (a *Agent) startSteps() []step {
 		a.startSiblings,
 		a.watchNetwork,
 		a.watchIdleness,
+		a.watchNeighbours,
 
 		// Hooks start last, because they can use the API.
 		a.startHooks,

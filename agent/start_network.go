@@ -60,12 +60,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 		cfg.Patience = time.Minute
 	}
 
-	// Invited hosts need TLS, also in an open pool.
 	a.access.ConfigurePort(&cfg)
-	if !a.access.Secured() && a.invitations.Keys() != nil {
-		cfg.OptionalTLS = a.settings.AwaitsGuests
-		cfg.TLS = a.invitations.Keys().Server(port.SortHTTP.ALPN())
-	}
 
 	if bind.Port() == port.DefaultNumber {
 		done := a.askForDefaultPort(cfg.Strict)
@@ -88,6 +83,7 @@ func (a *Agent) openConnector(context.Context) error {
 	a.rotation.Conns = a.conns
 	a.rotation.Recheck = func() { a.hub.Recheck() }
 	a.rotation.Disconnect = a.closeRejected
+	a.rotation.Adopted = a.joinInviter
 
 	a.removals.Connect(a.conns)
 	a.invitations.Connect(a.conns)

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/facts"
@@ -155,6 +156,9 @@ func (a *Agent) traits() membership.Traits {
 // tells the membership layer which node answered the handshake.
 func (a *Agent) dialGossip(ctx context.Context, node, addr string) (net.Conn, error) {
 	c, err := a.conns.DialAt(ctx, port.SortGossip, node, addr)
+	if errors.Is(err, secret.ErrStranger) {
+		return nil, membership.ErrOtherSecret
+	}
 	if err != nil || node != "" || !a.access.Secured() {
 		return c, err
 	}
@@ -192,8 +196,7 @@ func (a *Agent) watchWorker() {
 	}
 }
 
-// watchSecret starts watching for removed hosts and changes of the secret. In an open pool, it
-// instead waits for the pool to get a secret.
+// watchSecret starts watching for removed hosts and changes of the secret.
 func (a *Agent) watchSecret() {
 	if a.rotation.Removals != nil {
 		a.wg.Go(a.removals.Watch)
@@ -201,8 +204,6 @@ func (a *Agent) watchSecret() {
 
 	if a.access.Secured() {
 		a.wg.Go(a.rotation.Watch)
-	} else {
-		a.wg.Go(a.invitations.SecureWhenSettled)
 	}
 }
 
@@ -224,7 +225,14 @@ func (a *Agent) startBeacon(ctx context.Context) error {
 	if a.beacon == nil {
 		return nil
 	}
-	return a.beacon.Start(ctx)
+	if err := a.beacon.Start(ctx); err != nil {
+		return err
+	}
+
+	if a.invitations.IsAble() {
+		a.wg.Go(func() { a.invitations.Announce(a.beacon) })
+	}
+	return nil
 }
 
 func (a *Agent) beaconConfig() beacon.Config {
@@ -245,6 +253,7 @@ func (a *Agent) beaconConfig() beacon.Config {
 			return ok && m.Boot == boot && m.Status == membership.Left
 		},
 		OnStranger: a.conns.JoinStranger,
+		OnRejected: a.neighbours.changed.Send,
 		Services:   a.directory.Services,
 		Members:    a.conns.Present,
 	}

@@ -15,7 +15,7 @@ import (
 // process's own. Only tests change it.
 var homeEnv = func(*Config) *home.Env { return nil }
 
-// openHome claims the state directory.
+// openHome claims the state directory, and finds the secret.
 func (a *Agent) openHome(context.Context) (err error) {
 	switch {
 	case a.term != nil:
@@ -25,9 +25,17 @@ func (a *Agent) openHome(context.Context) (err error) {
 	case a.unlisted:
 		a.home, err = home.Unlisted(a.cfg.StateDir)
 	default:
-		err = a.claimHome()
+		// The secret tells which directories belong to this service.
+		if err := a.findSecret(a.cfg.StateDir); err != nil {
+			return err
+		}
+		return a.claimHome()
 	}
-	return err
+
+	if err != nil {
+		return err
+	}
+	return a.findSecret(a.home.StateDir)
 }
 
 func (c *Config) homeEnv() *home.Env { return cmp.Or(homeEnv(c), home.OSEnv()) }
@@ -46,7 +54,7 @@ func (a *Agent) claimHome() (err error) {
 	}
 
 	if o.Owner.Program != home.Command {
-		if a.services, err = state.NewServices(o.Env, *o.Owner, a.cfg.SecretFile, a.ownFunctions()); err != nil {
+		if a.services, err = state.NewServices(a.secrets, *o.Owner, a.cfg.SecretFile, a.ownFunctions()); err != nil {
 			return err
 		}
 		o.Services = a.services

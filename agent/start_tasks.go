@@ -258,6 +258,7 @@ func (a *Agent) masterConfig() master.Config {
 	// Other nodes. The hub and the pool open after the master.
 	mc.Links = links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) })
 	mc.Announce = func(run tasks.ID, node string) { a.conns.Announce(run, node) }
+	mc.Neighbours = a.neighbours.recent
 	mc.AskMounts = a.askMounts
 	mc.AskProjectPath = a.askProjectPath
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())

@@ -72,6 +72,7 @@ func (c *capture) receiversOf(run tasks.ID) (hosts []string) {
 func capturedCluster(t *testing.T, n int) (*agenttest.Cluster, *capture) {
 	sent := &capture{}
 	c := agenttest.New(t, n, func(i int, cfg *agent.Config) {
+		cfg.Open = true // the test reads the packets
 		if i == 1 {
 			sent.Network = cfg.Network
 			cfg.Network = sent

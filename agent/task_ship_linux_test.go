@@ -18,9 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/policy"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 var ship = tasks.CallOptions{Ship: true}
@@ -39,13 +37,7 @@ var travel = tasks.NewFunc("travel", func(ctx context.Context, in string) (strin
 	return in, nil
 })
 
-func TestMain(m *testing.M) {
-	agent.RunShipped(travel)
-	if !suite.HasBenchmarks() {
-		master.EnableChecks()
-	}
-	suite.RunInMemory(m)
-}
+func init() { runShipped = func() { agent.RunShipped(travel) } }
 
 // shipHeader makes agents ship a file that has only the headers of a program, with one segment of this type.
 func shipHeader(t *testing.T, segment elf.ProgType) {

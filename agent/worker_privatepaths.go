@@ -3,6 +3,7 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/agent/secret"
 )
@@ -10,7 +11,7 @@ import (
 // privatePaths returns the absolute paths of the files and directories that give control of this agent or its pool.
 // Some may not exist.
 func (a *Agent) privatePaths() []string {
-	named := append(a.home.Dirs(), a.cfg.SecretFile, a.cfg.NewSecretFile, secret.DefaultPath(os.Getenv))
+	named := slices.Concat(a.home.Dirs(), []string{a.cfg.SecretFile}, secret.SourceOf("", os.Getenv).Places())
 	if a.cfg.PKI != nil {
 		named = append(named, a.cfg.PKI.KeyFile())
 	}

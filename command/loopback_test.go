@@ -35,6 +35,7 @@ func commandInHome(home string, args ...string) *exec.Cmd {
 		return strings.HasPrefix(v, "SCAGENT_") || strings.HasPrefix(v, "XDG_")
 	})
 	cmd.Env = append(cmd.Env, asProgram+"=1", "TMPDIR="+givenTempDir, "HOME="+home, "LOCALAPPDATA="+home, "APPDATA="+home)
+	cmd.Env = append(cmd.Env, "SCAGENT_SECRET_FILE="+os.Getenv("SCAGENT_SECRET_FILE")) // from TestMain
 	return cmd
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/ownsecret"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -17,5 +18,6 @@ func TestMain(m *testing.M) {
 	}
 
 	cmdtest.Run = Run
+	defer ownsecret.Use()()
 	suite.RunInMemory(m)
 }

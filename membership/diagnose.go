@@ -48,7 +48,7 @@ func (p *Pool) Resolve(ctx context.Context, text string) ([]netip.AddrPort, erro
 	if err != nil {
 		return nil, err
 	}
-	return p.resolve(ctx, sd)
+	return p.config.resolve(ctx, sd)
 }
 
 // CheckSeed is for scagent's own use. It returns an error unless text is a valid address to join,

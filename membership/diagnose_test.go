@@ -110,7 +110,7 @@ func TestJoinSaysThatPoolRequiresSecret(t *testing.T) {
 		}
 
 		time.Sleep(10 * time.Second)
-		if got := n.SeedFailures(); len(got) != 1 || got[0].Err.Error() != "its pool requires a secret" {
+		if got := n.SeedFailures(); len(got) != 1 || !strings.HasPrefix(got[0].Err.Error(), "its pool requires a secret; hint: ") {
 			t.Errorf("SeedFailures = %v, want only the missing secret", got)
 		}
 	})

@@ -35,7 +35,7 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	var targets []netip.AddrPort
 	var errs error
 	for _, sd := range seeds {
-		found, err := p.resolve(ctx, sd)
+		found, err := p.config.resolve(ctx, sd)
 		errs = errors.Join(errs, err)
 		targets = append(targets, found...)
 	}
@@ -44,8 +44,8 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if n > 0 {
 		return n, nil
 	}
-	if len(addrs) == 1 && errors.Is(err, errNeedsSecret) {
-		return 0, fmt.Errorf(`can't join %s: %w; hint: run "scagent invite" on that host, then run the command that it prints here`, addrs[0], errNeedsSecret)
+	if refusal := refusalOf(err, addrs); refusal != nil {
+		return 0, fmt.Errorf("can't join %s: %w", addrs[0], refusal)
 	}
 	return 0, fmt.Errorf("can't join: %w", cmp.Or(errors.Join(errs, err), errors.New("found no other host's address")))
 }
@@ -146,8 +146,8 @@ func (p *Pool) joinGradually(ctx context.Context, targets []netip.AddrPort) (ans
 const unknownName = "unknown"
 
 // NotAllowedError is for scagent's own use. It is the error for a failed join of an address that
-// Config.Allow rejects. Err is the error from Allow, whose message, including any hint, is passed
-// on unchanged.
+// Config.Allow rejects, or whose node has another secret. The message of Err, including any hint, is
+// passed on unchanged.
 type NotAllowedError struct{ Err error }
 
 func (e *NotAllowedError) Error() string { return e.Err.Error() }
@@ -155,6 +155,24 @@ func (e *NotAllowedError) Unwrap() error { return e.Err }
 
 // errNeedsSecret is the error of a node without a secret that tries to join a pool with one.
 var errNeedsSecret = errors.New("its pool requires a secret")
+
+// ErrOtherSecret is for scagent's own use. Config.Dial returns it if the node at an address has another
+// secret than this one.
+var ErrOtherSecret = errors.New("its pool has another secret")
+
+// refusalOf returns the error to show, with its remedy, if the only seed has failed because of its
+// secret. Otherwise it returns nil.
+func refusalOf(err error, seeds []string) *NotAllowedError {
+	switch {
+	case len(seeds) != 1:
+		return nil
+	case errors.Is(err, errNeedsSecret):
+		return &NotAllowedError{fmt.Errorf(`%w; hint: run "scagent invite" on that host, then start this agent with that -code instead of -open`, errNeedsSecret)}
+	case errors.Is(err, ErrOtherSecret):
+		return &NotAllowedError{fmt.Errorf(`%w; hint: get a code with "scagent invite" on that host, then run "scagent join -code CODE -join %s" here`, ErrOtherSecret, seeds[0])}
+	}
+	return nil
+}
 
 // pushPull exchanges the full state with a node. name is the node's memberlist name, or unknownName
 // if only its address is known.
@@ -175,6 +193,9 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 		}
 		if closedByPeer(err) && p.config.GossipKeys == nil && p.hasSecret(at) {
 			return fmt.Errorf("%v: %w", at, errNeedsSecret)
+		}
+		if strings.Contains(err.Error(), ErrOtherSecret.Error()) { // memberlist keeps only the text of an error
+			return fmt.Errorf("%v: %w", at, ErrOtherSecret)
 		}
 		return fmt.Errorf("no agent of cluster %q answered at %v: %s", p.config.Cluster, at, joinFailure(err))
 	}

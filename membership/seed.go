@@ -87,8 +87,25 @@ func parseSeed(s string) (seed, error) {
 	return sd, nil
 }
 
+// ResolveHost is for scagent's own use. It returns the addresses of the host that an element of
+// Config.Seeds refers to. For a tracker's URL, that is the tracker itself.
+func ResolveHost(ctx context.Context, s string) ([]netip.AddrPort, error) {
+	if u, err := url.Parse(s); err == nil && u.Host != "" {
+		s = u.Host
+	}
+
+	sd, err := parseSeed(s)
+	if err != nil {
+		return nil, err
+	}
+
+	c := Config{Resolver: net.DefaultResolver}
+	addrs, err := c.resolve(ctx, sd)
+	return addrs[:min(len(addrs), maxSeedAddrs)], err
+}
+
 // resolve returns the addresses of a seed.
-func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
+func (c *Config) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 
@@ -99,10 +116,10 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	)
 	switch sd.kind {
 	case seedURL:
-		if p.config.Hosts == nil {
+		if c.Hosts == nil {
 			return nil, fmt.Errorf("%q: trackers aren't supported", sd.text)
 		}
-		listed, err := p.config.Hosts(ctx, sd.text)
+		listed, err := c.Hosts(ctx, sd.text)
 		if err != nil {
 			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
@@ -118,7 +135,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 		}
 
 	case seedSRV:
-		_, records, err := p.config.Resolver.LookupSRV(ctx, "", "", sd.host)
+		_, records, err := c.Resolver.LookupSRV(ctx, "", "", sd.host)
 		if err != nil {
 			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
@@ -131,7 +148,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 			return []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), sd.port)}, nil
 		}
 
-		ips, err := p.config.Resolver.LookupNetIP(ctx, "ip", sd.host)
+		ips, err := c.Resolver.LookupNetIP(ctx, "ip", sd.host)
 		if err != nil {
 			return nil, fmt.Errorf("can't resolve the host name %q: %w", sd.text, err)
 		}
@@ -142,7 +159,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 
 	// Trackers and SRV records yield hosts, which need resolving in turn.
 	for _, h := range hosts {
-		found, err := p.resolve(ctx, h)
+		found, err := c.resolve(ctx, h)
 		errs = errors.Join(errs, err)
 		addrs = append(addrs, found...)
 	}

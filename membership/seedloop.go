@@ -70,8 +70,8 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 	for ctx.Err() == nil {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
-		if errors.Is(err, errNeedsSecret) {
-			err = errNeedsSecret // drop the address, because each message already includes the seed
+		if refusal := refusalOf(err, []string{sd.text}); refusal != nil {
+			err = refusal
 		}
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
@@ -115,6 +115,12 @@ func (p *Pool) noteSeedTry(isFirst, answered bool) {
 }
 
 func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
+	// This is usual for a host that is about to be paired. Only the agent knows whether to warn.
+	if errors.Is(err, ErrOtherSecret) {
+		p.log.Debug("membership: the seed has another secret", quoted("seed", sd.text))
+		return
+	}
+
 	var rejected *NotAllowedError
 	if errors.As(err, &rejected) {
 		p.log.Warn("membership: can't join: "+rejected.Error(), quoted("seed", sd.text))
@@ -128,7 +134,7 @@ func (p *Pool) logSeedFailure(sd seed, err error, wait time.Duration) {
 // trySeed joins through a seed's addresses, and skips any that belong to a present member. It
 // returns true if one of them answered, or if it skipped one.
 func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) {
-	addrs, err := p.resolve(ctx, sd)
+	addrs, err := p.config.resolve(ctx, sd)
 	if own := p.ownEndpoints(); slices.ContainsFunc(addrs, func(a netip.AddrPort) bool { return slices.Contains(own, a) }) {
 		p.noteSearch(func(s *Search) { s.SeedIsSelf = true })
 	}

@@ -16,16 +16,19 @@
 // agents should keep their identities and jobs across [Cluster.Restart]. New also works inside a
 // testing/synctest bubble, where waiting takes no real time.
 //
-// [Loopback] starts a cluster on real sockets of 127.0.0.1 instead. Both use a random cluster name
-// and no multicast, so they never join a real pool.
+// [Loopback] starts a cluster on real sockets of 127.0.0.1 instead. Both use a random cluster name,
+// no multicast and a secret of their own, so they never join a real pool or touch the user's secret.
+// An [Option] can set another secret, or Config.Open.
 package agenttest
 
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,6 +38,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/port/memnet"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -60,9 +64,10 @@ type Cluster struct {
 	// cluster from Loopback.
 	Net *memnet.Network
 
-	name    string
-	options []Option
-	setups  []Setup
+	name       string
+	secretFile string
+	options    []Option
+	setups     []Setup
 
 	mu     sync.Mutex
 	agents []*agent.Agent // an element is nil if the agent does not run
@@ -89,7 +94,7 @@ func Loopback(t testing.TB, n int, opts ...any) *Cluster {
 func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 	t.Helper()
 
-	c := &Cluster{Net: network, name: "test-" + rand.Text()[:12]}
+	c := &Cluster{Net: network, name: "test-" + rand.Text()[:12], secretFile: newSecretFile(t)}
 	for _, o := range opts {
 		switch o := o.(type) {
 		case Option:
@@ -110,6 +115,22 @@ func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 		c.Add(t)
 	}
 	return c
+}
+
+// newSecretFile writes a secret that several hosts share. As with a default secret, root's tasks run
+// as nobody on a real network.
+func newSecretFile(t testing.TB) string {
+	t.Helper()
+
+	file := filepath.Join(t.TempDir(), "secret")
+	err := errors.Join(
+		os.WriteFile(file, secret.Chain{{Secret: secret.New()}}.Text(), 0o600),
+		os.WriteFile(file+secret.UnaskedSuffix, nil, 0o600),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 // Host returns the IP address of the i-th agent's host.
@@ -163,6 +184,14 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 
 	for _, f := range c.options {
 		f(i, &cfg)
+	}
+
+	switch {
+	case cfg.SecretFile != "" || cfg.NewSecretFile != "":
+	case cfg.Open || cfg.Insecure:
+		cfg.NewSecretFile = c.secretFile + "-none" // or the user's secret would forbid an open pool
+	default:
+		cfg.SecretFile = c.secretFile
 	}
 
 	a, err := agent.New(cfg)

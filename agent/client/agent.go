@@ -71,9 +71,8 @@ func (c *Client) Join(ctx context.Context, addrs ...string) (int, error) {
 	return out.Joined, err
 }
 
-// JoinInvited makes the agent join a pool with an invitation code, and returns the name of the
-// inviting node. An agent that had no secret restarts soon afterwards. If now is true, it
-// interrupts its running tasks instead of waiting for them.
+// JoinInvited makes the agent join a pool with a short code or a long invitation, and returns the
+// name of the inviting node. agent.Agent.JoinInvited describes code and now.
 func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool string, err error) {
 	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Code: code, Now: now})
 	return out.Pool, err

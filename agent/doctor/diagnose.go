@@ -117,6 +117,13 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 		})
 	}
 
+	if here.HasOtherHosts { // agents with other secrets then belong to other people
+		peers = slices.DeleteFunc(peers, func(p Peer) bool {
+			differs := p.Heard == beacon.OtherSecret || p.Heard == beacon.SecretHere || p.Heard == beacon.SecretThere
+			return differs && !p.Asked && !p.Failed
+		})
+	}
+
 	judged := Judge(here, peers)
 	if slices.ContainsFunc(unresolved, hasCause(api.CauseName)) { // that explains why this node is alone
 		judged = slices.DeleteFunc(judged, hasCause(api.CauseAlone))
@@ -196,6 +203,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 				peers[i].Reason = p.Reason
 				peers[i].ofCommand = p.ofCommand
 			}
+			peers[i].Failed = peers[i].Failed || p.Failed
 			peers[i].Name = cmp.Or(peers[i].Name, p.Name)
 			return
 		}

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/tasks"
@@ -32,6 +30,10 @@ type Here struct {
 	System  string // runtime.GOOS
 	PKI     bool   // the certificates come from the user's own authority
 	Others  int    // the number of other members that are present
+	Secured bool   // this node has a secret
+	// HasOtherHosts is set if one of the other members is on another host.
+	HasOtherHosts bool
+	Pairing       Pairing
 	// CertificateEnd is when this node's certificate from the user's CA expires. It is zero unless
 	// that is soon.
 	CertificateEnd time.Time
@@ -79,9 +81,6 @@ func (p *Peer) String() string {
 	}
 	return fmt.Sprintf("%q at %s", p.Name, p.At)
 }
-
-// host returns the name of the peer's host, or its address if the name is unknown.
-func (p *Peer) host() string { return cmp.Or(tasks.Line(p.Name), p.At.Addr().String()) }
 
 // order lists the causes, most important first.
 var order = []api.Cause{
@@ -141,7 +140,7 @@ func (h *Here) network() (list []api.Finding) {
 		list = append(list, finding(api.CauseLoopback, "restart it without -bind and -advertise, or give them an address on this host's network",
 			"this agent uses a loopback address, which other hosts can't reach"))
 	case h.Loopback && h.Far != nil:
-		list = append(list, finding(api.CauseNoNetwork, "connect this host to the same private network as the others, or give all hosts the same secret, created with: scagent secret new",
+		list = append(list, finding(api.CauseNoNetwork, "connect this host to the same private network as the others, or restart the agents without -open and pair them with: scagent invite",
 			"this agent can reach only agents on this host: %s", reason(h.Far)))
 	case h.Loopback, h.Mute && h.Others == 0:
 		list = append(list, finding(api.CauseNoNetwork, `bring up a network interface (see "ip address"), or join a member directly with: scagent join ADDR`,
@@ -182,7 +181,12 @@ func (h *Here) alone() api.Finding {
 		return finding(api.CauseAlone, `run "scagent join ADDR" with a member's address, or start the agent with -join ADDR`,
 			"this agent knows no other members, and -no-multicast stops it from discovering any")
 	}
-	return finding(api.CauseAlone, `run "scagent agent" on another host, or if one is already running, check it with: scagent doctor ADDR`,
+
+	add := `run "scagent agent -open" on another host`
+	if h.Secured {
+		add = `add a host with "scagent invite"`
+	}
+	return finding(api.CauseAlone, add+", or if one is already running, check it with: scagent doctor ADDR",
 		"no other agents found: either none is running on this network, or the network blocks multicast")
 }
 
@@ -194,23 +198,18 @@ func (h *Here) peer(p *Peer) api.Finding {
 
 // mismatch returns the finding for nodes that reject each other because of their settings.
 func (h *Here) mismatch(p *Peer) api.Finding {
-	byDefault := ""
-	if path := secret.DefaultPath(os.Getenv); path != "" {
-		byDefault = " (by default " + path + ")"
-	}
-
 	switch {
 	case p.Answer.What == Secured || p.Heard == beacon.SecretThere:
-		return finding(api.CauseSecretHere, `run "scagent invite" on `+p.host()+", then run the command that it prints here",
-			"%s has a secret, but this host has none", p)
+		return finding(api.CauseSecretHere, h.Pairing.Advice(beacon.SecretThere, p.At.Addr()), "%s isn't in this pool: it has a secret, but this host has none", p)
 	case p.Answer.What == Unsecured || p.Heard == beacon.SecretHere:
-		return finding(api.CauseSecretThere, `run "scagent invite" here, then run the command that it prints on `+p.host(),
-			"%s has no secret, but this host has one", p)
+		return finding(api.CauseSecretThere, h.Pairing.Advice(beacon.SecretHere, p.At.Addr()), "%s isn't in this pool: it has no secret, but this host has one", p)
 	case p.Answer.What == OtherSecret && h.PKI && p.Heard != beacon.OtherSecret:
 		return finding(api.CauseSecret, `run "scagent doctor" on that host too: one of the two can tell whether the CA, the clock or the secret is wrong`,
 			"%s and this host reject each other's certificates", p)
+	case (p.Answer.What == OtherSecret || p.Heard == beacon.OtherSecret) && !p.Member && !p.Failed && !h.PKI:
+		return finding(api.CauseSecret, h.Pairing.Advice(beacon.OtherSecret, p.At.Addr()), "%s isn't in this pool: the two hosts have different secrets", p)
 	case p.Answer.What == OtherSecret || p.Heard == beacon.OtherSecret:
-		return finding(api.CauseSecret, "copy the current -secret-file"+byDefault+" to the host with the old one, and restart its agent; "+
+		return finding(api.CauseSecret, "copy the current secret file to the host with the old one, and restart its agent; "+
 			"a host with a worker token needs only the output of: scagent secret token",
 			"%s and this host have different secrets", p)
 	case p.Heard == beacon.OtherVersion:
@@ -239,7 +238,7 @@ func unreached(p *Peer) api.Finding {
 		if p.Heard != 0 {
 			return finding(api.CauseFarAway, sameNetwork, "%s was discovered, but this agent isn't allowed to connect to it: %s", p, reason(p.Answer.Err))
 		}
-		return finding(api.CauseFarAway, `to connect across networks, give both hosts the same secret, created with "scagent secret new"`,
+		return finding(api.CauseFarAway, `to connect across networks, restart both agents without -open and pair them with: scagent invite`,
 			"this agent isn't allowed to connect to %s: %s", p, reason(p.Answer.Err))
 	case Expired:
 		return finding(api.CauseClock, `set the clocks with "timedatectl set-ntp true", or reissue that certificate`,

@@ -72,3 +72,15 @@ func TestJudgeSortsByImportance(t *testing.T) {
 		t.Errorf("without others, Judge = %+v", alone)
 	}
 }
+
+func TestUserBesideRootsAgentIsToldAboutSudo(t *testing.T) {
+	own := netip.MustParseAddr("10.0.0.1")
+	p := Pairing{Own: Addresses{own}, IsReplaceable: true, IsShutOut: true}
+
+	if got := p.Advice(beacon.OtherSecret, own); !strings.Contains(got, "sudo") || !strings.Contains(got, "-api-group") || strings.Contains(got, "invite") {
+		t.Errorf("the advice for this host is %q", got)
+	}
+	if got := p.Advice(beacon.OtherSecret, own.Next()); !strings.Contains(got, "invite") {
+		t.Errorf("the advice for another host is %q", got)
+	}
+}

@@ -15,6 +15,10 @@ import (
 // maxN is the highest number of an agent. It limits how many agents one user can run on a host.
 const maxN = 10_000
 
+// KeepersFile is the file in a state directory that lists the keepers which its node knows. It exists
+// only while there are any.
+const KeepersFile = "keepers.json"
+
 func isAgentNumber(n int) bool { return 1 <= n && n <= maxN }
 
 // Options configure a Home. The zero Options are the defaults.
@@ -101,7 +105,7 @@ func (e *Env) CheckGroup(group string) (gid int, err error) {
 // takeNumbered reserves one of the user's state directories: the one that the owner had before,
 // else the first that is free.
 func (h *Home) takeNumbered(o *Options) error {
-	base := h.env.stateBase()
+	base := h.env.StateBase()
 	if base == "" {
 		return errors.New("HOME isn't set, so the agent has nowhere to store its state; hint: set HOME, or use -state-dir")
 	}
@@ -239,7 +243,7 @@ func (h *Home) lockState() error {
 	}
 	h.StateDir = dir
 
-	if err := makeDirs(dir, h.env.stateMode()); err != nil {
+	if err := MakeDirs(dir, h.env.stateMode()); err != nil {
 		return err
 	}
 
@@ -267,7 +271,7 @@ func (h *Home) openBackup() error {
 
 // MakeStateDir creates a directory and its missing parents, with the mode that this user's agents
 // use for state directories.
-func MakeStateDir(dir string) error { return makeDirs(dir, OSEnv().stateMode()) }
+func MakeStateDir(dir string) error { return MakeDirs(dir, OSEnv().stateMode()) }
 
 // stateMode returns the mode for state directories. Root's directories can be traversed by others,
 // because tasks that run as another user must reach their work directories.

@@ -105,9 +105,9 @@ func isDir(path string) bool {
 	return err == nil && fi.IsDir()
 }
 
-// stateBase returns the parent of the user's state directories, or "" if the environment doesn't
+// StateBase returns the parent of the user's state directories, or "" if the environment doesn't
 // define one.
-func (e *Env) stateBase() string {
+func (e *Env) StateBase() string {
 	if runtime.GOOS == "windows" {
 		if d := e.Getenv("LOCALAPPDATA"); d != "" {
 			return filepath.Join(d, "scagent", "state")
@@ -198,12 +198,12 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 
 func noPlace(err error) error { return fmt.Errorf("can't create the agent's socket: %w", err) }
 
-// makeDirs creates a directory and its missing parents with exactly this mode. os.MkdirAll would
+// MakeDirs creates a directory and its missing parents with exactly this mode. os.MkdirAll would
 // apply the umask. Each new directory is synced in its parent.
-func makeDirs(dir string, mode fs.FileMode) error {
+func MakeDirs(dir string, mode fs.FileMode) error {
 	err := os.Mkdir(dir, mode)
 	if up := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && up != dir {
-		if err := makeDirs(up, mode); err != nil {
+		if err := MakeDirs(up, mode); err != nil {
 			return err
 		}
 		err = os.Mkdir(dir, mode)

@@ -47,7 +47,7 @@ type NoAccessError struct {
 
 func (e *NoAccessError) Error() string {
 	if e.Group == "" {
-		return fmt.Sprintf("the agent at unix://%s is restricted to its owner; hint: run this as that user, or restart the agent with -api-group and a group that you're in", e.Socket)
+		return fmt.Sprintf("the agent at unix://%s is restricted to its owner; hint: run this as that user, with sudo if that is root, or restart the agent with -api-group and a group that you're in", e.Socket)
 	}
 	return fmt.Sprintf("the agent at unix://%s is restricted to its owner and the group %q; hint: join that group, or run this as one of its members", e.Socket, e.Group)
 }

@@ -60,8 +60,7 @@ type Announcement struct {
 	HTTP      string `json:"http,omitempty"`       // URL of the API over TCP, http://IP:PORT
 	TokenFile string `json:"token_file,omitempty"` // the file with the token for the API over TCP
 	StateDir  string `json:"state_dir"`
-	// SecretFile is the path of the agent's secret. Without a secret, it is where the agent would
-	// write one for an invitation.
+	// SecretFile is the path of the agent's secret. It is empty in an open pool.
 	SecretFile string    `json:"secret_file,omitempty"`
 	StartedAt  time.Time `json:"started_at"`
 	// Program is the name of the program that embeds the agent, or Command for scagent itself.
@@ -89,7 +88,7 @@ func (h *Home) Where() string {
 // Some may not exist.
 func (h *Home) Dirs() []string {
 	dirs := append([]string{h.StateDir, h.env.systemDir()}, h.env.searchedDirs(h.env.UID)...)
-	if base := h.env.stateBase(); base != "" {
+	if base := h.env.StateBase(); base != "" {
 		dirs = append(dirs, base)
 	}
 	return dirs
@@ -208,6 +207,8 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	settings.json ¹        settings that were changed at run time (package state)
 //	peers.json ¹           addresses of members, for the next start
 //	secret                 replacements for the secret that the node has received from the pool
+//	shared-secret          the path of the secret file, if other hosts may have that secret
+//	default-secret         the default secret, if it has no other place (package secret)
 //	removals.json          removals of hosts, and each member's key until 30 days after it was last seen
 //	keepers.json           the keepers that the node knows
 //	keepers-ended.json     the last 32 sets of keepers that ended on this node:

@@ -194,7 +194,7 @@ func TestDirectoriesFromEnvironment(t *testing.T) {
 			if got := e.runtimeDirs(7)[0]; got != c.runtime {
 				t.Errorf("runtime directory is %s, want %s", got, c.runtime)
 			}
-			if got := e.stateBase(); got != c.base {
+			if got := e.StateBase(); got != c.base {
 				t.Errorf("state directories are in %q, want %q", got, c.base)
 			}
 		})

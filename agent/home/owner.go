@@ -125,11 +125,11 @@ func numbersIn(base string) (numbers []int) {
 
 // StateDirs returns the numbered state directories of the user.
 func (e *Env) StateDirs() (dirs []string) {
-	if e.stateBase() == "" {
+	if e.StateBase() == "" {
 		return nil
 	}
 
-	base, _ := filepath.Abs(e.stateBase()) // after an error there are none
+	base, _ := filepath.Abs(e.StateBase()) // after an error there are none
 	for _, n := range numbersIn(base) {
 		dirs = append(dirs, numbered(base, n))
 	}

@@ -50,7 +50,7 @@ func TestFindReturnsAgentOfService(t *testing.T) {
 
 func TestServiceKeepsEarlierState(t *testing.T) {
 	e := testEnv(t)
-	old := e.stateBase()
+	old := e.StateBase()
 	getenv := e.Getenv
 	e.Getenv = func(k string) string {
 		if k == "STATE_DIRECTORY" {
@@ -58,11 +58,11 @@ func TestServiceKeepsEarlierState(t *testing.T) {
 		}
 		return getenv(k)
 	}
-	if got := e.stateBase(); got != "/var/lib/scagent" {
+	if got := e.StateBase(); got != "/var/lib/scagent" {
 		t.Errorf("a new service has its state in %s", got)
 	}
 	mkdir(t, old, 0o700)
-	if got := e.stateBase(); got != old {
+	if got := e.StateBase(); got != old {
 		t.Errorf("a service with state in %s has it in %s now", old, got)
 	}
 }

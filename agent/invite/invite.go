@@ -20,9 +20,6 @@ const (
 	// "name", the host's random "guest_key", and the SHA-256 of the guest key as "id". In a form
 	// without "guest_key", "id" is a node id or a name. The response is the text of a secret file.
 	// A refused key gets status 403 and a one-line message.
-	//
-	// A node without a secret accepts TLS only for HTTP, and its certificate contains the key from
-	// which its id is derived.
 	Path = "/scagent/v1/invitation"
 	// NameHeader is the response header that gives the inviting node's name.
 	NameHeader = "Scagent-Name"

@@ -17,6 +17,7 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership/beacon"
 )
 
 const (
@@ -33,33 +34,92 @@ var errOtherKey = errors.New("another key")
 // Dial opens a TCP connection.
 type Dial = func(ctx context.Context, addr string) (net.Conn, error)
 
-// Join fetches the secret from the inviting node, and writes it to file. name is this host's name,
-// which the inviting node shows in its log and its list of invitations. Join returns the inviting
-// node's name, and stores that node's addresses next to the file, where Seeds finds them.
-func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
-	if _, err := os.Lstat(file); err == nil {
-		return c.joinAgain(name, file, dial)
+// RetryError is a failure that may pass, because the inviting host wasn't found or didn't answer.
+type RetryError struct{ error }
+
+// Guest is a host that joins a pool by invitation.
+type Guest struct {
+	Name string // which the inviting node shows in its log and its list of invitations
+	File string // the secret file, which may be missing
+	Dial Dial
+
+	// IsUnasked makes secret.IsUnasked true for the new secret. A secret that replaces an unasked one
+	// is always unasked.
+	IsUnasked bool
+
+	// LAN is the network on which Find listens for inviting nodes, or nil to use no multicast.
+	// Interfaces is as in beacon.Config.
+	LAN        beacon.Network
+	Interfaces []string
+}
+
+// Join fetches the secret from the inviting node, and writes it to g.File, which must be missing or
+// replaceable unless this invitation has written it. It returns the inviting node's name, and stores
+// that node's addresses next to the file, where Seeds finds them.
+func (g *Guest) Join(ctx context.Context, c *Code) (pool string, err error) {
+	if secret.CheckReplaceable(g.File) != nil {
+		return g.joinAgain(ctx, c)
 	}
 
 	// Write the two companion files first, so that a host that can't store the secret doesn't use
 	// up the invitation.
-	guestKey, err := c.guestKey(file + guestSuffix)
+	guestKey, err := c.guestKey(g.File + guestSuffix)
 	if err != nil {
 		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
-	if err := home.RewriteFile(file+seedsSuffix, []byte(strings.Join(c.Addrs, "\n")+"\n"), 0o600); err != nil {
+	if err := home.RewriteFile(g.File+seedsSuffix, []byte(strings.Join(c.Addrs, "\n")+"\n"), 0o600); err != nil {
 		return "", fmt.Errorf("can't store the secret: %w", err)
 	}
 
-	chain, pool, err := c.redeem(name, guestKey, dial)
+	chain, pool, err := g.redeem(ctx, c, guestKey)
 	if err == nil {
-		err = chain.Save(file)
+		err = g.save(chain)
 	}
 	if err != nil {
-		os.Remove(file + seedsSuffix)
+		os.Remove(g.File + seedsSuffix)
 		return "", err
 	}
 	return pool, nil
+}
+
+// save stores the pool's secrets. The file may have got them meanwhile, as when it is shared with the
+// inviting host.
+func (g *Guest) save(chain secret.Chain) error {
+	err := secret.Replace(g.File, chain, g.IsUnasked || secret.IsUnasked(g.File))
+	if !errors.Is(err, secret.ErrShared) {
+		return err
+	}
+
+	if stored, err := secret.Load(g.File); err == nil && chain.Has(stored.Current()) {
+		return nil
+	}
+	return AlreadyShared(g.File)
+}
+
+// AlreadyShared returns the error for a host whose secret in file an invitation may not replace.
+func AlreadyShared(file string) error {
+	return fmt.Errorf(`%w, in %s; hint: to add the other host to this pool, run "scagent invite" here instead`+
+		"; hint: to leave this pool for good, stop the agent, move that file away, and run: scagent join -code CODE", secret.ErrShared, file)
+}
+
+// ErrKeeper is the error for a host that can't change pools, because it is the keeper of its own.
+var ErrKeeper = errors.New("this host is a keeper, so joining another pool would give that pool a second set of keepers" +
+	"; hint: end the keepers first with: scagent keep -none")
+
+// client returns an HTTP client that makes one connection for each request, and follows no redirects.
+func (g *Guest) client(timeout time.Duration, config *tls.Config) *http.Client {
+	config.MinVersion = tls.VersionTLS13
+	return &http.Client{
+		Timeout:       timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			DisableKeepAlives:      true,
+			DisableCompression:     true,
+			MaxResponseHeaderBytes: maxAnswer,
+			TLSClientConfig:        config,
+			DialContext:            func(ctx context.Context, _, addr string) (net.Conn, error) { return g.Dial(ctx, addr) },
+		},
+	}
 }
 
 // guestKey returns the random key that identifies this host to the inviting node, so that it can
@@ -77,22 +137,24 @@ func (c *Code) guestKey(path string) (string, error) {
 }
 
 // redeem asks the inviting node for the secret, at the first of its addresses that answers.
-func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, pool string, err error) {
-	client := http.Client{Timeout: joinTimeout, Transport: &http.Transport{
-		DisableKeepAlives: true,
-		TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: c.checkKey},
-		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
-	}}
+func (g *Guest) redeem(ctx context.Context, c *Code, guestKey string) (chain secret.Chain, pool string, err error) {
+	client := g.client(joinTimeout, &tls.Config{InsecureSkipVerify: true, VerifyConnection: c.checkKey})
 	form := url.Values{
 		"key":       {string(c.Key[:])},
-		"name":      {name},
+		"name":      {g.Name},
 		"guest_key": {guestKey},
 		"id":        {hashGuestKey(guestKey)}, // for nodes that ignore guest_key
 	}
 
 	err = fmt.Errorf("can't reach the inviting host at %s; hint: open its TCP port, or invite from a host that this one can reach", strings.Join(c.Addrs, " or "))
 	for _, at := range c.Addrs {
-		res, failed := client.PostForm("https://"+at+Path, form)
+		req, failed := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+at+Path, strings.NewReader(form.Encode()))
+		if failed != nil {
+			continue
+		}
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+
+		res, failed := client.Do(req)
 		if failed == nil {
 			chain, err = c.readAnswer(res)
 			return chain, res.Header.Get(NameHeader), err
@@ -101,7 +163,7 @@ func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, poo
 			err = fmt.Errorf("the host at %s doesn't have the inviting host's key, so it may be intercepting the connection; note: nothing was sent to it", at)
 		}
 	}
-	return nil, "", err
+	return nil, "", &RetryError{err}
 }
 
 // readAnswer parses the secret in the inviting node's response. It returns an error if the secret
@@ -111,7 +173,7 @@ func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
 
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("lost the connection to the inviting host (%w); hint: run the command again", err)
+		return nil, &RetryError{fmt.Errorf("lost the connection to the inviting host (%w); hint: run the command again", err)}
 	}
 	if res.StatusCode != http.StatusOK {
 		return nil, errors.New(strings.TrimSpace(string(answer)))

@@ -1,6 +1,7 @@
 package invite
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -8,15 +9,32 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// joinAgain handles a Join on a host that already has a secret file. It changes nothing, and
-// succeeds only if this invitation wrote the file and the inviting node still accepts its secret.
-func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) {
-	exists := fmt.Errorf("this host already has a secret in %s; hint: if you no longer need it, move the file away and try again", file)
+// HasUsed reports whether this host has got its secret through t.
+func (g *Guest) HasUsed(t Typed) bool {
+	c := g.Recall(t)
+	return c != nil && g.usedKey(c) != ""
+}
 
-	guest, _ := os.ReadFile(file + guestSuffix) // missing if there was no earlier attempt
+// usedKey returns the guest key with which this host has redeemed c, or "" if it hasn't.
+func (g *Guest) usedKey(c *Code) string {
+	guest, _ := os.ReadFile(g.File + guestSuffix) // missing if there was no earlier attempt
 	id, guestKey, _ := strings.Cut(strings.TrimSpace(string(guest)), " ")
-	_, noSeeds := os.Lstat(file + seedsSuffix) // a failed attempt removes this file
-	if id != c.ID() || guestKey == "" || noSeeds != nil {
+
+	_, noSeeds := os.Lstat(g.File + seedsSuffix) // a failed attempt removes this file
+	if id != c.ID() || noSeeds != nil {
+		return ""
+	}
+	return guestKey
+}
+
+// joinAgain handles a Join on a host whose secret isn't replaceable. It changes nothing, and succeeds
+// only if this invitation wrote the file and the inviting node still accepts its secret.
+func (g *Guest) joinAgain(ctx context.Context, c *Code) (pool string, err error) {
+	file := g.File
+	exists := AlreadyShared(file)
+
+	guestKey := g.usedKey(c)
+	if guestKey == "" {
 		return "", exists
 	}
 
@@ -26,7 +44,7 @@ func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) 
 	}
 
 	// The same guest key does not count as a further use.
-	chain, pool, err := c.redeem(name, guestKey, dial)
+	chain, pool, err := g.redeem(ctx, c, guestKey)
 	if err != nil {
 		return "", fmt.Errorf("this host already joined with this invitation (its secret is in %s), but the inviting host didn't confirm it: %w", file, err)
 	}

@@ -1,7 +1,6 @@
 package invite
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -35,6 +34,9 @@ type Invitation struct {
 	// had no secret or ran an older version (see List.Bind).
 	Secret    string `json:"secret,omitempty"`
 	Withdrawn bool   `json:"withdrawn,omitempty"`
+
+	// Envelope contains the invitation's Code, sealed with its short code. It is nil if it has none.
+	Envelope []byte `json:"envelope,omitempty"`
 }
 
 // ID returns the id by which users refer to the invitation. It doesn't reveal the key.
@@ -73,8 +75,7 @@ func (i *Invitation) check(chain secret.Chain) error {
 }
 
 // List contains the invitations that a node has made. The caller must serialize calls, and save the
-// List after each change. Methods with a chain parameter expect the node's secrets, or nil in an
-// open pool.
+// List after each change. Methods with a chain parameter expect the node's secrets.
 type List struct {
 	Invitations []Invitation `json:"invitations,omitempty"`
 
@@ -82,24 +83,24 @@ type List struct {
 	minute time.Time
 }
 
-// Any reports whether the list has an invitation that a host may still try to redeem. That includes
-// invitations that expired less than a day ago.
-func (l *List) Any() bool {
-	return slices.ContainsFunc(l.Invitations, func(i Invitation) bool { return time.Since(i.Until) <= keepFor })
-}
-
-// Add gives the invitation a new random key, ties it to the current secret, and adds it to the
-// list. It returns the key.
-func (l *List) Add(i Invitation, chain secret.Chain) (key [keyBytes]byte) {
-	rand.Read(key[:])
-	i.Hash = sha256.Sum256(key[:])
-	if chain != nil {
-		i.Secret = chain.Current().Cluster()
-	}
+// Add adds the invitation with the key of c to the list, and ties it to the current secret.
+func (l *List) Add(i Invitation, c *Code, chain secret.Chain) {
+	i.Hash = sha256.Sum256(c.Key[:])
+	i.Secret = chain.Current().Cluster()
 
 	l.Invitations = slices.DeleteFunc(l.Invitations, func(i Invitation) bool { return time.Since(i.Until) > keepFor })
 	l.Invitations = append(l.Invitations, i)
-	return key
+}
+
+// Envelopes returns the envelopes of the invitations that a further host can use, newest first.
+func (l *List) Envelopes(chain secret.Chain) [][]byte {
+	envelopes := [][]byte{}
+	for _, i := range slices.Backward(l.Open(chain)) {
+		if i.Envelope != nil && len(i.Guests) < i.Uses {
+			envelopes = append(envelopes, i.Envelope)
+		}
+	}
+	return envelopes
 }
 
 // Bind ties the invitations that have no Secret to the oldest secret in chain. It picks the oldest
@@ -141,9 +142,8 @@ func (l *List) Withdraw(id string, chain secret.Chain) (was Invitation, ok bool)
 	return was, true
 }
 
-// Admit redeems the invitation whose key is in r, and returns the secrets to send to the invited
-// host. A host that was already admitted may ask again, which doesn't count as another use.
-func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
+// Check returns the invitation whose key is in r, or the reason why Admit would refuse r.
+func (l *List) Check(r Request, chain secret.Chain) (*Invitation, error) {
 	i, err := l.find(r)
 	if err != nil {
 		return nil, err
@@ -151,17 +151,30 @@ func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
 	if err := i.check(chain); err != nil {
 		return nil, err
 	}
-	if !i.Worker && !chain.Current().Full() {
+
+	switch {
+	case !i.Worker && !chain.Current().Full():
 		return nil, errors.New("the invitation is for the full secret, but the inviting host now has only a worker token; hint: invite from another host")
+	case !i.hasAdmitted(r) && len(i.Guests) >= i.Uses:
+		return nil, errors.New(`another host has already used the invitation; hint: run "scagent invite" again on the inviting host, with -uses N for several hosts`)
+	}
+	return i, nil
+}
+
+func (i *Invitation) hasAdmitted(r Request) bool {
+	return r.guest() != "" && slices.Contains(i.Guests, r.guest())
+}
+
+// Admit redeems the invitation whose key is in r, and returns the secrets to send to the invited
+// host. A host that was already admitted may ask again, which doesn't count as another use.
+func (l *List) Admit(r Request, chain secret.Chain) (secret.Chain, error) {
+	i, err := l.Check(r, chain)
+	if err != nil {
+		return nil, err
 	}
 
-	guest := r.guest()
-	asksAgain := guest != "" && slices.Contains(i.Guests, guest)
-	if !asksAgain {
-		if len(i.Guests) >= i.Uses {
-			return nil, errors.New(`another host has already used the invitation; hint: run "scagent invite" again on the inviting host, with -uses N for several hosts`)
-		}
-		i.Guests = append(i.Guests, guest)
+	if !i.hasAdmitted(r) {
+		i.Guests = append(i.Guests, r.guest())
 		i.Hosts = append(i.Hosts, fmt.Sprintf("%.64s (%s)", r.Name, r.Source))
 	}
 

@@ -20,8 +20,9 @@ type inviter struct {
 
 func newInviter(valid time.Duration, uses int) *inviter {
 	n := &inviter{chain: secret.Chain{{Secret: secret.New()}}}
-	key := n.Add(Invitation{Until: time.Now().Add(valid), Uses: uses}, n.chain)
-	n.key = key[:]
+	c := &Code{Key: [keyBytes]byte{1, 2, 3}}
+	n.Add(Invitation{Until: time.Now().Add(valid), Uses: uses}, c, n.chain)
+	n.key = c.Key[:]
 	return n
 }
 

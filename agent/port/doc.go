@@ -20,7 +20,7 @@
 // that sendfile and splice work. On other systems, and for connections that are not TCP (see
 // package memnet), the connection is wrapped so that its first read returns the byte again.
 //
-// With Config.TLS, the handshake comes first. Unless Config.OptionalTLS is set, connections without
+// With Config.TLS, the handshake comes first. Connections without
 // TLS are closed, and a plain HTTP request gets status 400 and the advice to use https.
 //
 // The ALPN names are sc-gossip/1, sc-link/1 and http/1.1. A pool with a secret accepts only TLS 1.3

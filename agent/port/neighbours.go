@@ -75,7 +75,7 @@ func (n *Neighbours) Check(a netip.Addr) error {
 }
 
 func notOnNetwork(a netip.Addr) error {
-	return fmt.Errorf(`%s is on another subnet or a public network; hint: to allow it, give all hosts the same secret (see "scagent secret new"), or use -insecure`, a)
+	return fmt.Errorf(`%s is on another subnet or a public network; hint: to allow it, remove -open and pair the hosts with "scagent invite", or use -insecure`, a)
 }
 
 // CheckOwn returns an error if neighbours can't reach this host at its own address a. The address

@@ -52,10 +52,6 @@ type Config struct {
 	// TLS, if not nil, makes TLS mandatory for all connections. Their protocol (gossip, tasks or
 	// HTTP) is then selected by ALPN. The handshake must finish within FirstByteTimeout.
 	TLS *tls.Config
-	// OptionalTLS, if not nil, makes the Port accept connections without TLS even though TLS is
-	// set. Connections with TLS must then speak HTTP, and are refused while the function returns
-	// false.
-	OptionalTLS func() bool
 
 	// Network opens the sockets. Default: Machine.
 	Network Network
@@ -71,7 +67,7 @@ type Config struct {
 func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // hasSecret reports whether all connections must use TLS.
-func (c *Config) hasSecret() bool { return c.TLS != nil && c.OptionalTLS == nil }
+func (c *Config) hasSecret() bool { return c.TLS != nil }
 
 const (
 	// maxStrangers is how many connections may be waiting for their first byte or for the end of

@@ -109,7 +109,7 @@ func (p *Port) sort(c net.Conn) {
 	sorted, sort, token, err := p.identify(c)
 
 	_, secured := sorted.(*tls.Conn)
-	plain := err == nil && p.config.TLS != nil && p.config.OptionalTLS == nil && !secured && sort != SortCalled
+	plain := err == nil && p.config.TLS != nil && !secured && sort != SortCalled
 	if plain {
 		p.refusePlain(sorted, sort) // before Leave, because the answer takes a moment
 	}
@@ -158,18 +158,13 @@ func (p *Port) identify(c net.Conn) (sorted net.Conn, sort Sort, token Token, er
 		err = c.SetReadDeadline(time.Time{})
 	}
 
-	if err == nil && sort == SortTLS && p.config.acceptsTLS() {
+	if err == nil && sort == SortTLS && p.config.TLS != nil {
 		sorted, sort, err = p.handshake(sorted)
 		if err == nil {
 			p.counts.sorted[sort].Add(1)
 		}
 	}
 	return sorted, sort, token, err
-}
-
-// acceptsTLS reports whether a connection may begin a TLS handshake now.
-func (c *Config) acceptsTLS() bool {
-	return c.TLS != nil && (c.OptionalTLS == nil || c.OptionalTLS())
 }
 
 // reasonOf returns the reason to refuse a connection that identify could not identify.

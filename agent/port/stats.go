@@ -15,7 +15,7 @@ const (
 	RefusedSource                  // maxPerSource was reached for its source
 	RefusedSilent                  // no first byte within Config.FirstByteTimeout
 	RefusedGone                    // ended or reset before the first byte
-	RefusedTLS                     // TLS, but Config.TLS is not set, or Config.OptionalTLS returned false
+	RefusedTLS                     // TLS, but Config.TLS is not set
 	RefusedHandshake               // the TLS handshake failed or took too long
 	RefusedPlain                   // no TLS, but Config.TLS is set
 	RefusedHops                    // it passed a router, see Config.DirectOnly

@@ -97,7 +97,10 @@ const plainHTTP = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConne
 // set up a node with another secret or without one. warnStranger limits the number of lines, and
 // does not log connections that were closed or fell silent.
 func (p *Port) warnStranger(c net.Conn, err error) {
-	if p.config.OptionalTLS != nil || isTimeout(err) || isHangUp(err) {
+	// A host with another secret notices that first and tells its own user, as it does before pairing.
+	var alert *net.OpError
+	hasRefusedUs := errors.As(err, &alert) && alert.Op == "remote error"
+	if isTimeout(err) || isHangUp(err) || hasRefusedUs {
 		return
 	}
 

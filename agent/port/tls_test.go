@@ -90,23 +90,6 @@ func TestConnectionsWithoutTLSAreRefused(t *testing.T) {
 	})
 }
 
-func TestOptionalTLSIsRefusedWhileNobodyNeedsIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, wanted := memnet.New(), false
-		p := open(t, port.Config{Bind: ipA, Network: n.Host(ipA), TLS: serverTLS(t), OptionalTLS: func() bool { return wanted }})
-		wantClosed(t, dial(t, p, "\x16\x03"))
-		if got := p.Stats(); got.Refused[port.RefusedTLS] != 1 {
-			t.Errorf("Stats() = %+v; want 1 refused for TLS", got)
-		}
-		wanted = true
-		c, err := p.DialAs(t.Context(), port.SortHTTP, p.Addr().String(), &tls.Config{InsecureSkipVerify: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.Close()
-	})
-}
-
 // They get an answer, and are strangers until they have closed the connection.
 func TestPlainHTTPClientsCountAsStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -166,7 +166,8 @@ func isDNSName(s string) bool {
 	return s != "" && len(s) <= 253 && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.") == ""
 }
 
-var errStranger = errors.New("its certificate was issued with a different secret")
+// ErrStranger means that the other side of a connection has none of the accepted secrets.
+var ErrStranger = errors.New("its certificate was issued with a different secret")
 
 // maxVerified is how many verified certificates a secret caches.
 const maxVerified = 2048
@@ -204,7 +205,7 @@ func (s *Secret) checkIssuer(leaf *x509.Certificate) (Peer, error) {
 		}
 		return Peer{Node: node, Submit: a.role == roleMaster}, nil
 	}
-	return Peer{}, errStranger
+	return Peer{}, ErrStranger
 }
 
 // isNamed reports whether raw, one of the acceptable CA names that a server sent, is the name of

@@ -24,8 +24,8 @@ func TestSignatureOfKnownCertificateIsCheckedOnce(t *testing.T) {
 	if err != nil || !first.Submit {
 		t.Fatalf("verify = %+v, %v; want a master", first, err)
 	}
-	if _, err := New().verify(leaf); !errors.Is(err, errStranger) {
-		t.Errorf("another secret answers %v, want %v", err, errStranger)
+	if _, err := New().verify(leaf); !errors.Is(err, ErrStranger) {
+		t.Errorf("another secret answers %v, want %v", err, ErrStranger)
 	}
 
 	s.authorities = func() [2]authority { panic("the signature is checked again") }

@@ -2,15 +2,12 @@ package secret
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
@@ -264,41 +261,4 @@ func (c Chain) Save(path string) error {
 		return fmt.Errorf("secret file: %w", err)
 	}
 	return nil
-}
-
-// Find returns the path of the secret file to use. It tries flag (the value of -secret-file), then
-// $SCAGENT_SECRET_FILE, then DefaultPath if that file exists. It returns "" if there is no secret.
-//
-// If an explicitly named file is missing, or Find can't tell whether DefaultPath exists, it returns
-// the path anyway. Load then fails, so the agent doesn't run without a secret by accident.
-func Find(flag string, getenv func(string) string) string {
-	if path := cmp.Or(flag, getenv("SCAGENT_SECRET_FILE")); path != "" {
-		return path
-	}
-
-	path := DefaultPath(getenv)
-	_, err := os.Lstat(path)
-	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
-	if path == "" || missing {
-		return ""
-	}
-	return path
-}
-
-// DefaultPath returns the default location of the secret file. It is /etc/scagent/secret for root,
-// and $XDG_CONFIG_HOME/scagent/secret or ~/.config/scagent/secret for other users. For other users,
-// it returns "" if neither XDG_CONFIG_HOME nor HOME is set.
-func DefaultPath(getenv func(string) string) string {
-	if os.Geteuid() == 0 {
-		return "/etc/scagent/secret"
-	}
-
-	base := getenv("XDG_CONFIG_HOME")
-	if base == "" && getenv("HOME") != "" {
-		base = filepath.Join(getenv("HOME"), ".config")
-	}
-	if base == "" {
-		return ""
-	}
-	return filepath.Join(base, "scagent", "secret")
 }

@@ -17,6 +17,16 @@
 //
 // An agent refuses to start if it doesn't know the version of a secret or token.
 //
+// # The default secret
+//
+// An agent that is given no secret uses the default one, and creates it if necessary (Source). Such
+// a file begins with the comment "# only on this host" until another host gets its secret, and only
+// so long may an invitation replace it (replaceable.go). These files can stand beside it:
+//
+//	secret.unasked  makes root's tasks run as nobody (IsUnasked)
+//	secret.old      the replaceable secret that this host had before
+//	secret.lock     locked while a process shares or replaces a replaceable secret
+//
 // # Keys
 //
 // These keys are derived from the secret by HKDF with SHA-256 (RFC 5869) and the salt "scagent/v1":

@@ -113,12 +113,12 @@ func TestFindFailsClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for config, want := range map[string]string{closed: filepath.Join(closed, "scagent/secret"), dir: "", file: "", filepath.Join(dir, "none"): ""} {
-		got := Find("", func(name string) string {
+		got := SourceOf("", func(name string) string {
 			if name == "XDG_CONFIG_HOME" {
 				return config
 			}
 			return ""
-		})
+		}).Find()
 		if got != want {
 			t.Errorf("with %s: Find = %q, want %q", config, got, want)
 		}

@@ -179,12 +179,12 @@ func (r *Removal) Share(next *Secret, node string, claims Claims, now time.Time)
 	return share
 }
 
-// Reset replaces all secrets with s. The keyring forgets the old secrets, so no chain that descends
+// Reset replaces all secrets with c. The keyring forgets the old secrets, so no chain that descends
 // from them can be merged.
-func (k *Keyring) Reset(s *Secret) error {
+func (k *Keyring) Reset(c Chain) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.set(Chain{{Secret: s}}, s, time.Time{})
+	return k.set(c, c.Current(), time.Time{})
 }
 
 // keyOnlyName is the server name of connections on which the nodes prove only their own keys. Nodes without a common

@@ -168,23 +168,23 @@ func TestFind(t *testing.T) {
 	dir := t.TempDir()
 	env := map[string]string{"XDG_CONFIG_HOME": dir}
 	get := func(k string) string { return env[k] }
-	if got := Find("a", get); got != "a" {
+	if got := SourceOf("a", get).Find(); got != "a" {
 		t.Errorf("Find with a flag = %q", got)
 	}
 	if os.Geteuid() != 0 {
 		path := filepath.Join(dir, "scagent", "secret")
-		if got := Find("", get); got != "" {
+		if got := SourceOf("", get).Find(); got != "" {
 			t.Errorf("Find without a file = %q, want none", got)
 		}
 		if err := (Chain{{Secret: New()}}).Save(path); err != nil {
 			t.Fatal(err)
 		}
-		if got := Find("", get); got != path {
+		if got := SourceOf("", get).Find(); got != path {
 			t.Errorf("Find = %q, want %q", got, path)
 		}
 	}
 	env["SCAGENT_SECRET_FILE"] = "b"
-	if got := Find("", get); got != "b" {
+	if got := SourceOf("", get).Find(); got != "b" {
 		t.Errorf("Find with the variable = %q", got)
 	}
 }

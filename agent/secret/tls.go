@@ -170,11 +170,15 @@ func (k *Keyring) verify(cs tls.ConnectionState) (Peer, error) {
 
 	for _, e := range k.current().chain {
 		peer, err := e.Secret.verify(cs.PeerCertificates[0])
-		if !errors.Is(err, errStranger) {
+		if !errors.Is(err, ErrStranger) {
 			return peer, err
 		}
 	}
-	return Peer{}, errStranger
+
+	if uris := cs.PeerCertificates[0].URIs; len(uris) != 1 || uris[0].Scheme != "scagent" {
+		return Peer{}, errors.New("its certificate doesn't come from a secret")
+	}
+	return Peer{}, ErrStranger
 }
 
 // PeerOf returns the node at the other end of a connection that Server or Client configured. It

@@ -56,6 +56,9 @@ type Config struct {
 	// Close. The Beacon holds a lock during the call, so OnStranger must neither block nor call the
 	// Beacon.
 	OnStranger func(Heard)
+	// OnRejected is called for each announcement of a node with another secret; see Beacon.Sightings. It
+	// must not block, and may be nil.
+	OnRejected func()
 	// Members returns the size of the pool. Members of a large pool delay their calls of
 	// OnStranger, so that they don't all join a newcomer at once. Like Known, it must return
 	// quickly. If it is nil, there is no delay.
@@ -274,6 +277,8 @@ func (b *Beacon) run(conn Conn) {
 					step = len(startDelays)
 					announce.advance(replyDelay(n))
 				}
+			case helloFromNeighbour: // a short command can then tell its user why it finds nobody
+				announce.advance(replyDelay(b.cfg.Members()))
 			case fromMapReader:
 				now := time.Now()
 				if now.After(mapUntil) { // the delay spreads the maps of the nodes

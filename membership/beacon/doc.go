@@ -36,6 +36,11 @@
 // a pool answers it, usually within half a second, and the node joins that member. A small pool
 // answers only nodes that it still considers members, for example after a quick restart.
 //
+// # Invitations
+//
+// A node that has an invitation with a short code also sends its address unencrypted, once a second,
+// so that the invited host finds it (inviters.go).
+//
 // # sc-discovery hosts
 //
 // supercluster's discovery library, sc-discovery, uses the same group and port. A beacon without

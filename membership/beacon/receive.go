@@ -72,17 +72,22 @@ func newReceiver(b *Beacon, onLink func(netip.Addr) bool) *receiver {
 type outcome int
 
 const (
-	ignored           outcome = iota
-	fromMember                // another member has announced itself, so this node can stay silent
-	helloFromMember           // a member may not know that this node is in its pool
-	helloFromStranger         // a node searches for a pool
-	fromMapReader             // an sc-discovery host reads maps of services
+	ignored            outcome = iota
+	fromMember                 // another member has announced itself, so this node can stay silent
+	helloFromMember            // a member may not know that this node is in its pool
+	helloFromStranger          // a node searches for a pool
+	helloFromNeighbour         // a node with another secret has just started
+	fromMapReader              // an sc-discovery host reads maps of services
 )
 
 // receive handles a datagram.
 func (r *receiver) receive(p Packet) outcome {
 	b := r.b
 	b.count(&b.stats.Received)
+
+	if isInviter(p.Data) {
+		return ignored
+	}
 
 	trusted := b.codec.sealed()
 	p.From = p.From.Unmap()

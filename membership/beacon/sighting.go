@@ -70,14 +70,20 @@ func (b *Beacon) Sightings() []Sighting {
 }
 
 // addSighting records a sighting, replacing any earlier sighting with the same node, source address
-// and kind. If the list is full, it drops the oldest one.
-func (b *Beacon) addSighting(s Sighting, rejected []byte) {
+// and kind. If the list is full, it drops the oldest one. It reports whether the sender has been
+// silent for longer than a running node would be.
+func (b *Beacon) addSighting(s Sighting, rejected []byte) (isNew bool) {
 	s.At = time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	isNew = len(b.sightings) < maxSightings // otherwise it may only have been forgotten
 	b.sightings = slices.DeleteFunc(b.sightings, func(o storedSighting) bool {
 		replaced := o.From == s.From && o.Node == s.Node && o.Kind == s.Kind
+		if replaced && s.At.Sub(o.At) < 2*interval {
+			isNew = false
+		}
+
 		expired := s.At.Sub(o.At) >= sightingAge
 		return replaced || expired
 	})
@@ -86,6 +92,7 @@ func (b *Beacon) addSighting(s Sighting, rejected []byte) {
 		b.sightings = slices.Delete(b.sightings, 0, 1)
 	}
 	b.sightings = append(b.sightings, storedSighting{s, string(rejected)})
+	return isNew
 }
 
 // reject counts a datagram that decode rejected with err. If it is an announcement, reject records a sighting.
@@ -119,6 +126,15 @@ func (b *Beacon) reject(p Packet, err error) outcome {
 		s.Addr = a.addr
 	}
 
-	b.addSighting(s, p.Data)
-	return b.drop(counter)
+	isNew := b.addSighting(s, p.Data)
+	b.count(counter)
+
+	differsInSecret := s.Kind != OtherVersion && s.Kind != OtherCluster
+	if differsInSecret && b.cfg.OnRejected != nil {
+		b.cfg.OnRejected()
+	}
+	if isNew && differsInSecret && p.Data[flagsOffset]&flagHello != 0 {
+		return helloFromNeighbour
+	}
+	return ignored
 }

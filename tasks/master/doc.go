@@ -23,7 +23,7 @@
 //
 // Files are named topic_subject.go. A file without a subject contains the core of its topic:
 //
-//	master      configuration, locking, the tasks in memory, periodic audits, suspension
+//	master      configuration, locking, the tasks in memory, periodic audits, counts of open jobs
 //	submit      turning a submission into a run: duplicates, targets, waiting for workers
 //	run         phases and forms of runs; pacing, halting, changes, cancellation; results
 //	batch       adding tasks, storing and paging them in blocks; clients that detach or rejoin

@@ -41,6 +41,9 @@ type Config struct {
 	// that would have targeted the worker report it as missing. It must not block. Default: it
 	// returns true.
 	Failed func(node string) bool
+	// Neighbours returns a message about nearby hosts that aren't in the pool, or "". It is added to the
+	// error when no worker matches. It must not block, and may be nil.
+	Neighbours func() string
 
 	// Lease is how long a worker must normally be silent before its tasks get further attempts
 	// elsewhere. The required time grows with the age of an attempt, unless FixedLease is set.

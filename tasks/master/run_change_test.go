@@ -121,7 +121,7 @@ func TestHoldRecallsTasksThatWereSentAhead(t *testing.T) {
 	withJournals(t, 1, run, func(t *testing.T, b *cluster) {
 		id := b.detachedList("x", 200, 0)
 		time.Sleep(200 * time.Millisecond)
-		if sent, _ := b.m.Unsettled(); sent <= 2 {
+		if sent := assignedTasks(b.m); sent <= 2 {
 			t.Fatalf("the worker has %d tasks, want more than its slots", sent)
 		}
 
@@ -464,4 +464,16 @@ func TestSummaryCountsTimeOnHold(t *testing.T) {
 			t.Errorf("HeldFor after a restart = %v, want %v", got, heldForUnknown)
 		}
 	})
+}
+
+// assignedTasks returns how many tasks are assigned to workers.
+func assignedTasks(m *Master) (n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, w := range m.roster.workers {
+		assigned, _ := w.Len()
+		n += assigned
+	}
+	return n
 }

@@ -92,8 +92,6 @@ func (t *task) queuedReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return &tasks.Wait{Code: tasks.WaitRetryDelay}
 	case m.quarantine != nil:
 		return m.quarantine.reason(t)
-	case m.suspendedFor != "":
-		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.suspendedFor}
 	case t.Bound != nil:
 		return t.boundReason()
 	}

@@ -2,6 +2,8 @@ package master
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -75,7 +77,20 @@ func (ro *roster) searchLocked(search *workerSearch, s *tasks.Submission, c *sch
 	}
 
 	search.selection = sel
-	return nil, err
+	return nil, m.withNeighbours(err)
+}
+
+// withNeighbours adds Config.Neighbours to an ErrNoMatch, because the missing workers may only lack
+// the pool's secret.
+func (m *Master) withNeighbours(err error) error {
+	if !errors.Is(err, tasks.ErrNoMatch) || m.cfg.Neighbours == nil {
+		return err
+	}
+
+	if text := m.cfg.Neighbours(); text != "" {
+		return fmt.Errorf("%w; note: %s", err, text)
+	}
+	return err
 }
 
 // unmatchedSelection reports whether Options.Unmatched allows s to be accepted while no worker

@@ -202,7 +202,7 @@ func (s *Scheduler) isOpenFor(w *Worker, c *Class) bool {
 }
 
 func (s *Scheduler) paused(w *Worker) bool {
-	return s.Suspended || s.Only != "" && w.ID != s.Only || s.now.Before(w.PausedUntil)
+	return s.Only != "" && w.ID != s.Only || s.now.Before(w.PausedUntil)
 }
 
 // mayRun reports whether w may run t, without checking whether it has free slots and resources.

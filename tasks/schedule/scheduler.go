@@ -12,9 +12,8 @@ import (
 
 // Scheduler assigns one master's queued tasks to its workers. It is not safe for concurrent use.
 type Scheduler struct {
-	Random    *rand.Rand // chooses among workers with equal load
-	Suspended bool       // no worker gets tasks; after changing it, call Wake for every worker
-	Only      string     // if set, only the worker with this id gets tasks; after changing it, call Wake for every worker
+	Random *rand.Rand // chooses among workers with equal load
+	Only   string     // if set, only the worker with this id gets tasks; after changing it, call Wake for every worker
 
 	// FilesOf returns a task's input files or nil, and must return the same value each time. Hints
 	// records which workers have those files. Either both fields are set, or both are nil.

@@ -472,17 +472,13 @@ func (w *Worker) Close(ctx context.Context) error {
 }
 
 // Outcomes returns how many outcomes wait for the acks of their masters.
-func (w *Worker) Outcomes() int { return w.OutcomesFor(func(string) bool { return true }) }
-
-// OutcomesFor returns how many outcomes are waiting to be acknowledged by the masters for whose
-// node id master returns true.
-func (w *Worker) OutcomesFor(master func(node string) bool) int {
+func (w *Worker) Outcomes() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	n := 0
 	for _, a := range w.attempts {
-		if a.phase == wire.Finished && master(a.master) {
+		if a.phase == wire.Finished {
 			n++
 		}
 	}

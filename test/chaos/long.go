@@ -72,7 +72,7 @@ func (r *runner) runLong(ctx context.Context) (*result, error) {
 		return nil, err
 	}
 
-	r.secured = true // keepers need a secret
+	r.secured = true
 	if err := r.start(ctx); err != nil {
 		return nil, err
 	}

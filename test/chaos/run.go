@@ -34,7 +34,7 @@ type options struct {
 	spread                         time.Duration // time over which submissions are spread; 0: as fast as possible
 	long                           time.Duration // running time of each task, which then has output, files and a checkpoint; 0: short tasks
 	keepers                        bool          // the masters keep the jobs
-	secured                        bool          // the pool has a secret
+	secured                        bool          // the pool has a secret from "secret new" instead of the default one
 	profile                        string
 	seed                           uint64
 	spareMaster                    bool

@@ -11,12 +11,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/test/harness/ownsecret"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestProgramOfFirstReleaseWorks(t *testing.T) {
 	suite.Long(t)
 	program := build(t, "./testdata/program")
+
+	defer ownsecret.Use()() // the program names no secret
 
 	if out, err := exec.Command(program).CombinedOutput(); err != nil {
 		t.Fatalf("the program: %v\n%s", err, out)

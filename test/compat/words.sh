@@ -6,12 +6,13 @@
 #   SOCK      the socket of the agent that G and H ask
 #   JSONTOOL  the path of jsontool.py
 
-# on HOST COMMAND... runs a command on a host, without the settings of the caller.
+# on HOST COMMAND... runs a command on a host, without the settings of the caller. The first releases
+# recorded their lines in a pool without a secret, so SCAGENT_OPEN keeps it open. A named secret wins.
 on() {
   local i=$1
   shift
   ip netns exec "h$i" env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME="$T/home$i" XDG_RUNTIME_DIR="$T/run$i" \
-    XDG_STATE_HOME="$T/state$i" ${TMPDIR:+"TMPDIR=$TMPDIR"} "$@"
+    XDG_STATE_HOME="$T/state$i" SCAGENT_OPEN=true ${TMPDIR:+"TMPDIR=$TMPDIR"} "$@"
 }
 
 # The limit only ends a command that hangs.

@@ -87,7 +87,7 @@ func TestContainersAndVPNsAreNotOnLAN(t *testing.T) {
 ip addr add 172.30.32.1/23 dev hassio && ip link set hassio up &&
 ip tuntap add nordlynx mode tun && ip addr add 10.5.0.2/16 dev nordlynx && ip link set nordlynx up &&
 ip tuntap add office mode tap && ip addr add 10.6.0.2/16 dev office && ip link set office up`).ok(t)
-	h.agent("-name", "h").err.await(t, "no secret, so any host on 10.77.0.0/24 can run tasks here")
+	h.agent("-name", "h", "-open").err.await(t, "no secret, so any host on 10.77.0.0/24 can run tasks here")
 	if id := h.sh("find /var/lib/scagent -name host -exec cat {} +").ok(t); !strings.Contains(id, `"cards":["02:00:0a:4d:00:01"]`) {
 		t.Errorf("the host is identified by %s; want the address of eth0 alone", id)
 	}

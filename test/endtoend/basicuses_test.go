@@ -26,11 +26,11 @@ func TestTrackerIsReachedByItsName(t *testing.T) {
 	tracker.scagent("secret", "new", "-secret-file", secret).ok(t)
 	tracker.agent("-name", "first", "-role", "tracker,worker", "-secret-file", secret)
 
-	l.run(t, "without a secret, the cure is named", func(t *testing.T) {
-		open := far.agent("-join", "tracker.host")
-		open.err.await(t, "membership: can't join: ", "hint: give all hosts the same secret")
+	l.run(t, "without the secret, the cure is named", func(t *testing.T) {
+		stranger := far.agent("-join", "tracker.host")
+		stranger.err.await(t, "membership: can't join", "scagent join -code CODE -join tracker.host")
 
-		if r := open.call("members"); !containsAll(r.stderr, []string{"can't join tracker.host: ", "\nscagent: hint: give all hosts the same secret"}) {
+		if r := stranger.call("members"); !containsAll(r.stderr, []string{"can't join tracker.host: ", "\nscagent: hint: get a code with"}) {
 			t.Errorf("%s\nwant the cure", r)
 		}
 	})

@@ -149,7 +149,7 @@ func TestJoinInfoMonitorAndLeave(t *testing.T) {
 		Slots, Pid                                  int
 		Counters                                    map[string]uint64
 	}](t, b.call("info", "-json").ok(t))
-	if info.Name != "b" || info.Addr != "10.77.0.2:44201" || info.Posture != "open" || info.Socket != b.socket || info.Slots != 3 ||
+	if info.Name != "b" || info.Addr != "10.77.0.2:44201" || info.Posture != "secured" || info.Socket != b.socket || info.Slots != 3 ||
 		info.Pid != b.pid() || info.Version == "" || info.Trust == "" || len(info.Counters) == 0 {
 		t.Errorf("info is %+v", info)
 	}

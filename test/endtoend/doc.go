@@ -8,6 +8,10 @@
 // per test run. The tests use them as people do, through commands, and check output and exit
 // status.
 //
+// The hosts of a lab share root's default secret, so their agents form a secured pool without any
+// flag. The hosts from lab.strangers have a secret each, and those of lab.open run with
+// SCAGENT_OPEN=true. No host sees the machine's /etc/scagent.
+//
 // Namespaces have no names. Each lives as long as a process that the test starts for it, and that
 // process ends with the test, even if the test is killed. The tests change nothing on the machine,
 // so they can run at the same time as each other and as an agent of the machine.

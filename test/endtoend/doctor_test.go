@@ -122,10 +122,9 @@ func TestDoctorFindsNothingInAHealthyPool(t *testing.T) {
 	for _, secret := range []bool{false, true} {
 		l := newLab(t)
 		a, b, _ := l.bridged()
-		var flags []string
+		flags := []string{"-open"}
 		if secret {
-			flags = []string{"-secret-file", l.dir + "/secret"}
-			a.scagent("secret", "new", "-secret-file", l.dir+"/secret").ok(t)
+			flags = nil
 		}
 		assemble(t, patience, a.agent(append(flags, "-name", "a")...), b.agent(append(flags, "-name", "b")...))
 		if list := a.findings("10.77.0.2"); len(list) > 0 {
@@ -206,8 +205,8 @@ func TestDoctorFindsWhatDiffers(t *testing.T) {
 		cause, back string // what is found on each of the two
 		says        string
 	}{
-		{"the cluster", nil, []string{"-cluster", "other"}, "cluster", "cluster", `"default"`},
-		{"a secret there", nil, []string{"-secret-file", one}, "secret-missing", "secret-alone", "has a secret"},
+		{"the cluster", []string{"-open"}, []string{"-open", "-cluster", "other"}, "cluster", "cluster", `"default"`},
+		{"a secret there", []string{"-open"}, []string{"-secret-file", one}, "secret-missing", "secret-alone", "has a secret"},
 		{"the secret", []string{"-secret-file", one}, []string{"-secret-file", other}, "secret-differs", "secret-differs", "different secrets"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -226,14 +225,14 @@ func TestDoctorFindsWhatDiffers(t *testing.T) {
 	}
 	t.Run("the version", func(t *testing.T) {
 		old := buildCommit(t, "b900714^") // the last commit with version 1 of gossip
-		a, b, _ := newLab(t).bridged()
+		a, b, _ := newLab(t).open().bridged()
 		a.agent("-name", "a")
 		start(t, b.Command(old, "agent", "-name", "old"))
 		a.finds("version")
 		a.finds("version", "10.77.0.2")
 	})
 	t.Run("the clock", func(t *testing.T) {
-		a, b, _ := newLab(t).bridged()
+		a, b, _ := newLab(t).open().bridged()
 		a.agent("-name", "a")
 		go http.Serve(b.occupy("10.77.0.2:44201"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat))
@@ -280,7 +279,7 @@ func TestDoctorFindsWhatIsWrongWithANode(t *testing.T) {
 
 func TestDoctorSaysWhatIsAtAnAddress(t *testing.T) {
 	suite.Long(t)
-	a, b, _ := newLab(t).bridged()
+	a, b, _ := newLab(t).open().bridged()
 	a.agent("-name", "a")
 	a.finds("not-listening", "10.77.0.2")
 	a.finds("no-host", "10.77.0.99")
@@ -294,7 +293,7 @@ func TestDoctorSaysWhatIsAtAnAddress(t *testing.T) {
 // but cannot connect to it. Neither has a secret, so the log must not suggest one.
 func TestLogInContainerSuggestsNoSecret(t *testing.T) {
 	suite.Long(t)
-	l := newLab(t)
+	l := newLab(t).open()
 	h, c := l.hosts(1)[0], l.host()
 	h.sh("ip link add docker0 type bridge mcast_snooping 0 && ip addr add 172.17.0.1/16 dev docker0 && ip link set docker0 up").ok(t)
 	pid := strings.Split(c.Path(""), "/")[2]

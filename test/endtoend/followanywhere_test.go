@@ -20,9 +20,8 @@ func TestTaskCanBeFollowedFromAnyHost(t *testing.T) {
 			l := newLab(t)
 			hs := l.hosts(2)
 			var flags []string
-			if posture == "secured" {
-				hs[0].scagent("secret", "new", "-secret-file", l.dir+"/secret").ok(t)
-				flags = []string{"-secret-file", l.dir + "/secret"}
+			if posture == "open" {
+				flags = []string{"-open"}
 			}
 			a := hs[0].agent(append([]string{"-name", "a"}, flags...)...)
 			b := hs[1].agent(append([]string{"-name", "b"}, flags...)...)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/scagent/scagent/test/harness/hosts"
@@ -18,6 +19,7 @@ type lab struct {
 	*hosts.Lab
 	t   testing.TB // the test, or the subtest that runs
 	dir string     // files that all hosts see
+	env []string   // the first Env of each new host
 }
 
 // host is a host of a lab.
@@ -81,7 +83,33 @@ func (l *lab) host() *host {
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	h.Env = slices.Clone(l.env)
 	return &host{h, l}
+}
+
+// open makes the agents and commands of all later hosts run without a secret, unless they name one.
+// Unlike -open, the variable also suits releases that were open by default.
+func (l *lab) open() *lab {
+	l.env = []string{"SCAGENT_OPEN=true"}
+	return l
+}
+
+// strangers is hosts for hosts that don't share root's default secret.
+func (l *lab) strangers(n int) []*host {
+	l.t.Helper()
+	those := l.hosts(n)
+	for _, h := range those {
+		h.ownSecret()
+	}
+	return those
+}
+
+// ownSecret gives the host an empty /etc/scagent of its own.
+func (h *host) ownSecret() {
+	h.lab.t.Helper()
+	if err := h.OwnSecret(); err != nil {
+		h.lab.t.Fatal(err)
+	}
 }
 
 // hosts returns n hosts on a network of their own: 10.77.0.1, 10.77.0.2 and so on.

@@ -184,7 +184,7 @@ func (l *lab) readAll(t *testing.T, name string) []byte {
 // conditions must hold.
 func TestNeighbourHardlyHarmsOpenPool(t *testing.T) {
 	suite.Long(t)
-	s := besieged(t)
+	s := besieged(t, "-open")
 	did := s.withstand(t, 64<<20, time.Second)
 	for _, what := range []string{"packets to the third party"} {
 		if did[what] > 0 {

@@ -55,7 +55,7 @@ type examplePool struct {
 	bin   string // the first directory of the PATH
 }
 
-// newExamplePool starts n1 and n2. If keepers are named, the pool has a secret, and masters with these names.
+// newExamplePool starts n1 and n2. If keepers are named, the pool also has masters with these names.
 func newExamplePool(t *testing.T, keepers []string) *examplePool {
 	t.Helper()
 	need(t, "bash")
@@ -69,12 +69,6 @@ func newExamplePool(t *testing.T, keepers []string) *examplePool {
 	p.connect("10.0.0", all...)
 	for _, h := range all {
 		h.Env = append(h.Env, "PATH="+strings.Join([]string{p.bin, filepath.Dir(binary(t)), os.Getenv("PATH")}, ":"))
-		if len(keepers) > 0 {
-			h.Env = append(h.Env, "SCAGENT_SECRET_FILE="+filepath.Join(p.dir, "secret"))
-		}
-	}
-	if len(keepers) > 0 {
-		all[0].scagent("secret", "new").ok(t)
 	}
 
 	p.spare = all[1]

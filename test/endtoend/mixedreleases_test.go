@@ -29,7 +29,7 @@ func buildCommit(t *testing.T, commit string) string {
 func TestOldAndNewAgentsFormPool(t *testing.T) {
 	suite.Long(t)
 	old := buildCommit(t, firstRolling)
-	l := newLab(t)
+	l := newLab(t).open()
 	for _, secret := range []string{"", l.file("secret", "")} {
 		hosts, flags := l.hosts(2), []string{}
 		if secret != "" {

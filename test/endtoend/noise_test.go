@@ -23,7 +23,7 @@ func TestNoiseChangesOnlyCounters(t *testing.T) {
 	suite.Long(t)
 	t.Parallel()
 	const packets, connections = 5000, 2000
-	hosts := newLab(t).hosts(3)
+	hosts := newLab(t).open().hosts(3)
 	hosts[2].ttl(255) // otherwise the port drops the packets unread
 	a, b := hosts[0].agent("-name", "a"), hosts[1].agent("-name", "b")
 	assemble(t, patience, a, b)

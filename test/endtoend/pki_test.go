@@ -135,7 +135,7 @@ func TestCertificatesOfOwnAuthority(t *testing.T) {
 		words  []string
 	}{
 		{"not all three", 2, with(tls[:4]), []string{"-tls-ca, -tls-cert and -tls-key must be used together"}},
-		{"no secret", 1, tls, []string{"also need a secret", "scagent secret new"}},
+		{"no secret", 1, append([]string{"-open"}, tls...), []string{"also need a secret"}},
 		{"a certificate of another authority", 1, with(append(own.issue("e", "10.77.0.4"), "-tls-ca", l.dir+"/other.ca")), []string{"-tls-cert", "-tls-ca"}},
 		{"an invalid certificate", 1, with(append(tls[:4:4], "-tls-key", l.dir+"/own.ca")), []string{"-tls-key"}},
 		{"no such file", 1, with(append(tls[:4:4], "-tls-key", l.dir+"/nowhere")), []string{"-tls-key", "/nowhere"}},

@@ -13,10 +13,15 @@ import (
 // primesExample returns the command line of the example, with a Python that has cloudpickle.
 func primesExample(t *testing.T) string {
 	t.Helper()
+	return "PYTHONPATH=$EXAMPLES/../../agent/client/python exec " + pythonWithCloudpickle(t) + " -B $EXAMPLES/python/primes.py "
+}
+
+func pythonWithCloudpickle(t *testing.T) string {
+	t.Helper()
 
 	for _, python := range []string{"/usr/bin/python3", "python3"} {
 		if exec.Command(python, "-c", "import cloudpickle").Run() == nil {
-			return "PYTHONPATH=$EXAMPLES/../../agent/client/python exec " + python + " -B $EXAMPLES/python/primes.py "
+			return python
 		}
 	}
 	t.Skip("needs python3 with cloudpickle")

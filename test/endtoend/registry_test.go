@@ -152,7 +152,8 @@ func TestImageOfTheSubmittersRegistryRunsOnAgentsOfRootAndOfAUser(t *testing.T) 
 	hosts[2].sh(fmt.Sprintf("install -d -m 700 -o %s %s", user.Uid, home)).ok(t)
 	program := filepath.Join(home, "program") // an image needs a path to the program that the user can follow
 	hosts[2].sh(fmt.Sprintf("install -m 755 %s %s", binary(t), program)).ok(t)
-	hosts[2].Env = []string{"XDG_RUNTIME_DIR=" + home}
+	hosts[2].sh(fmt.Sprintf("install -m 600 -o %s /etc/scagent/secret %s", user.Uid, home)).ok(t)
+	hosts[2].Env = []string{"XDG_RUNTIME_DIR=" + home, "SCAGENT_SECRET_FILE=" + home + "/secret"}
 	ofUser := &agent{host: hosts[2], process: start(t, hosts[2].Command("setpriv", "--reuid", user.Uid, "--regid", user.Gid, "--clear-groups",
 		program, "agent", "-name", "of-user", "-state-dir", home+"/state", "-join", submitter.addr))}
 	ofUser.up()

@@ -252,15 +252,15 @@ func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 	f := newFar(t, "ip daddr 0.0.0.0/0")
 	tracker, others := f.trackers[0], append(f.homes, f.public)
 	for i, h := range append(others, tracker) {
-		h.Env = append(h.Env, fmt.Sprint("SCAGENT_SECRET_FILE=", f.dir, "/manual", i), fmt.Sprint("SCAGENT_NAME=m", i))
+		h.ownSecret()
+		h.Env = append(h.Env, fmt.Sprint("SCAGENT_NAME=m", i))
 	}
 
-	var agents []*agent
 	var code string
 	ran := 0
 	for line := range strings.Lines(section) {
 		line, on, ok := strings.Cut(strings.TrimSpace(line), "# ")
-		args := strings.Fields(strings.NewReplacer("t.example.org", "10.77.0.1", "CODE", code).Replace(line))
+		args := strings.Fields(strings.ReplaceAll(line, "t.example.org", "10.77.0.1"))
 		if !ok || len(args) < 3 || args[0] != "$" || args[1] != "scagent" {
 			continue
 		}
@@ -273,24 +273,27 @@ func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 			where = others
 		}
 		for _, h := range where {
-			if args[2] == "agent" {
-				agents = append(agents, h.agent(args[3:]...))
-				continue
+			switch args[2] {
+			case "agent":
+				terminal, _ := h.typed("exec " + strings.Join(args[1:], " "))
+				terminal.written.await(t, " API at ")
+				if h != tracker {
+					terminal.await("Enter the code:")
+					terminal.press(code + "\n")
+					terminal.written.await(t, "joined ")
+				}
+			case "invite":
+				terminal, _ := h.typed(strings.Join(args[1:], " "))
+				code = shortCode.FindString(terminal.written.await(t, " -code "))
+			default:
+				h.awaitPool(4)
+				if out := h.scagent(args[2:]...).ok(t); args[2] == "submit" && strings.Count(out, "\n") != 4 {
+					t.Errorf("%s printed %q; want a line of each of 4", line, out)
+				}
 			}
-
-			out := h.scagent(args[2:]...).ok(t)
-			if args[2] == "invite" {
-				_, code, _ = strings.Cut(out, "scagent join ")
-			}
-			if args[2] == "submit" && strings.Count(out, "\n") != 4 {
-				t.Errorf("%s printed %q; want a line of each of 4", line, out)
-			}
-		}
-		if len(agents) == 4 {
-			assemble(t, patience, agents...)
 		}
 	}
-	if ran != 7 {
-		t.Errorf("%d commands were run; want 7", ran)
+	if ran != 5 {
+		t.Errorf("%d commands were run; want 5", ran)
 	}
 }

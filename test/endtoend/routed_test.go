@@ -17,7 +17,7 @@ import (
 func TestPortWithoutSecretRejectsRoutedPackets(t *testing.T) {
 	suite.Long(t)
 	t.Parallel()
-	l := newLab(t)
+	l := newLab(t).open()
 	one, two, router, neighbour, far := l.host(), l.host(), l.host(), l.host(), l.host()
 	l.connect("10.77.0", one, two, router, neighbour)
 	l.connect("10.78.0", router, far)

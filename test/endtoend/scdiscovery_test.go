@@ -15,7 +15,7 @@ func TestClientOfSCDiscoverySeesAgents(t *testing.T) {
 	suite.Long(t)
 	need(t, "node")
 	t.Parallel()
-	l := newLab(t)
+	l := newLab(t).open()
 	hosts := l.hosts(2)
 	script, err := filepath.Abs("../scdiscovery/client.js")
 	if err != nil {

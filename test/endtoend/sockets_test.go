@@ -102,7 +102,7 @@ func TestSocketsInEachMode(t *testing.T) {
 	newLab(t).host().scagent("secret", "new", "-secret-file", file).ok(t)
 	const api, api2 = "unix /run/scagent/1.sock", "unix /run/scagent/2.sock"
 	port := []string{"tcp6 :: 44201", "udp6 :: 44201"} // both also accept IPv4
-	anyPort := []string{"tcp6 :: *", "udp6 :: *"}
+	anyPort := []string{"tcp6 :: *", "udp6 :: *", "udp 127.44.20.1 *"}
 	const reserved = "udp 127.44.20.1 44201" // keeps other programs off the port of a node with a secret
 
 	// For IPv4, each interface has one socket that listens to the group and another that sends. IPv6 needs only one, on eth0.
@@ -117,19 +117,20 @@ func TestSocketsInEachMode(t *testing.T) {
 		args []string
 		want []string
 	}{
-		{"no flags", nil, slices.Concat(port, beacons, []string{api})},
-		{"worker", []string{"-role", "worker"}, slices.Concat(port, beacons, []string{api})},
-		{"tracker", []string{"-role", "tracker"}, slices.Concat(port, beacons, []string{api})},
+		{"no flags", nil, slices.Concat(port, beacons, []string{reserved, api})},
+		{"worker", []string{"-role", "worker"}, slices.Concat(port, beacons, []string{reserved, api})},
+		{"tracker", []string{"-role", "tracker"}, slices.Concat(port, beacons, []string{reserved, api})},
 		{"secured", []string{"-secret-file", file}, slices.Concat(port, beacons, []string{reserved, api})},
+		{"open", []string{"-open"}, slices.Concat(port, beacons, []string{api})},
 		{"insecure", []string{"-insecure"}, slices.Concat(port, beacons, []string{api})},
-		{"no multicast", []string{"-no-multicast"}, slices.Concat(port, []string{api})},
+		{"no multicast", []string{"-no-multicast"}, slices.Concat(port, []string{reserved, api})},
 		{"loopback", []string{"-bind", "127.0.0.1"}, slices.Concat(onLoopback, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", api})},
 		{"loopback, no multicast", []string{"-bind", "127.0.0.1", "-no-multicast"}, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", api}},
 		{"a port of one's own", []string{"-bind", "10.77.0.1:5000", "-no-multicast"}, []string{"tcp 10.77.0.1 5000", "udp 10.77.0.1 5000", api}},
-		{"HTTP", []string{"-http", "127.0.0.1:8080"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 8080", api})},
-		{"HTTP by name", []string{"-http", "localhost:8080"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 8080", api})},
-		{"HTTP over IPv6", []string{"-http", "[::1]:8080"}, slices.Concat(port, beacons, []string{"tcp6 ::1 8080", api})},
-		{"HTTP at any port", []string{"-http", "127.0.0.1:0"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 *", api})},
+		{"HTTP", []string{"-http", "127.0.0.1:8080"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 8080", reserved, api})},
+		{"HTTP by name", []string{"-http", "localhost:8080"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 8080", reserved, api})},
+		{"HTTP over IPv6", []string{"-http", "[::1]:8080"}, slices.Concat(port, beacons, []string{"tcp6 ::1 8080", reserved, api})},
+		{"HTTP at any port", []string{"-http", "127.0.0.1:0"}, slices.Concat(port, beacons, []string{"tcp 127.0.0.1 *", reserved, api})},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -142,7 +143,7 @@ func TestSocketsInEachMode(t *testing.T) {
 		t.Parallel()
 		h := newLab(t).hosts(1)[0]
 		first, second := h.agent(), h.agent()
-		wantSockets(t, first.process, slices.Concat(port, beacons, []string{api}))
+		wantSockets(t, first.process, slices.Concat(port, beacons, []string{reserved, api}))
 		wantSockets(t, second.process, slices.Concat(anyPort, beacons, []string{api2}))
 	})
 	t.Run("a command without an agent", func(t *testing.T) {

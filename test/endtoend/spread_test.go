@@ -101,7 +101,7 @@ const beforeChains = "78c09cb"
 
 func TestOldAndNewAgentsExchangeLargeFiles(t *testing.T) {
 	suite.Long(t)
-	old, l := buildCommit(t, beforeChains), newLab(t)
+	old, l := buildCommit(t, beforeChains), newLab(t).open()
 	for _, secured := range []bool{false, true} {
 		hosts, flags := l.hosts(4), []string{}
 		if secured {

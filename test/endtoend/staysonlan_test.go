@@ -12,12 +12,12 @@ import (
 // one line and names remedies, and these work.
 func TestAgentWithoutSecretStaysOnItsLAN(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
+	l := newLab(t).open()
 	hosts := l.hosts(2)
 	h := hosts[0]
 	secret := filepath.Join(l.dir, "secret")
 	h.scagent("secret", "new", "-secret-file", secret).ok(t)
-	remedy := []string{"is on another subnet", "scagent secret new", "-insecure"}
+	remedy := []string{"is on another subnet", "scagent invite", "-insecure"}
 	agentArgs := func(args ...string) []string { return append([]string{"agent", "-log-level", "ERR"}, args...) }
 	running := hosts[1].agent()
 	for _, c := range []struct {
@@ -62,7 +62,7 @@ func TestAgentWithoutSecretStaysOnItsLAN(t *testing.T) {
 		l.connect("203.0.113", public)
 		public.sh("ip route add default via 203.0.113.254").ok(t)
 		a := public.agent()
-		a.err.await(t, "[WARN] agent: without a secret, only agents on this host can be reached", "203.0.113.1 is on another subnet", "scagent secret new")
+		a.err.await(t, "[WARN] agent: without a secret, only agents on this host can be reached", "203.0.113.1 is on another subnet", "scagent invite")
 		if a.addr != "127.0.0.1:44201" {
 			t.Errorf("the agent is at %s, want it on loopback", a.addr)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-// An agent of root runs with and without a secret. Tasks of each kind that runs as a process print
+// An agent of root runs with the default secret, with a chosen one, and with none. Tasks of each kind that runs as a process print
 // their user and the owner of their directory.
 func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 	t.Parallel()
@@ -35,15 +35,18 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 		args []string
 		user string
 	}{
-		{"open", nil, "nobody"},
-		{"open, as another", []string{"-run-as", other}, other},
+		{"default", nil, "nobody"},
+		{"default, as another", []string{"-run-as", other}, other},
+		{"default, as root", []string{"-run-as", "root"}, "root"},
+		{"open", []string{"-open"}, "nobody"},
+		{"open, as another", []string{"-open", "-run-as", other}, other},
 		{"secured", []string{"-secret-file", secret}, "root"},
 		{"secured, as another", []string{"-secret-file", secret, "-run-as", other}, other},
 		{"secured, as another by number", []string{"-secret-file", secret, "-run-as", lookup(t, other).Uid}, other},
 		{"insecure", []string{"-insecure"}, "nobody"},
 	} {
 		l.run(t, c.name, func(t *testing.T) {
-			if c.name != "open" && c.name != "secured, as another" {
+			if c.name != "default" && c.name != "secured, as another" {
 				suite.Long(t)
 			}
 			u := lookup(t, c.user)
@@ -59,18 +62,14 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 			h.scagent("submit", "-git", "file://"+l.dir+"/repository", "--", "sh", "whoami.sh").want(t, 0, want)
 
 			trust := "as user " + c.user
-			if line := a.err.await(t, "scagent: ", " can run tasks here "); !strings.HasSuffix(strings.TrimSuffix(line, " (to secure the pool, see: scagent help secret)"), trust) {
+			if line := a.err.await(t, "scagent: ", " can run tasks here "); !strings.Contains(line, trust) {
 				t.Errorf("at its start the agent says %q, want %q in it", line, trust)
 			}
 			if out := h.scagent("info").ok(t); !strings.Contains(out, trust) {
 				t.Errorf("info does not say %q:\n%s", trust, out)
 			}
-			r := h.scagent("members")
-			r.ok(t)
-
-			isOpen := !strings.HasPrefix(c.name, "secured")
-			if warns := strings.Contains(r.stderr, "no secret") && strings.Contains(r.stderr, " "+trust); warns != isOpen || !isOpen && r.stderr != "" {
-				t.Errorf("%s\nwant a warning with %q only in an open pool", r, trust)
+			if r := h.scagent("members"); r.status != 0 || r.stderr != "" {
+				t.Errorf("%s\nwant no warning", r)
 			}
 		})
 	}

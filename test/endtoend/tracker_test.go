@@ -44,7 +44,7 @@ func TestATrackerAnswersPlainHTTP(t *testing.T) {
 	suite.Long(t)
 	t.Parallel()
 	need(t, "curl")
-	l := newLab(t)
+	l := newLab(t).open()
 	hosts := l.hosts(4)
 	tracker := hosts[0].agent("-name", "t", "-role", "tracker")
 	both := hosts[1].agent("-name", "both", "-data", `{"gpu":"a100"}`)

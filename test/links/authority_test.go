@@ -91,11 +91,12 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	// HTTP: a route for each call of Handle.
 	routes := 0
 	paths := map[string]string{
-		"session.Path":     "/scagent/v1/session",
-		"content.PinsPath": "/scagent/v1/pins",
-		"pooljobs.Path":    "/scagent/v1/open-jobs",
-		"usage.Path":       "/scagent/v1/usage",
-		"content.Path":     blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
+		"session.Path":         "/scagent/v1/session",
+		"content.PinsPath":     "/scagent/v1/pins",
+		"invite.EnvelopesPath": invite.EnvelopesPath,
+		"pooljobs.Path":        "/scagent/v1/open-jobs",
+		"usage.Path":           "/scagent/v1/usage",
+		"content.Path":         blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
 		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removal.Path": "/scagent/v1/removal", "caches.Path": "/scagent/v1/cache", "fleet.Path": "/scagent/v1/host",

@@ -42,6 +42,7 @@ rounds=${ROUNDS:-5}
 rows=${ROWS:-one list short js}
 nomadAPI=http://127.0.0.1:4646/v1
 
+. "$(dirname "$0")/../tools/ownsecret.sh"
 tmp=$COMPARE_DIR
 servers=()
 trap '((${#servers[@]} == 0)) || kill "${servers[@]}"; wait' EXIT
@@ -63,6 +64,7 @@ await() {
 }
 
 startScagent() {
+	use_own_secret ./scagent "$tmp/secret"
 	./scagent agent -state-dir "$tmp/state" -bind 127.0.0.1:0 -no-multicast -slots 2 2>scagent.log &
 	servers+=($!)
 	await scagent.log grep -q unix:// scagent.log

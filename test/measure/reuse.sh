@@ -21,11 +21,13 @@ fi
 files=${FILES:-10000}
 rounds=${ROUNDS:-5}
 
+. "$(dirname "$0")/../tools/ownsecret.sh"
 cd "$REUSE_DIR"
 ip link set lo up
 mount -t tmpfs tmpfs /run
 unset "${!SCAGENT_@}" "${!XDG_@}"
 export HOME=$PWD
+use_own_secret ./scagent "$PWD/secret"
 
 mkdir data
 head -c $((files * 100000)) /dev/urandom | split -b 100000 -d -a 6 --additional-suffix .bin - data/

@@ -51,12 +51,26 @@ func newCluster(t *testing.T) *cluster {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+
+	// The mark makes root's tasks run as nobody, as with a default secret.
+	c.run("secret", "new")
+	if err := os.WriteFile(c.secretFile()+".unasked", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
 		for name := range c.agents {
 			c.kill(name)
 		}
 	})
 	return c
+}
+
+// secretFile returns the path of the pool's secret, which replaces the user's.
+func (c *cluster) secretFile() string { return filepath.Join(c.dir, "secret") }
+
+// env returns the environment of agents and commands.
+func (c *cluster) env() []string {
+	return slices.Concat(os.Environ(), homeIn(c.dir), []string{"SCAGENT_SECRET_FILE=" + c.secretFile()})
 }
 
 func (c *cluster) startAgents() {
@@ -97,7 +111,7 @@ func (c *cluster) start(name string, args ...string) {
 		line = append([]string{"unshare", "-m", "sh", "-ec", confine, c.dir}, line...)
 	}
 	cmd := exec.Command(line[0], line[1:]...)
-	cmd.Env = append(os.Environ(), homeIn(c.dir)...)
+	cmd.Env = c.env()
 	cmd.Stderr = c.t.Output()
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -125,7 +139,7 @@ func (c *cluster) at(name, http string) *cluster {
 func (c *cluster) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(c.program, args...)
 	cmd.Dir = c.dir
-	cmd.Env = slices.Concat(os.Environ(), homeIn(c.dir), []string{"SCAGENT_ADDR=http://" + c.http, "SCAGENT_TOKEN_FILE=" + filepath.Join(c.dir, c.asked, "api-token")})
+	cmd.Env = append(c.env(), "SCAGENT_ADDR=http://"+c.http, "SCAGENT_TOKEN_FILE="+filepath.Join(c.dir, c.asked, "api-token"))
 	return cmd
 }
 

@@ -1,18 +1,12 @@
 package page
 
 import (
-	"os/exec"
-	"path/filepath"
 	"testing"
 )
 
 // Jobs of the keepers cause no events on the agent of the page.
 func TestPageFollowsKeepersAndTheirJobs(t *testing.T) {
 	c := newCluster(t)
-	t.Setenv("SCAGENT_SECRET_FILE", filepath.Join(c.dir, "secret"))
-	if out, err := exec.Command(c.program, "secret", "new").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
 	c.startAgents()
 	p := c.open()
 	c.run("keep", "w1")

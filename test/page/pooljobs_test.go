@@ -48,10 +48,8 @@ func TestQueueShowsWhoHoldsTheSlots(t *testing.T) {
 
 func TestQueueExplainsMissingJobs(t *testing.T) {
 	c := newCluster(t)
-	secret := filepath.Join(c.dir, "secret")
 	token := filepath.Join(c.dir, "token")
-	c.run("secret", "new", "-secret-file", secret)
-	if err := os.WriteFile(token, []byte(c.run("secret", "token", "-secret-file", secret)), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte(c.run("secret", "token")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c.start("m", "-role", "worker", "-secret-file", token, "-bind", c.join, "-http", c.http)

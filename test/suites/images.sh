@@ -7,11 +7,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/tools/buildsetting.sh
+. test/tools/ownsecret.sh
 
 work=$(mktemp -d)
 chmod 755 "$work"
 context=$work/context
-own_home=(env -i "PATH=$PATH" "HOME=$work/home" "XDG_RUNTIME_DIR=$work/home")
+own_home=(env -i "PATH=$PATH" "HOME=$work/home" "XDG_RUNTIME_DIR=$work/home" "SCAGENT_SECRET_FILE=$work/secret")
 
 agent=
 cleanup() {
@@ -70,6 +71,7 @@ add_conda() {
 # start_agent starts an agent in a network namespace of its own.
 start_agent() {
   mkdir -m 700 "$work/home"
+  use_own_secret "$SCAGENT" "$work/secret"
   "${own_home[@]}" unshare --net sh -c 'ip link set lo up && exec "$@"' sh \
     "$SCAGENT" agent -no-multicast -state-dir "$work/state" >"$work/agent.log" 2>&1 &
   agent=$!

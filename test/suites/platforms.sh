@@ -12,6 +12,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/tools/buildsetting.sh
+. test/tools/ownsecret.sh
 
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
 
@@ -84,6 +85,8 @@ arm_pool() {
   ip -n arm addr add 10.79.0.2/24 dev eth0
   ip -n amd64 link set eth0 up
   ip -n arm link set eth0 up
+
+  use_own_secret "$work/amd64" "$work/secret"
 
   # qemu-user 7 cannot join multicast groups. The user namespace has no user but root.
   on amd64 agent -name amd64 -state-dir "$work/amd64.home/state" -run-as root >amd64.log 2>&1 </dev/null &

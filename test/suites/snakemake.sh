@@ -25,6 +25,8 @@ trap 'tail -n 60 "$work/log"; echo "snakemake: line $LINENO failed"' ERR
 # With CI=true, Snakemake looks for ended jobs every second.
 export PATH=$work:$PATH HOME=$work/home CI=true
 unset SCAGENT_ADDR
+. test/tools/ownsecret.sh
+use_own_secret scagent "$work/secret"
 ip link set lo up
 mount -t tmpfs tmpfs /run
 mkdir "$HOME"

@@ -68,7 +68,7 @@ fail() {
   exit 1
 }
 
-# An agent without flags accepts tasks from its whole network, so the agents get one that has only loopback.
+# An agent without flags announces itself on its network, so the agents get one that has only loopback.
 # Commands find only the agents of their own network.
 new_network=(unshare --net)
 in_network=(nsenter --net)

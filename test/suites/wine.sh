@@ -10,6 +10,7 @@ set -euo pipefail
 linux=${1:+$(realpath "$1")} windows=${2:+$(realpath "$2")}
 cd "$(dirname "$0")/../.."
 
+. test/tools/ownsecret.sh
 work=$(mktemp -d)
 lin=sclin$$ win=scwin$$ # network namespaces
 cleanup() {
@@ -52,7 +53,7 @@ until_true() {
 export WINEPREFIX=$work/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' LANG=C.UTF-8
 c=$WINEPREFIX/drive_c
 wine=$(command -v /usr/lib/wine/wine64 || command -v wine) # Debian's wrapper prints advice on wine32
-in_windows() { ip netns exec "$win" "$wine" "$@"; }
+in_windows() { SCAGENT_SECRET_FILE='C:\secret' ip netns exec "$win" "$wine" "$@"; }
 from_windows() { (cd "$c/here" && in_windows 'C:\scagent.exe' "$@"); }
 from_linux() { (cd "$work/here" && ip netns exec "$lin" "$linux" "$@"); }
 to_windows() { from_linux "$1" -on win "${@:2}"; }
@@ -104,6 +105,8 @@ fi
 step pool
 chmod 755 "$work"
 umask 027
+use_own_secret "$linux" "$work/secret"
+cp "$work/secret" "$c/secret"
 ip netns exec "$lin" "$linux" agent -name lin -state-dir "$work/state" -no-multicast >"$work/lin.log" 2>&1 </dev/null &
 from_windows agent -name win -state-dir 'C:\state' -join 10.78.0.1 -no-multicast -http 127.0.0.1:0 \
   -on-event 'greet=echo "a b">C:\hook.txt' </dev/null 2>&1 | cat >"$work/win.log" &

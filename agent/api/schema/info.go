@@ -27,7 +27,6 @@ type Info struct {
 	Busy        int               `json:"busy"`
 	Available   bool              `json:"available"`
 	Draining    bool              `json:"draining"`
-	Securing    string            `json:"securing,omitempty"` // what the agent waits for before it joins a secured pool
 	Pid         int               `json:"pid"`
 	StateDir    string            `json:"state_dir"`
 	Socket      string            `json:"socket"`       // path of this API's unix socket
@@ -73,6 +72,10 @@ type Info struct {
 
 	// JoinError says why none of the -join addresses answered, and what to do about it.
 	JoinError string `json:"join_error,omitempty"`
+
+	// Neighbours says which agents on the LAN aren't in this pool, and how to pair with them. It is
+	// empty if there are none, or if the pool has other hosts.
+	Neighbours string `json:"neighbours,omitempty"`
 
 	// StaleSecretFile is set while the agent ignores its secret file.
 	StaleSecretFile *StaleSecretFile `json:"stale_secret_file,omitempty"`

@@ -5,8 +5,9 @@ import "time"
 // JoinRequest is the body of POST /v1/join.
 type JoinRequest struct {
 	Addrs []string `json:"addrs,omitempty"`
-	// Code is an invitation code, which is used instead of Addrs. The agent waits for its running
-	// tasks before it joins, unless Now is set, which interrupts them.
+	// Code is a long invitation or a short code. For a short code, Addrs lists the hosts to ask about
+	// it, besides those that multicast finds. With a worker token, the agent restarts after its
+	// running tasks, unless Now is set, which interrupts them.
 	Code string `json:"code,omitempty"`
 	Now  bool   `json:"now,omitempty"`
 }
@@ -27,7 +28,11 @@ type InviteRequest struct {
 
 // Invitation answers an InviteRequest.
 type Invitation struct {
-	Code  string    `json:"code"` // for scagent join
+	Code string `json:"code"` // for scagent join
+	// ShortCode, such as k7mq-2xvd-5rtw, can be used instead of Code. Invitations for workers, and those
+	// for more than a day, have none.
+	ShortCode string `json:"short_code,omitempty"`
+
 	Until time.Time `json:"until"`
 	ID    string    `json:"id"` // as in OpenInvitation
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
@@ -55,6 +56,10 @@ func (h *handler) drain(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) join(r *http.Request, req schema.JoinRequest) (any, error) {
 	if req.Code != "" {
+		if len(req.Addrs) > 0 && !strings.Contains(req.Code, "@") { // a long invitation has its own
+			req.Code += "@" + strings.Join(req.Addrs, ",")
+		}
+
 		pool, err := h.b.JoinInvited(req.Code, req.Now)
 		return schema.Joined{Joined: 1, Pool: pool}, err
 	}

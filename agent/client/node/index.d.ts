@@ -23,7 +23,10 @@ export interface NodeConfig {
   /** Default: the host's name with a random suffix. */
   name?: string;
   cluster?: string;
+  /** Default: this user's secret, which is created if it is missing. */
   secretFile?: string;
+  /** Uses no secret, so every host on the LAN is trusted. Default: false, or SCAGENT_OPEN. */
+  open?: boolean;
   insecure?: boolean;
   /** Default: true. */
   multicast?: boolean;

@@ -9,7 +9,7 @@
 // accepts that secret. This takes no message, so it also works on a node that was off when the
 // secret was replaced.
 //
-// The first guest turns an open pool, which has no secret, into a secured one. An agent in an open
-// pool can't adopt a secret while it is running. Instead, it stores the secret, waits for its tasks
-// to finish and stops, and the program that runs it starts it again (secure.go).
+// A guest adopts the pool's secret while it runs, as package rotation does for any new secret in a
+// replaceable file. Only a worker token takes a restart, because the agent then loses its master.
+// An agent in an open pool neither invites nor is invited.
 package admission

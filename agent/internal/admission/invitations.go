@@ -1,24 +1,44 @@
 package admission
 
 import (
+	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
+
+// Agent is what this package needs from the agent.
+type Agent interface {
+	// Seeds returns the addresses that the user has told the agent to join.
+	Seeds() []string
+	// LAN returns the network for multicast, or nil if the agent uses none.
+	LAN() beacon.Network
+	// Interfaces returns the only interfaces to use for multicast, or nil for all.
+	Interfaces() []string
+	// HasKeepers reports whether the agent's pool has keepers.
+	HasKeepers() bool
+	// CheckToken returns an error if the agent can't continue with a worker token.
+	CheckToken() error
+	// RestartAsWorker makes the agent restart with the token in its secret file, once its tasks have
+	// finished. With now, it interrupts them. It doesn't block, and may be called again.
+	RestartAsWorker(now bool)
+}
 
 // Config describes the node that invites hosts or is invited.
 type Config struct {
@@ -27,77 +47,64 @@ type Config struct {
 	Name     string
 	Cluster  string
 
-	Access        reach.Access
-	OwnAuthority  bool   // the certificates come from the user's own certificate authority
-	SecretFile    string // the secret file, if the node already has a secret
-	NewSecretFile string // where a node without a secret stores the one that it gets
+	Access       reach.Access
+	OwnAuthority bool // the certificates come from the user's own certificate authority
+	Rotation     *rotation.Rotation
 
 	Settings *state.Settings // stores the invitations
 	Refused  func()          // called to count each rejected guest
 	Logger   *slog.Logger
 }
 
-// Invitations makes and redeems the invitations of a node. Keys, Waits, Uninvited and StartsAgain also work on the zero
-// value. The other methods need Open and Connect.
+// Invitations makes and redeems the invitations of a node. Its methods need Open and Connect.
 type Invitations struct {
-	cfg   Config           // constant from Open on
-	conns *reach.Connector // constant from Connect on
+	cfg     Config           // constant from Open on
+	conns   *reach.Connector // constant from Connect on
+	unable  error            // why this agent can neither invite nor be invited; constant from Open on
+	invited wake.Signal      // there is a new short code
 
-	// Exactly one of these two is set. They don't change after Open.
-	keys   *secret.Keyring // the pool's keys; an open pool generates a secret for its first guest
-	unable error           // why this agent can neither invite nor be invited
-
-	redeemed atomic.Pointer[redeemed] // the code that gave this agent its secret since it started, or nil
-
-	// These fields track an agent's move from an open pool to a secured one (see
-	// SecureWhenSettled).
-	secured    wake.Signal  // signaled when the agent has obtained the secret
-	interrupts atomic.Bool  // interrupt running tasks instead of waiting for them
-	waits      atomic.Value // a string listing the work being waited for; nil until the move begins
-	ready      atomic.Bool  // the agent is stopping in order to restart with the secret
+	joining sync.Mutex // held while this node redeems a code
 }
 
-// Open prepares the keys with which the node answers guests. If this node can't use invitations,
-// Open records the reason. Invite then returns it, and so does Join on a node without a secret.
-func (i *Invitations) Open(cfg Config) (err error) {
+// Open prepares the node to invite hosts and to be invited. If it can't use invitations, Open records
+// the reason, which Invite and Join then return.
+func (i *Invitations) Open(cfg Config) {
 	i.cfg = cfg
-	i.secured = wake.New()
+	i.invited = wake.New()
 
 	switch {
-	case i.cfg.OwnAuthority:
-		i.unable = errors.New("can't invite hosts to a pool with its own certificate authority; hint: issue a certificate for the new host, and copy the secret to it")
-	case i.cfg.Access.Insecure:
-		i.unable = errors.New("invitations don't work with -insecure; hint: restart the agent without it")
-	case !i.cfg.Settings.Stored() || (!i.cfg.Access.Secured() && i.cfg.NewSecretFile == ""):
-		i.unable = errors.New("this agent is part of a Go program, which must be restarted with a secret; hint: set Config.SecretFile to a file created with: scagent secret new")
-	case i.cfg.Access.Secured():
-		i.keys = i.cfg.Access.Keys
-		i.bindStored()
+	case cfg.OwnAuthority:
+		i.unable = errors.New("invitations don't work in a pool with its own certificate authority; hint: issue a certificate for the new host, and copy the secret to it")
+	case !cfg.Access.Secured():
+		i.unable = errors.New("invitations don't work in an open pool; hint: restart the agent without -open, -insecure and SCAGENT_OPEN")
 	default:
-		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: i.cfg.Identity.Key})
+		i.bindStored()
 	}
-	return err
 }
 
-// Connect sets the connections to other nodes. It is separate from Open because their port can only
-// be opened once Keys is available.
+// Connect sets the connections to other nodes, which open after the keys.
 func (i *Invitations) Connect(conns *reach.Connector) { i.conns = conns }
 
-// Keys returns the keys with which the node answers guests, or nil if it cannot invite any.
-func (i *Invitations) Keys() *secret.Keyring { return i.keys }
+// IsAble reports whether this node can use invitations.
+func (i *Invitations) IsAble() bool { return i.unable == nil }
 
-// checkAble returns the reason why this node cannot invite hosts, or cannot be invited.
-func (i *Invitations) checkAble() error {
-	if i.unable != nil || i.cfg.Access.Secured() {
-		return i.unable
+// Announce tells the LAN about this node while it has a short code with uses left. It returns when
+// the agent stops.
+func (i *Invitations) Announce(b *beacon.Beacon) {
+	for ok := true; ok; ok = wake.Wait(i.conns.Context, i.invited) {
+		b.Invite(func() bool { return len(i.envelopes()) > 0 })
 	}
+}
 
-	for _, other := range home.Running() {
-		if other.ID != i.cfg.Identity.ID && other.SecretFile == i.cfg.NewSecretFile {
-			return fmt.Errorf("the agent %q on this host also uses %s; hint: stop it first, or restart it with another -secret-file", other.Name, other.SecretFile)
-		}
-	}
-	return nil
+func (i *Invitations) envelopes() (list [][]byte) {
+	i.cfg.Settings.View(func(s *state.Values) { list = s.Envelopes(i.cfg.Access.Keys.Chain()) })
+	return list
+}
+
+// ServeEnvelopes serves invite.EnvelopesPath.
+func (i *Invitations) ServeEnvelopes(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(i.envelopes()) // an error means that the client is gone
 }
 
 // Serve handles the request of a host that presents an invitation, and sends it the secret.
@@ -115,65 +122,80 @@ func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 
 	i.cfg.Logger.Info("agent: sending the secret to an invited host",
-		logs.Quoted("name", name), "from", from, "worker", !chain.Current().Full())
+		logs.Quoted("name", name), "from", from, "only_token", !chain.Current().Full())
 	w.Header().Set(invite.NameHeader, i.cfg.Name)
-	if _, err = w.Write(chain.Text()); err == nil {
-		i.secure(false)
-	}
+	_, _ = w.Write(chain.Text()) // after an error, the guest asks again
 }
 
-// admit uses the invitation in r, and returns the secret to send to the guest. A node in an open
-// pool also stores that secret for its own next start.
+// admit uses the invitation in r, and returns the secret to send to the guest.
 func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) {
 	if r.TLS == nil {
 		return nil, errors.New("expected an invitation over TLS")
 	}
 	request := invite.ReadRequest(r, from)
 
+	// Only a valid invitation ends the secret's replaceability, and a failure of that uses nothing up.
+	var err error
+	i.cfg.Rotation.Reload()
+	i.cfg.Settings.View(func(s *state.Values) { _, err = s.Check(request, i.cfg.Access.Keys.Chain()) })
+	if err != nil {
+		return nil, err
+	}
+	if err := i.cfg.Rotation.Share(); err != nil {
+		return nil, err
+	}
+
 	var granted secret.Chain
-	err := i.change(func(l *invite.List, chain secret.Chain) (err error) {
-		first := chain == nil
-		if first {
-			chain = i.keys.Chain()
-		}
-
+	err = i.change(func(l *invite.List, chain secret.Chain) (err error) {
 		granted, err = l.Admit(request, chain)
-		if err != nil || !first {
-			return err
-		}
-
-		if err := chain.Save(i.cfg.NewSecretFile); err != nil {
-			return err
-		}
-		l.Bind(chain)
-		return nil
+		return err
 	})
 	return granted, err
 }
 
 // Invite creates an invitation to this node's pool. It is the agent's side of client.Client.Invite.
 func (i *Invitations) Invite(r api.InviteRequest) (api.Invitation, error) {
-	switch err := i.checkAble(); {
-	case err != nil:
-		return api.Invitation{}, err
+	switch {
+	case i.unable != nil:
+		return api.Invitation{}, i.unable
 	case r.Seconds < 1 || r.Uses < 1:
 		return api.Invitation{}, fmt.Errorf("%w: an invitation needs at least 1 second and 1 use, not %d and %d", tasks.ErrBadOptions, r.Seconds, r.Uses)
 	case !i.cfg.Access.Submits() && !r.Worker:
 		return api.Invitation{}, errors.New("this host has only a worker token, so it can invite only workers; hint: add -worker")
 	}
 
-	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
-	c := invite.Code{Node: i.cfg.Identity.ID, Worker: r.Worker, Cluster: i.cfg.Cluster}
+	c := &invite.Code{Node: i.cfg.Identity.ID, Worker: r.Worker, Cluster: i.cfg.Cluster}
+	rand.Read(c.Key[:])
+	for _, at := range i.conns.Pool.Self().Endpoints {
+		c.Addrs = append(c.Addrs, at.String())
+	}
+
+	validity := time.Duration(r.Seconds) * time.Second
+	record := invite.Invitation{Until: time.Now().Add(validity), Uses: r.Uses, Worker: r.Worker}
+	out := api.Invitation{ID: c.ID(), Code: c.Text(), Until: record.Until}
+
+	short := invite.NewShortCode()
+	if !r.Worker && validity <= invite.MaxShortValidity {
+		var err error
+		if record.Envelope, err = short.Seal(c); err != nil {
+			return api.Invitation{}, err
+		}
+	}
+
 	err := i.change(func(l *invite.List, chain secret.Chain) error {
-		c.Key = l.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker}, chain)
+		if len(l.Envelopes(chain)) >= invite.MaxEnvelopes { // a guest would try no more
+			record.Envelope = nil
+		}
+		l.Add(record, c, chain)
 		return nil
 	})
 	if err != nil {
 		return api.Invitation{}, err
 	}
 
-	for _, at := range i.conns.Pool.Self().Endpoints {
-		c.Addrs = append(c.Addrs, at.String())
+	if record.Envelope != nil {
+		out.ShortCode = short.Text()
+		i.invited.Send()
 	}
-	return api.Invitation{ID: c.ID(), Code: c.Text(), Until: until}, nil
+	return out, nil
 }

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,77 +13,89 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// redeemed records the invitation code through which an agent obtained its secret.
-type redeemed struct {
-	code string
-	pool string // the name of the inviting node
-}
-
-// Join redeems the invitation code in text, and returns the name of the inviting node. An agent in
-// an open pool then restarts with the secret once its tasks have finished, or interrupts them if
-// now is set.
+// Join redeems the code in text, which invite.ParseTyped describes, and returns the name of the
+// inviting node. With a worker token, the agent then restarts once its tasks have finished, or
+// interrupts them if now is set.
 func (i *Invitations) Join(text string, now bool) (pool string, err error) {
-	code, err := invite.Parse(text)
-	if err != nil {
+	typed, err := invite.ParseTyped(text)
+	if err := cmp.Or(err, i.unable); err != nil {
 		return "", err
-	}
-	if i.cfg.Access.Secured() {
-		return i.confirmJoined(code)
 	}
 
-	pool, err = i.redeem(code)
+	i.joining.Lock()
+	defer i.joining.Unlock()
+
+	guest := &invite.Guest{
+		Name:       i.cfg.Name,
+		File:       i.cfg.Rotation.File,
+		Dial:       i.conns.Port.Dial,
+		IsUnasked:  true,
+		LAN:        i.cfg.Agent.LAN(),
+		Interfaces: i.cfg.Agent.Interfaces(),
+	}
+
+	// A host that can't be moved doesn't look for the envelope of a short code.
+	i.cfg.Rotation.Reload()
+	if !i.cfg.Rotation.IsReplaceable() {
+		return i.confirmJoined(guest.Recall(typed))
+	}
+
+	if len(typed.Hosts) == 0 {
+		typed.Hosts = i.cfg.Agent.Seeds()
+	}
+	code, err := guest.Find(i.conns.Context, typed)
 	if err != nil {
 		return "", err
 	}
-	i.secure(now) // even on a repeated call, since the user may no longer want to wait
+	if err := i.checkJoinable(code); err != nil {
+		return "", err
+	}
+
+	if pool, err = guest.Join(i.conns.Context, code); err != nil {
+		return "", err
+	}
+
+	if code.Worker {
+		i.cfg.Agent.RestartAsWorker(now)
+	} else {
+		i.cfg.Rotation.Reload()
+	}
 	return pool, nil
 }
 
-// redeem exchanges code for the pool's secret, and stores the secret for the agent's next start. It
-// returns the name of the inviting node. Redeeming the same code again does nothing.
-func (i *Invitations) redeem(code *invite.Code) (pool string, err error) {
-	earlier := i.redeemed.Load()
-	own := code.Node == i.cfg.Identity.ID
-	hasSecret := earlier != nil || i.waits.Load() != nil
+// checkJoinable returns the reason why this agent, whose secret is replaceable, must not redeem code.
+func (i *Invitations) checkJoinable(code *invite.Code) error {
+	inviter, isMember := i.conns.Pool.Member(code.Node)
 
-	switch err := i.checkAble(); {
-	case earlier != nil && earlier.code == code.Text():
-		return earlier.pool, nil
-	case own && hasSecret:
-		return i.cfg.Name, nil
-	case own:
-		return "", errors.New("this invitation was created on this host; hint: run the command on the host that you want to add")
-	case hasSecret:
-		return "", errors.New("this host has already accepted another invitation; hint: try again after its tasks have finished and its agent has restarted")
-	case err != nil:
-		return "", err
+	switch {
+	case isMember && inviter.Status.Present():
+		return errors.New("this invitation was created on this host; hint: run the command on the host that you want to add")
 	case code.Cluster != i.cfg.Cluster:
-		return "", fmt.Errorf("the invitation is for the cluster %q, but this agent is in %q; hint: restart it with -cluster %s", code.Cluster, i.cfg.Cluster, tasks.QuoteWord(code.Cluster))
-	case code.Worker && !i.cfg.Agent.OnlyWorks():
-		return "", errors.New("the invitation is only for a worker, but this host isn't a worker or has submitted tasks; hint: create an invitation without -worker")
+		return fmt.Errorf("the invitation is for the cluster %q, but this agent is in %q; hint: restart it with -cluster %s", code.Cluster, i.cfg.Cluster, tasks.QuoteWord(code.Cluster))
+	case i.cfg.Agent.HasKeepers():
+		return invite.ErrKeeper
+	case code.Worker:
+		return i.cfg.Agent.CheckToken()
 	}
-
-	pool, err = code.Join(i.cfg.Name, i.cfg.NewSecretFile, i.conns.Port.Dial)
-	if err != nil {
-		return "", err
-	}
-	i.redeemed.Store(&redeemed{code: code.Text(), pool: pool})
-	return pool, nil
+	return nil
 }
 
-// confirmJoined handles an invitation on an agent that already has a secret. It checks that the
+// confirmJoined handles an invitation on an agent whose secret isn't replaceable. It checks that the
 // agent is already in the inviting node's pool, with the rights that code grants, and returns that
-// node's name.
+// node's name. code is nil for a short code that this host hasn't used.
 func (i *Invitations) confirmJoined(code *invite.Code) (pool string, err error) {
-	file := tasks.QuoteWord(i.cfg.SecretFile)
-	remedy := fmt.Sprintf("stop the agent, move %s away, run SCAGENT_SECRET_FILE=%s scagent join CODE, and start the agent again", file, file)
+	if code == nil {
+		return "", invite.AlreadyShared(i.cfg.Rotation.File)
+	}
 
 	inviter, known := i.conns.Pool.Member(code.Node)
 	if !known {
-		return "", fmt.Errorf("this host is already in a pool with a secret; hint: to leave that pool for good, %s", remedy)
+		return "", invite.AlreadyShared(i.cfg.Rotation.File)
 	}
 
-	i.awaitSecretFile()
+	file := tasks.QuoteWord(i.cfg.Rotation.File)
+	remedy := fmt.Sprintf("stop the agent, move %s away, run SCAGENT_SECRET_FILE=%s scagent join CODE, and start the agent again", file, file)
+
 	if err := i.checkAcceptedBy(code.Node); err != nil {
 		i.cfg.Logger.Debug("agent: the inviting host didn't confirm the secret", logs.Quoted("name", inviter.Name), "err", err)
 		return "", fmt.Errorf("this host already has a secret, but can't reach the inviting host %q with it; hint: if that host has a new secret, %s", inviter.Name, remedy)

@@ -40,6 +40,9 @@ func SecretFiles(t *testing.T, s *secret.Secret, workers ...int) (agenttest.Opti
 	}, path
 }
 
+// Open is an option for a cluster without a secret.
+func Open(_ int, cfg *agent.Config) { cfg.Open = true }
+
 // ClientOf returns a client of the local API of agent i.
 func ClientOf(t *testing.T, c *agenttest.Cluster, i int) *client.Client {
 	cl := client.ForHandler(c.Agent(i).APIHandler())

@@ -104,7 +104,7 @@ func (a *Access) checkJoinable(ip netip.Addr) error {
 	if a.LAN.Has(ip) {
 		return nil
 	}
-	return fmt.Errorf("%s is on another subnet or a public network, which needs a secret; hint: give all hosts the same secret (scagent secret new), or use -insecure", ip)
+	return fmt.Errorf("%s is on another subnet or a public network, which needs a secret; hint: remove -open and pair the hosts with scagent invite, or use -insecure", ip)
 }
 
 // ConfigurePort configures which hosts the port accepts.

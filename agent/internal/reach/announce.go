@@ -123,6 +123,9 @@ func (c *Connector) awaitDial(ctx context.Context, master string) (needed bool) 
 	return !linked
 }
 
+// Go calls f in a goroutine, with a context that ends when the agent stops. Close waits for it.
+func (c *Connector) Go(f func(context.Context)) { c.wg.Go(func() { f(c.Context) }) }
+
 // spawn calls f in a goroutine, with a context that ends after Timeout. It returns false instead if
 // maxDials are already running.
 func (c *Connector) spawn(f func(context.Context)) bool {

@@ -277,7 +277,7 @@ func (c *Connector) setClosed(closed bool, at netip.AddrPort) {
 
 	instead := "Members that also block connections reach it through relays"
 	if c.Keys == nil {
-		instead = "Members that also block connections can't reach it, because relays need a secret (scagent secret new)"
+		instead = "Members that also block connections can't reach it, because relays don't work in an open pool"
 	}
 	open := doctor.OpenPort(c.Context, at.Port())
 	if open != "" {

@@ -274,7 +274,7 @@ func (r *Remover) store(g grant) error {
 		return fmt.Errorf("can't save the new secret: %w", err)
 	}
 	r.state = next
-	return keys.Reset(g.Secret.Secret)
+	return keys.Reset(secret.Chain{{Secret: g.Secret.Secret}})
 }
 
 // unlistRemoved takes the hosts that this node has removed off the member lists, as soon as they count as failed.

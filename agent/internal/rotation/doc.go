@@ -7,4 +7,7 @@
 //
 // Agents wait before they encrypt gossip with the new key, to give the others time to learn it. An
 // agent that hasn't learned it by then can still be reached over TCP.
+//
+// An agent whose secret is replaceable also adopts an unrelated secret from its file, which is how
+// all agents of a host follow it into a pool (replaceable.go).
 package rotation

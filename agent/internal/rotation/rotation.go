@@ -51,6 +51,7 @@ type Rotation struct {
 	// Open needs these fields.
 	File     string          // the configured secret file
 	Copy     string          // a copy in the state directory, with newer secrets learned from the pool
+	StateDir string          // where to record that the secret is shared; empty for a temporary agent
 	PKI      *secret.PKI     // nil unless the user has their own certificate authority
 	Removals Removals        // nil with PKI or Leader
 	Leader   *secret.Keyring // for an agent inside another, such as the keepers' node, the outer one's keyring; otherwise nil
@@ -59,12 +60,16 @@ type Rotation struct {
 	Conns      *reach.Connector
 	Recheck    func()      // closes links whose secret is no longer accepted
 	Disconnect func()      // closes all connections whose secret is no longer accepted
+	Adopted    func()      // an unrelated secret has replaced a replaceable one
 	Announced  wake.Signal // a member has announced a newer secret
 
 	mu   sync.Mutex // serializes changes of the secrets, and guards read
 	read string     // secret.Modified of File when it was last read
 
 	fileErr atomic.Pointer[error] // the error from the last write to File, or nil
+
+	replaceable atomic.Bool // see IsReplaceable
+	owesMark    atomic.Bool // another host has the secret, but the file doesn't say so yet
 
 	// Only Watch uses the fields below.
 	loggedEnd       time.Time // the certificate expiry time that was last warned about
@@ -92,6 +97,7 @@ func (r *Rotation) Replace(install func() error, done func()) error {
 		return err
 	}
 
+	r.setReplaceable(false)
 	r.keepLocked()
 	r.Disconnect()
 	done()
@@ -110,10 +116,12 @@ func (r *Rotation) load() (secret.Chain, error) {
 	}
 
 	r.read = secret.Modified(r.File) // read first, so that a concurrent change is noticed later
+	isReplaceable := secret.IsReplaceable(r.File)
 	chain, err := secret.Load(r.File)
 	if err != nil {
 		return nil, err
 	}
+	r.setReplaceable(isReplaceable)
 
 	kept, err := secret.Load(r.Copy)
 	switch {
@@ -146,8 +154,11 @@ func (r *Rotation) Watch() {
 		r.renewCertificates()
 		due := r.Announced.Take() // once per tick, however many messages arrive
 		if r.Leader == nil {
-			r.reload()
+			r.Reload()
 			r.repairFile()
+		}
+		if r.owesMark.Load() {
+			_ = r.Share() // NoteOtherHost has logged the failure
 		}
 
 		n := r.Conns.Pool.Stats().Refused[membership.RefusedUnknownKey]
@@ -164,26 +175,29 @@ func (r *Rotation) Watch() {
 		before := chain
 		chain = r.Conns.Keys.Chain()
 		if slices.ContainsFunc(before, func(e secret.Entry) bool { return !chain.Has(e.Secret) }) {
-			r.Conns.Logger.Info("agent: a replaced secret is no longer accepted")
+			if r.Conns.Keys.History().Has(before.Current()) { // a removal or a pairing has its own message
+				r.Conns.Logger.Info("agent: a replaced secret is no longer accepted")
+			}
 			r.Recheck()
 		}
-		if !r.Conns.Keys.History().Has(before.Current()) { // a removal has replaced all secrets
+		if !r.Conns.Keys.History().Has(before.Current()) { // a removal or a pairing has replaced all secrets
 			r.Disconnect()
 		}
 	}
 }
 
-// reload merges the secrets of the file if it has changed.
-func (r *Rotation) reload() {
+// Reload reads the file if it has changed, and merges or adopts its secrets.
+func (r *Rotation) Reload() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	modified := secret.Modified(r.File)
-	if modified == r.read {
+	if modified == r.read || r.Leader != nil {
 		return
 	}
 	r.read = modified
 
+	isReplaceable := secret.IsReplaceable(r.File) // if the file changes meanwhile, the next call corrects it
 	c, err := secret.Load(r.File)
 	if err != nil {
 		r.Conns.Logger.Error("agent: can't reload the secret, so the old one stays in use", "err", err)
@@ -192,6 +206,15 @@ func (r *Rotation) reload() {
 	if r.withdrawn(c) {
 		r.Conns.Logger.Warn("agent: ignoring the secret file, because a removed host knows its secret", "file", r.File)
 		return
+	}
+
+	switch {
+	case !r.IsReplaceable():
+	case !c.Has(r.Conns.Keys.Chain().Current()):
+		r.adoptLocked(c, isReplaceable)
+		return
+	case !isReplaceable:
+		r.setReplaceable(false)
 	}
 
 	r.mergeLocked(c, r.File, r.Conns.Keys.Reload)

@@ -22,6 +22,8 @@ func (r *Rotation) fileIsStale() bool {
 
 // saveFileLocked writes the secrets to the file, and remembers the cause of a failure.
 func (r *Rotation) saveFileLocked(chain secret.Chain) error {
+	_, _ = secret.MarkShared(r.File) // keeps the secret unasked; if it fails, so does Save
+
 	err := chain.Save(r.File)
 	if err != nil {
 		r.fileErr.Store(&err)

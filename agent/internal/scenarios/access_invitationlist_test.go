@@ -3,8 +3,6 @@
 package scenarios
 
 import (
-	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,9 +18,6 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 )
-
-// withoutSocket is for agents in a bubble, whose clock a real socket would stop.
-var withoutSocket = agenttest.Option(func(_ int, cfg *agent.Config) { cfg.Temporary = true })
 
 // invitingPool is a secured pool whose agents store invitations.
 type invitingPool struct {
@@ -72,8 +67,8 @@ func (p *invitingPool) rotateNow(t *testing.T, i int) secret.Chain {
 // joinAsGuest redeems a code on a fresh host without an agent. All such hosts have the same name.
 func joinAsGuest(t *testing.T, c *agenttest.Cluster, code *invite.Code) error {
 	from := c.Net.Host(c.Host(9))
-	dial := func(ctx context.Context, addr string) (net.Conn, error) { return from.Dial(ctx, addr) }
-	_, err := code.Join("pi", filepath.Join(t.TempDir(), "secret"), dial)
+	guest := invite.Guest{Name: "pi", File: filepath.Join(t.TempDir(), "secret"), Dial: from.Dial}
+	_, err := guest.Join(t.Context(), code)
 	return err
 }
 
@@ -142,28 +137,6 @@ func TestInvitationOfOlderVersionEndsIfSecretMayBeNewer(t *testing.T) {
 	}
 }
 
-func TestInvitationOfOpenAgentEndsWithItsFirstSecret(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := invitable(t, 1, withoutSocket)
-		code := newInvitation(t, c.Agent(1), 5)
-		file := filepath.Join(filepath.Dir(c.Agent(1).Info().StateDir), "secret")
-		wantJoin(t, joinAsGuest(t, c, code), "")
-
-		<-c.Agent(1).Done()
-		c.Agent(1).Close()
-		c.Restart(t, 1)
-		wantJoin(t, joinAsGuest(t, c, code), "")
-
-		c.Agent(1).Close()
-		if err := (secret.Chain{{Secret: secret.New()}}).Save(file); err != nil {
-			t.Fatal(err)
-		}
-		c.Restart(t, 1)
-		wantJoin(t, joinAsGuest(t, c, code), "was replaced")
-	})
-}
-
 func TestInvitationsAreListedUntilWithdrawn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -223,13 +196,13 @@ func TestSecuredHostJoinsOnlyWithSecretAndRightsOfCode(t *testing.T) {
 func TestSecondCodeDoesNotPassForTheFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := invitable(t, 3, withoutSocket)
+		c := invitable(t, 3)
 		first := newInvitation(t, c.Agent(1), 1)
 		second := newInvitation(t, c.Agent(3), 1)
 
 		wantJoin(t, joinInvited(t, c.Agent(2), first), "")
-		synctest.Wait()
-		wantJoin(t, joinInvited(t, c.Agent(2), second), "already accepted another invitation")
+		time.Sleep(time.Second)
+		wantJoin(t, joinInvited(t, c.Agent(2), second), "already has a secret")
 		wantJoin(t, joinInvited(t, c.Agent(2), first), "")
 	})
 }

@@ -3,26 +3,23 @@
 package scenarios
 
 import (
-	"context"
-	"net"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/internal/agentlab"
+	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 )
 
 func TestRepeatedJoinWithoutAgentSucceedsWithValidSecret(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		option, _ := agentlab.SecretFiles(t, secret.New())
-		c := invitable(t, 1, option, withoutSocket)
+		c := invitable(t, 1)
 		code := newInvitation(t, c.Agent(1), 1)
 		file := filepath.Join(t.TempDir(), "secret")
-		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.Net.Host(c.Host(9)).Dial(ctx, addr) }
+		guest := invite.Guest{Name: "pi", File: file, Dial: c.Net.Host(c.Host(9)).Dial}
 		for range 2 {
-			if pool, err := code.Join("pi", file, dial); err != nil || pool != "n1" {
+			if pool, err := guest.Join(t.Context(), code); err != nil || pool != "n1" {
 				t.Fatalf("Join = %q, %v; want n1", pool, err)
 			}
 		}
@@ -30,7 +27,7 @@ func TestRepeatedJoinWithoutAgentSucceedsWithValidSecret(t *testing.T) {
 		if err := (secret.Chain{{Secret: secret.New()}}).Save(file); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := code.Join("pi", file, dial); err == nil {
+		if _, err := guest.Join(t.Context(), code); err == nil {
 			t.Error("Join succeeds with another secret in the file")
 		}
 	})

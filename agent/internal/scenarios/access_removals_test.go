@@ -167,7 +167,9 @@ func TestRemoveRefusals(t *testing.T) {
 		}
 	}
 
-	synctest.Test(t, func(t *testing.T) { wantRefusal(t, agenttest.New(t, 2), 1, "n2", "pool without a secret") })
+	synctest.Test(t, func(t *testing.T) {
+		wantRefusal(t, agenttest.New(t, 2, agentlab.Open), 1, "n2", "pool without a secret")
+	})
 	agentlab.InRemovalPool(t, 3, []int{3}, func(t *testing.T, p *agentlab.RemovalPool) {
 		(&agentlab.KeptPool{Cluster: p.Cluster, T: t}).Keep("n2")
 		wantRefusal(t, p.Cluster, 1, "n1", "can't remove itself")

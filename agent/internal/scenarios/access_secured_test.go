@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,13 +73,14 @@ func TestStrangersAreRejected(t *testing.T) {
 		c := agenttest.New(t, 2, agenttest.Setup(agentlab.WithAdd), option)
 		c.WaitMembers(t)
 		other, _ := agentlab.SecretFiles(t, secret.New())
-		for i, o := range []agenttest.Option{other, func(_ int, cfg *agent.Config) { cfg.SecretFile = "" }} {
+		for i, o := range []agenttest.Option{other, agentlab.Open} {
 			cfg := agent.DefaultConfig()
 			cfg.Name, cfg.Temporary, cfg.Multicast = "stranger", true, false
 			cfg.Cluster = c.Agent(1).Info().Cluster
 			host := c.Net.Host("10.0.9." + string(rune('1'+i)))
 			cfg.Network, cfg.Bind = host, "10.0.9."+string(rune('1'+i))+":44201"
 			cfg.Join = []string{c.Agent(1).Self().AddrPort.String()}
+			cfg.NewSecretFile = filepath.Join(t.TempDir(), "none")
 			o(9, &cfg)
 			a, err := agent.New(cfg)
 			if err != nil {

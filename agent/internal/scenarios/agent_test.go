@@ -332,6 +332,7 @@ func TestAnnouncedHostIsExternal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := agenttest.New(t, 2, agenttest.Option(func(i int, cfg *agent.Config) {
+			cfg.Open = true
 			if i == 1 {
 				cfg.Roles = []membership.Role{membership.RoleTracker, membership.RoleMaster}
 			}

@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -17,6 +18,8 @@ func TestTrustDescribesAccess(t *testing.T) {
 	for bind, want := range map[string]string{"127.0.0.1:0": "", "0.0.0.0:0": networks} {
 		cfg := agent.DefaultConfig()
 		cfg.Name, cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Advertise = "n", true, false, bind, "127.0.0.1"
+		cfg.Open = true
+		cfg.NewSecretFile = filepath.Join(t.TempDir(), "none")
 		a, err := agent.New(cfg)
 		if err != nil {
 			t.Fatal(err)

@@ -202,7 +202,7 @@ func TestFollowedNodeDies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		k := newTalker(strings.Repeat("x", 8<<20))
-		c, _, id := talking(t, k)
+		c, _, id := talking(t, k, agentlab.Open) // with a secret, n2 would go on to look for a relay
 		stream, err := agentlab.ClientOf(t, c, 2).FollowRun(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
@@ -278,7 +278,7 @@ func TestTaskWaitsForRemoteFollower(t *testing.T) {
 func TestOwnedRoutesRejectBadRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, _, id := talking(t, newTalker(""))
+		c, _, id := talking(t, newTalker(""), agentlab.Open)
 		dial := c.Dialer(2, 3)
 		for _, r := range []struct{ head, want string }{
 			{"GET /scagent/v1/tasks/" + id.String() + " HTTP/1.1\r\nHost: x\r\n", "404"},

@@ -202,7 +202,7 @@ func TestKeepRefusesUnfitHosts(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		err := agenttest.New(t, 1).Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n1"}})
+		err := agenttest.New(t, 1, agentlab.Open).Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n1"}})
 		hasCode(t, err, http.StatusConflict, api.CodeCannotKeep, "scagent help secret")
 	})
 }

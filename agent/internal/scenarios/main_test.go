@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/test/harness/ownsecret"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -13,5 +14,6 @@ func TestMain(m *testing.M) {
 	if !suite.HasBenchmarks() {
 		master.EnableChecks()
 	}
+	defer ownsecret.Use()()
 	suite.RunInMemory(m)
 }

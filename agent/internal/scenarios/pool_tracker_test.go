@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -24,7 +25,7 @@ func TestMalformedTrackerRequests(t *testing.T) {
 		return "POST /hostsAvailable HTTP/1.1\r\nHost: t\r\n" + headers + "\r\n" + host(i)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.New(t, 2, agenttest.Option(func(i int, cfg *agent.Config) {
+		c := agenttest.New(t, 2, agentlab.Open, agenttest.Option(func(i int, cfg *agent.Config) {
 			if i == 1 {
 				cfg.Roles = []membership.Role{membership.RoleTracker, membership.RoleMaster}
 			}

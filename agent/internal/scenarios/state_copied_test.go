@@ -23,6 +23,7 @@ func TestCopiedStateDirectoryGetsNewIdentity(t *testing.T) {
 	dir := t.TempDir()
 	state := func(i int) string { return filepath.Join(dir, fmt.Sprint(i)) }
 	c := agenttest.New(t, 2, agenttest.Setup(func(_ int, a *agent.Agent) { a.Handle(g) }), agenttest.Option(func(i int, cfg *agent.Config) {
+		cfg.SecretFile = agent.DefaultSecretFile() // as for the copy below
 		if i > 1 {
 			cfg.StateDir, cfg.Temporary = state(i), false
 		}

@@ -16,7 +16,7 @@ import (
 
 // Record is what a state directory says about the service that has last used it. It is a part of owner.json.
 type Record struct {
-	SecretFile string   `json:"secret_file,omitempty"` // an absolute path, or empty if there is no secret
+	SecretFile string   `json:"secret_file,omitempty"` // an absolute path, or empty if the service has no secret of its own
 	Secrets    []string `json:"secrets,omitempty"`     // public ids of the current secret and the ones it replaced
 
 	Functions []string `json:"functions,omitempty"`

@@ -21,8 +21,9 @@ const maxFunctions = 128
 // services of the same program. It implements home.Services. Once the state directory has been
 // claimed, it is safe for concurrent use.
 type Services struct {
-	env *home.Env
-	own service.Own // constant after the claim
+	env     *home.Env
+	secrets *secret.Source
+	own     service.Own // constant after the claim
 
 	peers map[string]bool // old directories that exchanged jobs with this service; constant
 	old   sync.Map        // an oldDir for each directory without a record, by path
@@ -37,14 +38,16 @@ type oldDir struct {
 	senders     map[string]bool // the nodes that its jobs came from
 }
 
-// NewServices describes an agent that is about to claim a state directory.
-func NewServices(env *home.Env, owner home.Owner, secretFile string, functions []string) (*Services, error) {
-	s := &Services{env: env}
+// NewServices describes an agent that is about to claim a state directory. secretFile is the file that
+// secrets has given it, or "" in an open pool.
+func NewServices(secrets *secret.Source, owner home.Owner, secretFile string, functions []string) (*Services, error) {
+	env := secrets.Env
+	s := &Services{env: env, secrets: secrets}
 	s.own.Name = owner.Name
 	s.own.Functions = functions[:min(len(functions), maxFunctions)]
 	s.own.Started = time.Now().UTC()
 
-	if secretFile != "" {
+	if !s.countsAsNone(secretFile) {
 		chain, err := secret.Load(secretFile)
 		if err != nil {
 			return nil, err
@@ -65,9 +68,45 @@ func NewServices(env *home.Env, owner home.Owner, secretFile string, functions [
 		}
 	}
 
+	if secrets.Named() == "" && secrets.NewFile == "" && s.continuesOpenService(slices.Concat(slices.Collect(maps.Values(byName))...)) {
+		s.own.SecretFile = ""
+		s.own.Secrets = nil
+		s.own.Secured = time.Time{}
+	}
+
 	s.own.MayBeRenamed = len(byName) == 1 && byName[owner.Name] == nil
 	s.peers = s.findPeers(byName[owner.Name])
 	return s, nil
+}
+
+// countsAsNone reports whether a secret file tells no more about a service than having none. That is
+// so for a default secret that scagent has made unasked, since a program gets it by an upgrade and
+// loses it by SCAGENT_OPEN.
+func (s *Services) countsAsNone(file string) bool {
+	return file == "" || s.secrets.NewFile == "" && s.secrets.IsDefault(file) && secret.IsUnasked(file)
+}
+
+// continuesOpenService reports whether a program that names no secret, and has got the user's, is the
+// service that ran without one in one of dirs. It isn't if that service has moved on to this secret.
+// So a staging service without a secret stays apart from a production service that names the default.
+func (s *Services) continuesOpenService(dirs []string) bool {
+	var open []service.Other
+	var secured []service.Own
+	for _, dir := range dirs {
+		switch other := s.describe(dir); {
+		case other.SecretFile == "" && !other.HadSecret:
+			open = append(open, other)
+		case s.own.SharesSecret(&other.Record):
+			secured = append(secured, service.Own{Record: other.Record, Name: other.Name})
+		}
+	}
+
+	return slices.ContainsFunc(open, func(o service.Other) bool {
+		return !slices.ContainsFunc(secured, func(successor service.Own) bool {
+			hasBetterName := successor.Name == s.own.Name && o.Name != s.own.Name
+			return hasBetterName || successor.RelationTo(&o) == service.Copy
+		})
+	})
 }
 
 // learnPast moves s.own.Secured back if dir shows that this service already had its secret at an
@@ -125,6 +164,10 @@ func (s *Services) describe(dir string) service.Other {
 	} else {
 		other = s.describeOld(dir, was.Name)
 		other.WasInPool = s.peers[dir]
+	}
+
+	if !other.IsSecretUnknown && s.countsAsNone(other.SecretFile) {
+		other.SecretFile = ""
 	}
 
 	// The agent may have learned a newer secret from its pool.

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
@@ -40,7 +39,7 @@ type Values struct {
 	Remote *Outage `json:"remote,omitempty"`
 
 	invite.List
-	OpenPool OpenPool `json:"open_pool,omitzero"` // zero unless this node has moved from an open pool to a secured one
+	OpenPool OpenPool `json:"open_pool,omitzero"` // written only by releases up to 11
 }
 
 // Outage describes how a worker was taken out of use. Its fields mean the same as Values.Vacated
@@ -190,23 +189,10 @@ func keysOf(v any) (keys map[string]any, ok bool) {
 	return keys, ok
 }
 
-// AwaitsGuests reports whether there is an invitation that a host may still try to redeem. That
-// includes invitations that expired less than a day ago.
-func (k *Settings) AwaitsGuests() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.List.Any()
-}
-
-// OpenPool is what a node remembers about the open pool that it was in before it got a secret.
+// OpenPool is what a node has stored about an open pool that an invitation secured while it ran.
 type OpenPool struct {
-	RunAs   string       `json:"run_as,omitempty"` // the user that its tasks run as, unless the policy sets one
-	Members []api.Member `json:"members"`
-	Left    time.Time    `json:"left"` // when this node left that pool
+	RunAs string `json:"run_as,omitempty"` // the user that its tasks keep running as, unless the policy sets one
 }
-
-// Stored reports whether the settings have a file, and so last beyond this start.
-func (k *Settings) Stored() bool { return k.path != "" }
 
 // WrittenAt returns the time at which an earlier start last wrote the file.
 func (k *Settings) WrittenAt() time.Time { return k.written }

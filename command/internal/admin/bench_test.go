@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -22,7 +23,7 @@ func TestSizeValueRoundTrip(t *testing.T) {
 
 // TestBenchWithoutAgent measures with the agent that bench starts if none runs.
 func TestBenchWithoutAgent(t *testing.T) {
-	pool := agenttest.Loopback(t, 2)
+	pool := agenttest.Loopback(t, 2, func(_ int, cfg *agent.Config) { cfg.SecretFile = agent.DefaultSecretFile() })
 	pool.WaitMembers(t)
 	con := cmdtest.NewConsole("")
 	l := &agentcmd.LocalStart{Wait: 10 * time.Second, Settle: agentcmd.SettleTime}

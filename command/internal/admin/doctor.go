@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,12 +104,20 @@ func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Dia
 		})
 	}
 
+	dir, err := os.MkdirTemp("", "scagent-doctor-")
+	if err != nil {
+		dir = os.DevNull // no secret can be created below it, so the agent reports the failure
+	} else {
+		defer os.RemoveAll(dir)
+	}
+
 	found := api.Diagnosis{Checked: []string{}}
 	cl, leave, err := agentcmd.StartLocal(ctx, e, &agentcmd.LocalStart{
 		LocalOptions: agentcmd.LocalOptions{Cluster: e.Getenv("SCAGENT_CLUSTER")},
 		Wait:         aloneWait,
 		Settle:       agentcmd.SettleTime,
 		AwaitOthers:  true,
+		SpareSecret:  filepath.Join(dir, "secret"), // a diagnosis changes nothing
 	})
 	if err != nil {
 		list[0].Text += ", and a temporary one failed to start: " + err.Error()

@@ -2,27 +2,31 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // InviteCommand is "scagent invite".
-var InviteCommand = cmdutil.WithAgent(inviteFlags, runInvite)
+var InviteCommand = cmdutil.WithOptions(inviteFlags, runInvite)
 
 const (
-	poolInterval    = 300 * time.Millisecond
-	patientPolls    = 10 // polls before join says what it is waiting for
 	maxCodeFromFile = 4 << 10
+
+	// lingerTime is how long a temporary agent stays after its last guest, so that the guest can meet it,
+	// or ask again after a broken connection.
+	lingerTime = 3 * time.Second
 )
 
 // inviteOptions are the options of invite.
@@ -35,7 +39,7 @@ type inviteOptions struct {
 }
 
 func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
-	o.valid = 10 * time.Minute
+	o.valid = agentcmd.InviteTime
 	o.Uses = 1
 
 	f.Bool(&o.Worker, "worker", "let the other host run tasks, but not submit any")
@@ -62,7 +66,19 @@ func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
 }
 
 // runInvite makes, lists or withdraws invitations.
-func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions, operands []string) (int, error) {
+func runInvite(e *cmdutil.Env, o *inviteOptions, operands []string) (int, error) {
+	ctx, stop := e.Interruptible(context.Background())
+	defer stop()
+
+	c, err := e.Connect(&o.Common)
+	if !o.list && !o.withdraw && e.MayStart(&o.Common, err) {
+		return cmdutil.ExitOK, inviteWithoutAgent(ctx, e, o)
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+
 	switch {
 	case o.list:
 		return cmdutil.ExitOK, listInvitations(ctx, e, c, o)
@@ -70,31 +86,76 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 		return cmdutil.ExitOK, withdrawInvitations(ctx, e, c, o, operands)
 	}
 
-	i, err := c.Invite(ctx, o.InviteRequest)
-	if err != nil {
+	if err := printInvitation(ctx, e, c, o); err != nil {
 		return 0, err
 	}
-
-	text := fmt.Sprintf("Run this on the other host within %s:\n  scagent join %s\n", validityText(o.valid), tasks.QuoteWord(i.Code))
-	if err := e.Print(o.JSON, i, text); err != nil {
-		return 0, err
-	}
-
-	if info, err := c.Info(ctx); err == nil { // only needed for the notes
-		informOfAccess(e, &info)
-		noteUninvited(ctx, e, c, &info)
-	}
+	informOfAccess(ctx, e, c)
 	return cmdutil.ExitOK, nil
 }
 
-// noteUninvited tells the user of an open pool that its other members will need invitations too.
-func noteUninvited(ctx context.Context, e *cmdutil.Env, c *client.Client, info *api.Info) {
-	members, _ := c.Members(ctx) // after an error, the note is skipped
-	isOtherHost := func(m api.Member) bool { return !m.Self && m.Status == "alive" && !m.Temporary }
-
-	if info.Posture != "secured" && slices.ContainsFunc(members, isOtherHost) {
-		e.Note("once the first host joins, the pool gets a secret, and its current members need invitations too")
+// printInvitation creates an invitation, and prints the command for the other host.
+func printInvitation(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions) error {
+	info, err := c.Info(ctx)
+	if err != nil {
+		return err
 	}
+	i, err := c.Invite(ctx, o.InviteRequest)
+	if err != nil {
+		return err
+	}
+
+	text := fmt.Sprintf("Run this on the other host within %s:\n  scagent join %s\n", validityText(o.valid), tasks.QuoteWord(i.Code))
+	if e.Terminal && i.ShortCode != "" {
+		where := "the other host"
+		if o.Uses > 1 {
+			where = fmt.Sprintf("up to %d hosts", o.Uses)
+		}
+
+		text = fmt.Sprintf("Run this on %s within %s:\n  %s\n", where, validityText(o.valid), agentcmd.AgentLine(i.ShortCode, &info, false)) +
+			fmt.Sprintf("Where an agent or a program is already running:\n  scagent join -code %s\n", i.ShortCode) +
+			fmt.Sprintf("From another network, add -join with this host's name or address, as in: -join %s\n", tasks.QuoteWord(info.Addr))
+	}
+	return e.Print(o.JSON, i, text)
+}
+
+// inviteWithoutAgent serves an invitation from a temporary agent, until it is used up or expires.
+func inviteWithoutAgent(ctx context.Context, e *cmdutil.Env, o *inviteOptions) error {
+	start := agentcmd.LocalStart{LocalOptions: agentcmd.LocalOptions{Cluster: e.Getenv("SCAGENT_CLUSTER")}, Invites: true}
+	c, leave, err := agentcmd.StartLocal(ctx, e, &start)
+	if err != nil {
+		return err
+	}
+	defer leave()
+
+	if err := printInvitation(ctx, e, c, o); err != nil {
+		return err
+	}
+	e.Status("no agent is running on this host, so this command waits until the invitation has been used")
+
+	for used := 0; used < o.Uses; {
+		if !wake.Wait(ctx, time.After(poolInterval)) {
+			return context.Cause(ctx)
+		}
+
+		open, err := c.Invitations(ctx)
+		switch {
+		case err != nil:
+			return err
+		case len(open) == 0 && used == 0:
+			return errors.New("the invitation has expired unused; hint: run the command again, with -for for more time")
+		case len(open) == 0:
+			e.Status("the invitation has expired after %d of %d uses", used, o.Uses)
+			return nil
+		}
+
+		for _, host := range open[0].Hosts[used:] {
+			e.Status("%s has joined", printable.Text(host))
+		}
+		used = len(open[0].Hosts)
+	}
+
+	wake.Wait(ctx, time.After(lingerTime))
+	return nil
 }
 
 // validityText spells out whole minutes up to an hour, as in "10 minutes".
@@ -107,11 +168,11 @@ func validityText(d time.Duration) string {
 }
 
 // readCode returns the invitation code that an operand gives: the operand itself, or standard input
-// for "-". The input may be the whole "scagent join CODE" command.
+// for "-". The input may be the whole command that "scagent invite" has printed.
 func readCode(e *cmdutil.Env, operand string) string {
 	if operand != "-" {
 		return operand
 	}
 	b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // invite.Parse rejects an incomplete code
-	return strings.TrimPrefix(strings.TrimSpace(string(b)), "scagent join ")
+	return agentcmd.CodeIn(string(b))
 }

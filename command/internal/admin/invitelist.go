@@ -108,6 +108,9 @@ func chooseInvitations(e *cmdutil.Env, open []api.OpenInvitation, operands []str
 		if err != nil {
 			return nil, err
 		}
+		if _, err := invite.ParseShort(id); err == nil { // only the agent can tell which invitation it opens
+			open = append(open, api.OpenInvitation{ID: id})
+		}
 		if !slices.ContainsFunc(open, func(i api.OpenInvitation) bool { return i.ID == id }) {
 			return nil, api.UnknownInvitation(id)
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -113,7 +112,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 				e.NoteOf(o.explainNoMatch(members))
 			}
 			if last == "" && !o.Quiet {
-				o.noteAgent(ctx, e, cl, noMatch)
+				o.noteAgent(ctx, e, cl)
 			}
 			if wantsNotes && slices.ContainsFunc(members, api.Member.OfKeepers) {
 				noteKeepers(e, ctx, cl)
@@ -130,19 +129,15 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 	}
 }
 
-// noteAgent prints a note if the pool has no secret, every time on a terminal and otherwise only
-// once. It also warns if this host's agent has failed to join. If noMatch is set, it skips the
-// note, which would look like the reason for the empty list.
-func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client, noMatch bool) {
+// noteAgent warns if this host's agent has failed to join, and says if it hears agents that it isn't
+// paired with.
+func (o *membersOptions) noteAgent(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // only needed for the notes
 
-	// A temporary agent without a secret can't tell whether the pool that it looks for has one.
-	isOpen := info.Posture != "" && info.Posture != "secured" && cl.Addr() != client.ThisProcess
-	if isOpen && !o.JSON && !noMatch && (e.ErrTerminal || once.IsNew(e, "members without a secret", info.Cluster, info.Trust)) {
-		e.Note("this pool has no secret, so anyone who can join it can run tasks%s; hint: to secure it, see: scagent help secret",
-			render.Prefixed(" here as user ", printable.Text(strings.TrimPrefix(info.Policy.RunAs, "uid "))))
-	}
 	e.NoteJoinError(&info)
+	if info.Neighbours != "" && info.JoinError == "" && !o.JSON {
+		e.NoteOf(info.Neighbours)
+	}
 }
 
 // separator returns what -watch prints between two lists: a code that clears the screen on a

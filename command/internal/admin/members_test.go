@@ -92,24 +92,15 @@ func TestMembersTableOmitsFinishedCommands(t *testing.T) {
 	}
 }
 
-func TestMembersRepeatsMissingSecretOnlyOnTerminal(t *testing.T) {
-	for _, c := range []struct {
-		posture    string
-		isTerminal bool
-		want       int // notes in three runs
-	}{{"open", true, 3}, {"open", false, 1}, {"secured", true, 0}} {
-		agent, addr := cmdtest.NewAgent(t, cmdtest.Script)
-		agent.Self.Posture = c.posture
+func TestMembersSaysWhyHostIsAlone(t *testing.T) {
+	agent, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	agent.Self.Neighbours = "the agent at 10.0.0.2 isn't in this pool; hint: pair with it"
 
+	for flags, want := range map[string]string{"": "scagent: note: the agent at 10.0.0.2 isn't in this pool\nscagent: hint: pair with it\n", "-q": "", "-json": ""} {
 		con := cmdtest.NewConsole("")
-		con.ErrTerminal = c.isTerminal
-		con.Vars["XDG_CACHE_HOME"] = t.TempDir() // records the notes that were shown
-		for range 3 {
-			mustListMembers(t, con, "-addr "+addr)
-		}
-
-		if got := strings.Count(con.Err.String(), "this pool has no secret"); got != c.want {
-			t.Errorf("%+v: got %d notes:\n%s", c, got, &con.Err)
+		mustListMembers(t, con, flags+" -addr "+addr)
+		if got := con.Err.String(); got != want {
+			t.Errorf("members %s says %q, want %q", flags, got, want)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -57,18 +56,25 @@ func checkSecretOperands(operands []string, now bool) error {
 // runSecret makes, shows and replaces the cluster's secret. It changes only files: a
 // running agent notices that its file has changed.
 func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error) {
-	path, err := secretPath(o.file, e.Getenv)
+	source := secret.SourceOf(o.file, e.Getenv)
+	if operands[0] == "new" {
+		return cmdutil.ExitOK, newSecret(e, source)
+	}
+
+	path, err := source.Ensure()
 	if err != nil {
 		return 0, err
 	}
-	if operands[0] == "new" {
-		return cmdutil.ExitOK, newSecret(e, path)
-	}
-
 	if err := checkSecretInForce(e, path); err != nil {
 		return 0, err
 	}
-	chain, err := secret.Load(path)
+
+	// A certificate or a signature gives no other host the secret.
+	load := secret.MarkShared
+	if operands[0] == "ca" || operands[0] == "header" {
+		load = secret.Load
+	}
+	chain, err := load(path)
 	if err != nil {
 		return 0, err
 	}
@@ -83,33 +89,31 @@ func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error)
 	return cmdutil.ExitOK, e.Write(text)
 }
 
-// secretPath returns the path of the secret file, whether or not it exists yet. file is the value
-// of -secret-file.
-func secretPath(file string, getenv func(string) string) (string, error) {
-	path := cmp.Or(secret.Find(file, getenv), secret.DefaultPath(getenv))
-	if path == "" {
-		return "", errors.New("can't locate the secret file, because HOME isn't set; hint: set SCAGENT_SECRET_FILE to its path")
-	}
-	return path, nil
-}
-
 // secretFileFlag returns " -secret-file PATH" for the commands suggested in hints, or "" if path is
 // the default file. A path from SCAGENT_SECRET_FILE needs the flag too, because the variable may
 // have been set for only one command.
 func secretFileFlag(e *cmdutil.Env, path string) string {
-	isDefault := path == secret.DefaultPath(e.Getenv) && path == cmp.Or(e.Getenv("SCAGENT_SECRET_FILE"), path)
+	isDefault := secret.SourceOf("", e.Getenv).IsDefault(path) && path == cmp.Or(e.Getenv("SCAGENT_SECRET_FILE"), path)
 	return render.If(!isDefault, " -secret-file "+tasks.QuoteWord(path))
 }
 
-func newSecret(e *cmdutil.Env, path string) error {
-	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("%s already contains a secret; hint: replace it with: scagent secret rotate%s", path, secretFileFlag(e, path))
-	}
-	if err := (secret.Chain{{Secret: secret.New()}}).Save(path); err != nil {
+// newSecret creates a secret, or replaces one that scagent has made unasked and no other host has.
+func newSecret(e *cmdutil.Env, source *secret.Source) error {
+	path, err := source.Destination()
+	if err != nil {
 		return err
 	}
-	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600), and restart any running agents%s",
-		path, render.Prefixed(" with", secretFileFlag(e, path)))
+
+	err = secret.Replace(path, secret.Chain{{Secret: secret.New()}}, false)
+	if errors.Is(err, secret.ErrShared) {
+		return fmt.Errorf("%s already contains a secret; hint: replace it with: scagent secret rotate%s", path, secretFileFlag(e, path))
+	}
+	if err != nil {
+		return err
+	}
+
+	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600)%s",
+		path, render.Prefixed(", and start their agents with", secretFileFlag(e, path)))
 	return nil
 }
 

@@ -18,6 +18,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,7 +33,7 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/once"
+	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
@@ -59,9 +61,16 @@ const (
 // runAgent runs an agent in the foreground.
 func runAgent(e *cmdutil.Env, args []string) (int, error) {
 	args, isChild := cutChildFlag(args)
+	args = lists.Map(args, strings.Clone) // for reloads, since HideCode changes the originals
 	o, err := ParseAgent(args, e.Getenv)
 	if err != nil {
 		return 0, cmdutil.UsageError{Err: err}
+	}
+	code := HideCode(o.code)
+
+	keyboard := openKeyboard(e)
+	if keyboard != nil {
+		defer keyboard.Close()
 	}
 
 	signals, stop := e.Signals(true)
@@ -95,6 +104,8 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 		filter:      filter,
 		options:     o,
 		isChild:     isChild,
+		code:        code,
+		keyboard:    keyboard,
 		terminal:    e.HangsUp != nil && e.HangsUp(),
 		readOptions: func() (*Options, error) { return ParseAgent(args, e.Getenv) },
 		manager: newServiceManager(e.Getenv, func(err error) {
@@ -145,12 +156,18 @@ type agentProcess struct {
 	isChild  bool            // the agent was started with childFlag
 	terminal bool            // the process has a terminal, so SIGHUP means that it was closed
 	manager  *serviceManager // nil if the agent doesn't run as a service
+
+	// These are for pairing.
+	code       string        // the value of -code, until it has been used
+	keyboard   io.ReadCloser // nil unless the agent was started in a terminal's foreground
+	isPairing  atomic.Bool   // the agent is waiting for a code to be typed or accepted
+	hasOffered atomic.Bool   // the agent has printed a code, so being alone is no surprise
 }
 
 // run runs an agent until a signal stops it or it leaves the pool. again is true if the agent has
-// to be started again, because it has a new identity or a new secret.
+// to be started again, because it has a new identity or a worker token.
 func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
-	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // on every start, to pick up a new secret
+	cfg, err := agentConfig(p.options, p.logger)
 	if err != nil {
 		return false, err
 	}
@@ -158,6 +175,9 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	cfg.StopsWithin = p.stopTime()
 	if p.isChild {
 		configureChild(&cfg)
+	}
+	if err := useSecret(&cfg, p.options.secretSource(p.env.Getenv)); err != nil {
+		return false, err
 	}
 
 	for _, warning := range p.options.warnings() {
@@ -198,7 +218,8 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 
 	debug.FreeOSMemory() // or the memory used to read the journal lingers for minutes
 	p.agent = a
-	if err := p.serve(signals); err != nil {
+	pairing := &pairing{agentProcess: p, agent: a, options: p.options, secretFile: cfg.SecretFile}
+	if err := p.serve(signals, pairing.run); err != nil {
 		return false, err
 	}
 	return a.StartsAgain(), a.Err()
@@ -209,11 +230,10 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP && !p.terminal }
 
 // serve announces that the agent is up, and handles signals until the agent has to stop. It then
-// shuts the agent down.
-func (p *agentProcess) serve(signals <-chan os.Signal) error {
+// shuts the agent down. pair runs in the background meanwhile.
+func (p *agentProcess) serve(signals <-chan os.Signal, pair func(context.Context)) error {
 	info := p.agent.Info()
 	io.WriteString(p.env.Stderr, formatUp(&info, p.options.Bind)) // one write, so that no log line gets in between
-	once.MarkOpenPool(p.env, &info)
 
 	if p.isChild {
 		json.NewEncoder(p.env.Stdout).Encode(info) // if this fails, the parent has closed our stdin too
@@ -223,6 +243,12 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	if isWatched {
 		defer p.announceMembers()()
 	}
+
+	// Closing the agent ends a request to another host, so wait for pair only after that.
+	pairing, stopPairing := context.WithCancel(context.Background())
+	var paired sync.WaitGroup
+	paired.Go(func() { pair(pairing) })
+	defer paired.Wait()
 
 	alone := time.After(aloneAfter)
 	for stop := false; !stop; {
@@ -248,6 +274,7 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 		}
 	}
 
+	stopPairing()
 	stopNotifying()
 	return p.shutDown(signals)
 }
@@ -296,7 +323,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 // warnIfAlone logs a warning with the most likely reason if the agent has found no other member.
 // The diagnosis can take several seconds, but stops when the agent is closed.
 func (p *agentProcess) warnIfAlone() {
-	if countOthers(p.agent.APIMembers()) > 0 {
+	if countOthers(p.agent.APIMembers()) > 0 || p.isPairing.Load() {
 		return
 	}
 
@@ -308,6 +335,9 @@ func (p *agentProcess) warnIfAlone() {
 	why := "; hint: if another agent is running, find out why with: scagent doctor"
 	for i := range found.Findings {
 		if f := &found.Findings[i]; doctor.OfNetwork(f.Cause) {
+			if f.Cause == api.CauseAlone && p.hasOffered.Load() {
+				return
+			}
 			why = printable.Text(": " + f.Text + render.Prefixed("; hint: ", Remedy(f)))
 			break
 		}

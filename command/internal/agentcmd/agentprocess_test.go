@@ -125,7 +125,7 @@ func serveIn(t *testing.T, a *fakeAgent, reload func() (*Options, error), script
 	}
 	k := &agentProcess{env: &c.Env, agent: a, logger: logger, filter: filter, options: o, readOptions: reload}
 	go script(c.SignalQueue)
-	if err := k.serve(c.SignalQueue); err != nil {
+	if err := k.serve(c.SignalQueue, func(context.Context) {}); err != nil {
 		t.Errorf("keep = %v", err)
 	}
 	return strings.Join(a.calls, ", "), c.Err.String()
@@ -199,7 +199,7 @@ func TestCtrlCSaysWhatAgentWaitsFor(t *testing.T) {
 			logger, filter := NewLogger(&console.Err, "INFO")
 			p := &agentProcess{env: &console.Env, agent: a, logger: logger, filter: filter, options: o}
 
-			go p.serve(console.SignalQueue)
+			go p.serve(console.SignalQueue, func(context.Context) {})
 			console.SignalQueue <- os.Interrupt
 			synctest.Wait()
 			if got := strings.TrimPrefix(console.Err.String(), upLine); got != c.want {
@@ -228,7 +228,7 @@ func TestAgentEndsWhenTerminalCloses(t *testing.T) {
 				c.SignalQueue <- syscall.SIGHUP
 			}
 		}()
-		if err := k.serve(c.SignalQueue); err != nil {
+		if err := k.serve(c.SignalQueue, func(context.Context) {}); err != nil {
 			t.Error(err)
 		}
 		if got, want := strings.Join(a.calls, ", "), "drain@1s, leave@6s, close@6s"; got != want {

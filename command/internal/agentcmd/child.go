@@ -30,7 +30,6 @@ func configureChild(cfg *agent.Config) {
 	cfg.APIGroup = ""
 	cfg.HTTP = "127.0.0.1:0" // Node.js can't open Unix sockets on Windows
 	cfg.KeepSettings = false
-	cfg.NewSecretFile = "" // joining by invitation would restart it at an address unknown to the parent
 }
 
 // terminateAtEOF returns a channel that forwards signals, and also delivers SIGTERM when input

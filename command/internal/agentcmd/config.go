@@ -125,11 +125,11 @@ func (all settings) explained(try func(settings) (*Options, error)) (*Options, e
 // /etc/scagent/config.json for root, $XDG_CONFIG_HOME/scagent/config.json or
 // ~/.config/scagent/config.json for others. It is empty without a home directory.
 func defaultConfigPath(getenv func(string) string) string {
-	secretFile := secret.DefaultPath(getenv) // in the same directory
-	if secretFile == "" {
+	dir := secret.ConfigDir(secret.SourceOf("", getenv).Env)
+	if dir == "" {
 		return ""
 	}
-	return filepath.Join(filepath.Dir(secretFile), "config.json")
+	return filepath.Join(dir, "config.json")
 }
 
 // configPaths returns the configuration files to read: those in named, or else the default file at
@@ -310,8 +310,11 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 
 // checkHost returns an error if an agent with these options could not start on this host.
 func (o *Options) checkHost(logger *log.Logger, getenv func(string) string) error {
-	cfg, err := agentConfig(o, logger, getenv)
+	cfg, err := agentConfig(o, logger)
 	if err != nil {
+		return err
+	}
+	if cfg.SecretFile, cfg.Open, err = o.secretSource(getenv).Choose(); err != nil {
 		return err
 	}
 	return withSecretRemedy(cfg.CheckHost(), cfg.SecretFile)

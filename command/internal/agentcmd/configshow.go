@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
@@ -25,8 +24,8 @@ const fromDefault = "default"
 
 // show returns the options as a configuration file, with the source of each value.
 func (o *Options) show(getenv func(string) string) string {
-	if !o.Insecure {
-		o.SecretFile = secret.Find(o.SecretFile, getenv)
+	if file, _, err := o.secretSource(getenv).Choose(); err == nil {
+		o.SecretFile = file
 	}
 
 	var keys, sources, defaults []string
@@ -35,7 +34,7 @@ func (o *Options) show(getenv func(string) string) string {
 		sources = append(sources, fmt.Sprintf("    %q: %s", name, tasks.JSONWord(cmp.Or(o.from[name], fromDefault))))
 
 		// The secret file is never marked as a default, so it always applies. Another user has a
-		// different default path, and would otherwise start an open pool.
+		// different default path, and would otherwise be in another pool.
 		if o.from[name] == "" && name != "secret-file" {
 			defaults = append(defaults, fmt.Sprintf("    %q: %s", name, value))
 		}

@@ -21,7 +21,7 @@ func configuredBy(t *testing.T, args ...string) (*Options, agent.Config) {
 		t.Fatal(err)
 	}
 
-	cfg, err := agentConfig(o, discardedLog, cmdtest.Getenv())
+	cfg, err := agentConfig(o, discardedLog)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -24,6 +26,7 @@ type Options struct {
 	agent.Config // completed by Check and agentConfig
 
 	roles               []string
+	code                string
 	noMulticast         bool
 	relay               string
 	data                DataValue
@@ -72,13 +75,15 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Duration(&o.Lease, "lease", "if a worker is silent for `DURATION`, start a second attempt of its tasks elsewhere. Without this option, the wait is 3s for a new task and grows as the task runs, up to 5m")
 
 	f.StartGroup("Trust")
-	f.Bool(&o.Insecure, "insecure", "if the pool has no secret, accept hosts outside the LAN too; any of them can then run tasks")
-	f.Text(&o.SecretFile, "secret-file", "read the pool's secret from `FILE`, see: scagent help secret (default: /etc/scagent/secret for root and ~/.config/scagent/secret for other users, if the file exists)")
+	f.Add(cmdflag.FuncValue(func(s string) error { o.code = s; return nil }), "code", "join the pool of the host whose scagent invite has printed `CODE`; ignored if this host already shares a secret")
+	f.Bool(&o.Open, "open", "use no secret, so that every host on the LAN can join and run tasks here")
+	f.Bool(&o.Insecure, "insecure", "like -open, but accept hosts outside the LAN too")
+	f.Text(&o.SecretFile, "secret-file", "read the pool's secret from `FILE`, see: scagent help secret (default: /etc/scagent/secret for root and ~/.config/scagent/secret for other users, created if it is missing)")
 	f.Text(&o.tlsCA, "tls-ca", "trust the certificate authorities in `FILE` (PEM) instead of the one derived from the secret")
 	f.Text(&o.tlsCert, "tls-cert", "read this agent's certificate from `FILE` (PEM)")
 	f.Text(&o.tlsKey, "tls-key", "read the private key for -tls-cert from `FILE` (PEM)")
 	f.Words(&o.allow, "allow", "`KIND,…`: run only these kinds of task; the choices are command (which includes -py and -node), file, git, js and function (default: the kinds that the -policy file allows, otherwise all)", "command", "file", "git", "js", "function")
-	f.Text(&o.runAs, "run-as", "run tasks as `USER` (default: the user named in the -policy file; otherwise the agent's user, or \"nobody\" if the agent runs as root without a secret)")
+	f.Text(&o.runAs, "run-as", "run tasks as `USER` (default: the user named in the -policy file; otherwise the agent's user, or \"nobody\" if the agent runs as root and you have not chosen its secret yourself)")
 	f.Text(&o.policyFile, "policy", "restrict the tasks on this host with the policy in `FILE`, see: scagent help policy")
 	f.Text(&o.APIGroup, "api-group", "let the users in `GROUP` use the API socket, which lets them run tasks as this agent")
 	f.Text(&o.HTTP, "http", "`127.0.0.1:PORT`: also serve the API and the web page at this address, to clients that have the API token, see: scagent help trust")
@@ -119,8 +124,26 @@ func (o *Options) Check() error {
 		return errors.New("-cluster is empty: expected a name")
 	case o.Insecure && o.SecretFile != "":
 		return errors.New("-insecure and -secret-file can't be used together")
+	case o.code != "" && o.insistsOnOpen():
+		return errors.New("-code can't be used with -open or -insecure, because it brings a secret")
 	case len(tls) == 1 || len(tls) == 2:
 		return errors.New("-tls-ca, -tls-cert and -tls-key must be used together")
+	}
+
+	if strings.HasPrefix(o.from["join"], "flag") { // a stored address has worked before
+		if err := invite.CheckNotCodes(o.Join); err != nil {
+			return fmt.Errorf("-join: %w", err)
+		}
+	}
+	if o.code != "" {
+		typed, err := invite.ParseTyped(o.code)
+		if err != nil {
+			return fmt.Errorf("-code: %w", err)
+		}
+		if typed.Long == nil && strings.HasPrefix(o.from["code"], "file ") {
+			return errors.New("-code: a short code can't be stored, because whoever learns it later could pose as the inviting host" +
+				"; hint: use it once with: scagent join -code CODE")
+		}
 	}
 
 	if len(o.roles) == 0 {
@@ -135,8 +158,8 @@ func (o *Options) Check() error {
 	return nil
 }
 
-// agentConfig returns the agent's configuration. It reads the policy and the certificates.
-func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cfg agent.Config, err error) {
+// agentConfig returns the agent's configuration, except for the choice of its secret. It reads the policy and the certificates.
+func agentConfig(o *Options, logger *log.Logger) (cfg agent.Config, err error) {
 	if o.policyFile != "" {
 		if o.Policy, err = policy.Load(o.policyFile); err != nil {
 			return cfg, fmt.Errorf("-policy: %w", err)
@@ -160,10 +183,6 @@ func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cf
 	cfg = o.Config
 	cfg.FixedLease = o.from["lease"] != ""
 	cfg.Logger = logger
-	cfg.SecretFile = secret.Find(o.SecretFile, getenv)
-	if cfg.SecretFile == "" {
-		cfg.NewSecretFile = secret.DefaultPath(getenv)
-	}
 	return cfg, nil
 }
 
@@ -184,6 +203,9 @@ func (o *Options) warnings() (lines []string) {
 // NamesConfig reports whether -config was given, in which case any other option may be set in a
 // file.
 func (o *Options) NamesConfig() bool { return len(o.config) > 0 }
+
+// HasCode reports whether -code was given.
+func (o *Options) HasCode() bool { return o.code != "" }
 
 // commandConfig returns the default configuration of an agent that is not embedded in a user's program.
 func commandConfig() agent.Config {

@@ -37,7 +37,7 @@ func TestConfigurationPrecedence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := agentConfig(o, log.New(io.Discard, "", 0), func(string) string { return "" })
+	cfg, err := agentConfig(o, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestAgentDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := agentConfig(o, log.New(io.Discard, "", 0), func(string) string { return "" })
+	cfg, err := agentConfig(o, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +165,7 @@ func TestPolicyFromFileAndFlags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg, err := agentConfig(o, log.New(io.Discard, "", 0), cmdtest.Getenv())
+		cfg, err := agentConfig(o, log.New(io.Discard, "", 0))
 		return cfg.Policy, err
 	}
 	for _, c := range []struct {
@@ -211,7 +211,7 @@ func TestHooksComeFromFlagsEnvironmentAndFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg, err := agentConfig(o, log.New(io.Discard, "", 0), func(string) string { return "" })
+		cfg, err := agentConfig(o, log.New(io.Discard, "", 0))
 		timeout := hook.DefaultTimeout
 		if c.args != nil {
 			timeout = 5 * time.Second
@@ -236,7 +236,7 @@ func TestGivenLeaseIsFixedEvenIfItIsTheDefault(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		cfg, err := agentConfig(o, log.New(io.Discard, "", 0), cmdtest.Getenv())
+		cfg, err := agentConfig(o, log.New(io.Discard, "", 0))
 		if err != nil || cfg.FixedLease != c.want {
 			t.Errorf("with %q and %q, FixedLease is %t, error %v; want %t", c.args, c.env, cfg.FixedLease, err, c.want)
 		}

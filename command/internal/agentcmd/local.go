@@ -47,11 +47,44 @@ type LocalStart struct {
 	Settle      time.Duration // how long the member list must then stay unchanged
 	AwaitOthers bool          // wait even without -join, but carry on if nobody answers
 	Refuse      error         // if not nil, ConnectOrStart returns this error instead of calling StartLocal
+
+	// SpareSecret is where to create a secret for this agent alone, if the user has none yet. Default:
+	// the user's default secret is created.
+	SpareSecret string
+	// Invites says that other hosts will connect to the agent, so it takes the default port if that is free.
+	Invites bool
 }
 
 // SecretFile returns the path of the secret file that a temporary agent would use, or "" if there
-// is none.
-func (o *LocalOptions) SecretFile(e *cmdutil.Env) string { return secret.Find(o.secretFile, e.Getenv) }
+// is none yet.
+func (o *LocalOptions) SecretFile(e *cmdutil.Env) string {
+	return secret.SourceOf(o.secretFile, e.Getenv).Find()
+}
+
+// useSecret gives cfg the secret of a temporary agent.
+func (o *LocalStart) useSecret(e *cmdutil.Env, cfg *agent.Config) (err error) {
+	s := secret.SourceOf(o.secretFile, e.Getenv)
+	switch {
+	case o.open || o.insecure:
+		s.Open = secret.InsistOnOpen
+	case !o.Invites && !o.isOpenGiven:
+		if s.Open, err = secret.OpennessOfVariable(e.Getenv); err != nil {
+			return err
+		}
+	}
+
+	if o.SpareSecret != "" {
+		if file, isOpen, err := s.Choose(); err == nil && file == "" && !isOpen {
+			s.NewFile = o.SpareSecret
+		}
+	}
+
+	if o.Invites { // a secret in the agent's own directory would be gone with it
+		cfg.SecretFile, err = s.Ensure()
+		return err
+	}
+	return useSecret(cfg, s)
+}
 
 // StartLocal starts a temporary agent in this process, and returns a client for it. The agent
 // submits tasks but runs none, has no API socket, and leaves nothing on disk. The caller must call
@@ -70,12 +103,17 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	cfg.Multicast = !o.NoMulticast
 	cfg.Join = o.Join
 	cfg.Insecure = o.insecure
-	cfg.SecretFile = o.SecretFile(e)
 	cfg.Bind = anyPort(o.Bind)
 	cfg.Advertise = o.advertise
 	cfg.Iface = o.iface
 	cfg.Cluster = cmp.Or(o.Cluster, cfg.Cluster)
 	cfg.Logger = localLogger(e)
+	if o.Invites {
+		cfg.Bind = o.Bind
+	}
+	if err := o.useSecret(e, &cfg); err != nil {
+		return nil, nil, err
+	}
 
 	a, err := agent.New(cfg)
 	if err != nil {
@@ -150,6 +188,8 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 	case l.Refuse != nil:
 		return nil, nil, l.Refuse
 	}
+
+	l.isOpenGiven = len(o.Flags.Given("open")) > 0
 	return StartLocal(ctx, e, l)
 }
 
@@ -199,6 +239,8 @@ type LocalOptions struct {
 	Join        []string
 	Cluster     string
 	secretFile  string
+	open        bool
+	isOpenGiven bool // even -open=false overrides the variable
 	insecure    bool
 	Bind        string
 	advertise   string
@@ -213,7 +255,7 @@ type LocalOptions struct {
 
 // localFlags are the flags that configure a temporary agent, and so apply only if no agent is
 // running.
-var localFlags = []string{"join", "cluster", "secret-file", "insecure", "bind", "advertise", "iface", "no-multicast", "wait"}
+var localFlags = []string{"join", "cluster", "secret-file", "open", "insecure", "bind", "advertise", "iface", "no-multicast", "wait"}
 
 // Define adds the flags that set o.
 func (o *LocalOptions) Define(f *cmdflag.Set) {
@@ -221,7 +263,8 @@ func (o *LocalOptions) Define(f *cmdflag.Set) {
 	f.Words(&o.Join, "join", "join the pool at `ADDR` (repeatable)")
 	f.Text(&o.Cluster, "cluster", "use the cluster `NAME` (default: default)")
 	f.Text(&o.secretFile, "secret-file", "read the pool's secret from `FILE`")
-	f.Bool(&o.insecure, "insecure", "if the pool has no secret, accept hosts outside the LAN too; any of them can then run tasks")
+	f.Bool(&o.open, "open", "use no secret, to join a pool of agents that run with -open (default: $SCAGENT_OPEN)")
+	f.Bool(&o.insecure, "insecure", "like -open, but accept hosts outside the LAN too")
 	f.Text(&o.Bind, "bind", "`ADDR[:PORT]`: listen on this address")
 	f.Text(&o.advertise, "advertise", "`ADDR[:PORT]`: tell other hosts to connect to this address")
 	f.Text(&o.iface, "iface", "use the network interface `NAME`")

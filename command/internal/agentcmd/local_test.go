@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -21,7 +22,7 @@ func TestLocalAgentUsesFreePort(t *testing.T) {
 }
 
 func TestLocalMasterJoinsSubmitsAndLeaves(t *testing.T) {
-	c := agenttest.Loopback(t, 2)
+	c := agenttest.Loopback(t, 2, func(_ int, cfg *agent.Config) { cfg.SecretFile = agent.DefaultSecretFile() })
 	c.WaitMembers(t)
 	self := c.Agent(1).Self()
 	con := cmdtest.NewConsole("")

@@ -65,7 +65,7 @@ func serveService(t *testing.T, a *fakeAgent, watchdog time.Duration, args []str
 	k := &agentProcess{env: &c.Env, agent: a, logger: logger, filter: filter, options: o, manager: f.service(watchdog),
 		readOptions: func() (*Options, error) { return ParseAgent(args, cmdtest.Getenv()) }}
 	go script(f, c.SignalQueue)
-	if err := k.serve(c.SignalQueue); err != nil {
+	if err := k.serve(c.SignalQueue, func(context.Context) {}); err != nil {
 		t.Errorf("keep = %v", err)
 	}
 	return f.told

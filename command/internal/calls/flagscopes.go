@@ -27,7 +27,7 @@ var (
 		"interpreter", "interpreter-version", "git", "ref", "entrypoint",
 		"project", "project-root", "project-max", "discard", "out", "out-always", "out-dir",
 		"where", "force", "j", "hedge", "halt", "pause", "after", "after-any", "keep",
-		"join", "cluster", "secret-file", "insecure", "bind", "advertise", "iface", "no-multicast",
+		"join", "cluster", "secret-file", "open", "insecure", "bind", "advertise", "iface", "no-multicast",
 	}
 )
 

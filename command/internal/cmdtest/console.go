@@ -46,10 +46,19 @@ func NewConsole(stdin string) *Console {
 		Stdin:   strings.NewReader(stdin),
 		Stdout:  &c.Out,
 		Stderr:  &c.Err,
-		Getenv:  func(k string) string { return c.Vars[k] },
+		Getenv:  c.getenv,
 		Signals: func(bool) (<-chan os.Signal, func()) { return c.SignalQueue, func() {} },
 	}
 	return c
+}
+
+// getenv also passes on the secret of package ownsecret. Root would otherwise use the machine's own.
+func (c *Console) getenv(name string) string {
+	value, isSet := c.Vars[name]
+	if !isSet && name == "SCAGENT_SECRET_FILE" {
+		return os.Getenv(name)
+	}
+	return value
 }
 
 // Want runs a command line and compares its status and its output.

@@ -39,6 +39,9 @@ type Env struct {
 	// HangsUp reports whether the process has a terminal, which sends SIGHUP when it is closed. If
 	// HangsUp is nil, there is no terminal.
 	HangsUp func() bool
+	// Keyboard opens the terminal for reading, or returns nil unless the process is in its foreground. It
+	// must be called before HangsUp. If Keyboard is nil, there is no terminal.
+	Keyboard func() io.ReadCloser
 	// Exit ends the process when an interrupted command is blocked and can't return. If Exit is
 	// nil, the command stays blocked.
 	Exit func(status int)
@@ -74,6 +77,7 @@ func NewEnv() *Env {
 		ErrTerminal: isTerminal(os.Stderr),
 		Signals:     signals,
 		HangsUp:     hangsUp,
+		Keyboard:    keyboard,
 		Exit:        os.Exit,
 	}
 }

@@ -3,6 +3,8 @@
 package cmdutil
 
 import (
+	"context"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -27,4 +29,31 @@ func hangsUp() bool {
 		unix.IoctlSetInt(int(f.Fd()), unix.TIOCNOTTY, 0)
 	}
 	return !signal.Ignored(syscall.SIGHUP)
+}
+
+// keyboard opens the process's terminal, or returns nil unless the process is in its foreground. The
+// file is closed if the process is stopped and continued, because it may then be in the background,
+// where it must not take the shell's input.
+func keyboard() io.ReadCloser {
+	probe, err := os.OpenFile("/dev/tty", os.O_RDONLY|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return nil
+	}
+	defer probe.Close()
+
+	if group, err := unix.IoctlGetInt(int(probe.Fd()), unix.TIOCGPGRP); err != nil || int32(group) != int32(syscall.Getpgrp()) {
+		return nil
+	}
+
+	f, err := os.OpenFile("/dev/tty", os.O_RDONLY|syscall.O_NOCTTY, 0) // after Fd, Close would not interrupt a Read
+	if err != nil {
+		return nil
+	}
+
+	continued, stop := signal.NotifyContext(context.Background(), syscall.SIGCONT)
+	context.AfterFunc(continued, func() {
+		stop()
+		f.Close()
+	})
+	return f
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -29,10 +28,9 @@ type failover struct {
 
 func newFailover(d *demo) *failover {
 	return &failover{demo: d, pool: &pool{
-		dir:        filepath.Join(d.dir, "kept"),
-		cluster:    d.pool.cluster + "-kept",
-		logger:     log.New(io.Discard, "", 0), // warnings about the killed host are expected
-		secretFile: filepath.Join(d.dir, "secret"),
+		dir:     filepath.Join(d.dir, "kept"),
+		cluster: d.pool.cluster + "-kept",
+		logger:  log.New(io.Discard, "", 0), // warnings about the killed host are expected
 	}}
 }
 
@@ -57,12 +55,8 @@ func (f *failover) killLeader(ctx context.Context) error {
 	}
 	d := f.demo
 	d.say("Keepers are hosts that store background jobs, and their leader hands out the tasks.")
-	d.say("They need a pool with a secret, so the demo starts a second pool for this part.")
+	d.say("The demo starts a second pool for this part, in which it kills a host.")
 
-	chain := secret.Chain{{Secret: secret.New()}}
-	if err := chain.Save(f.pool.secretFile); err != nil {
-		return err
-	}
 	if err := f.pool.startAll(ctx); err != nil {
 		return err
 	}

@@ -2,11 +2,13 @@ package demo
 
 import (
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"net/http"
 	"os/exec"
 	"runtime"
 
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/membership/tracker"
 )
@@ -120,7 +122,18 @@ func (d *demo) checkGit(ctx context.Context) {
 }
 
 func (d *demo) listTracker(ctx context.Context) error {
-	hosts, err := tracker.List(ctx, http.DefaultClient, "http://"+d.pool.agents[0].Self().AddrPort.String())
+	chain, err := secret.Load(d.pool.secretFile())
+	if err != nil {
+		return err
+	}
+	_, key, _ := ed25519.GenerateKey(nil) // never fails
+	keys, err := secret.NewKeyring(secret.Config{Chain: chain, Key: key})
+	if err != nil {
+		return err
+	}
+
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: keys.Client("http/1.1", ""), DisableKeepAlives: true}}
+	hosts, err := tracker.List(ctx, client, "https://"+d.pool.agents[0].Self().AddrPort.String())
 	if err == nil && (len(hosts.Workers) != 3 || len(hosts.Masters) != 1) {
 		err = fmt.Errorf("expected 1 master and 3 workers, got %d and %d", len(hosts.Masters), len(hosts.Workers))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
@@ -27,16 +28,18 @@ import (
 // pool is a tracker, three workers and a master that run inside this process and talk over real
 // sockets on 127.0.0.1. It has a random cluster name and no multicast, so it never joins a real pool.
 type pool struct {
-	dir        string // contains the socket of the master's API
-	cluster    string
-	logger     *log.Logger
-	secretFile string // empty for a pool without a secret
+	dir     string // contains the socket of the master's API
+	cluster string
+	logger  *log.Logger
 
 	agents []*agent.Agent // the tracker, the workers and the master, in that order
 
 	// The URL and the token of the master's API. They are set only if it can't use a socket.
 	http, tokenFile string
 }
+
+// secretFile returns the path of the pool's own secret, which keeps the host's other users out.
+func (p *pool) secretFile() string { return filepath.Join(p.dir, "secret") }
 
 // close stops all agents.
 func (p *pool) close() {
@@ -67,7 +70,7 @@ func (p *pool) start(ctx context.Context, name string, role membership.Role, dat
 	cfg.Bind = "127.0.0.1:0"
 	cfg.Slots = 2
 	cfg.TellsTrust = true
-	cfg.SecretFile = p.secretFile
+	cfg.SecretFile = p.secretFile()
 	if role == membership.RoleMaster && !p.canUseSocket() {
 		cfg.HTTP = "127.0.0.1:0"
 	}
@@ -90,6 +93,13 @@ func (p *pool) start(ctx context.Context, name string, role membership.Role, dat
 
 // startAll starts all agents, and serves the API of the master.
 func (p *pool) startAll(ctx context.Context) error {
+	if err := os.MkdirAll(p.dir, 0o700); err != nil {
+		return err
+	}
+	if err := secret.Create(p.secretFile()); err != nil {
+		return err
+	}
+
 	if _, err := p.start(ctx, "tracker", membership.RoleTracker, ""); err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (d *demo) printNextSteps(keeping bool) {
 	if !keeping {
 		d.say("  scagent demo -keep       keep the demo's pool running, and try your own commands")
 	}
-	d.say("  docs/getting-started.md  read how to install scagent, secure a pool and run your own jobs")
+	d.say("  docs/getting-started.md  read how to install scagent, add hosts and run your own jobs")
 }
 
 // heading starts a section, unless the demo has been stopped.

@@ -181,7 +181,7 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 	}
 	in.programs = append(in.programs, own)
 
-	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
+	if path := secret.SourceOf(o.secretFile, e.Getenv).Find(); path != "" && !o.noSecret {
 		chain, err := secret.Load(path)
 		if err != nil {
 			return nil, err

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
@@ -54,19 +53,4 @@ func isDiscarded(w io.Writer) bool {
 	info, err := file.Stat()
 	null, nullErr := os.Stat(os.DevNull)
 	return err == nil && nullErr == nil && os.SameFile(info, null)
-}
-
-// OpenPoolIsNew reports whether the agent's pool has no secret and the user hasn't been told yet.
-// Like IsNew, it records that the user has now been told. Several commands report this, each in its
-// own words. The user is told again on another network, because Info.Trust lists the subnets.
-func OpenPoolIsNew(e *cmdutil.Env, info *api.Info) bool {
-	return info.Posture != "secured" && IsNew(e, "no secret", info.Cluster, info.Trust)
-}
-
-// MarkOpenPool records that the user knows that the pool has no secret. An agent calls it after
-// printing Info.Trust. It only has an effect on a terminal, because a log file may go unread.
-func MarkOpenPool(e *cmdutil.Env, info *api.Info) {
-	if e.ErrTerminal {
-		OpenPoolIsNew(e, info)
-	}
 }

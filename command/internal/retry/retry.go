@@ -270,7 +270,6 @@ func (r *retrier) fetchImage(ctx context.Context) error {
 		return err
 	}
 
-	r.o.WarnOfOpenPool(ctx, r.env, r.client)
 	if err := r.o.FetchImage(ctx, r.env, r.client); err != nil {
 		return err
 	}

@@ -475,9 +475,8 @@ func TestChoiceOfFilesNeedsImageMine(t *testing.T) {
 	})
 }
 
-func TestCommandSaysWhatASnapshotExposesAndWithholds(t *testing.T) {
+func TestCommandSaysWhatASnapshotIncludesAndWithholds(t *testing.T) {
 	tool := suite.DirForSnapshot(t)
-	withoutSecret := func(_ int, cfg *agent.Config) { cfg.SecretFile = "" }
 
 	inMinePool(t, nil, func(t *testing.T, p *minePool) {
 		for name, mode := range map[string]os.FileMode{"bin/load": 0o755, "lib/token": 0o600} {
@@ -486,15 +485,14 @@ func TestCommandSaysWhatASnapshotExposesAndWithholds(t *testing.T) {
 			p.must(os.WriteFile(path, []byte("text"), mode))
 		}
 
-		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these paths are private", tool+"/lib/token",
-			"any host that joins it can read the files of -image mine")
+		p.wantText(p.run(0, "submit -dry-run -image mine %s/bin/load", tool), "these paths are private", tool+"/lib/token")
 
 		got := p.run(0, "submit -image mine %s/bin/load", tool)
 		p.wantText(got, "now includes "+tool+" (4 B)")
 		if strings.Contains(got, "no worker") {
 			t.Errorf("the output is %q, want nothing about the workers", got)
 		}
-	}, withoutSecret)
+	})
 }
 
 func TestFreezeSaysThatNoWorkerRunsImagesAndJobWaits(t *testing.T) {

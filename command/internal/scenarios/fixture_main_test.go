@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/test/harness/ownsecret"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -17,5 +18,6 @@ var update = flag.Bool("update", false, "rewrite the recorded results in testdat
 func TestMain(m *testing.M) {
 	cmdtest.Run = command.Run
 	master.EnableChecks()
+	defer ownsecret.Use()()
 	suite.RunInMemory(m)
 }

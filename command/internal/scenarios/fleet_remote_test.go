@@ -128,7 +128,10 @@ func TestGuestAndRestrictedHostRefuseRemoteChanges(t *testing.T) {
 }
 
 func TestOpenPoolAllowsNoRemoteChanges(t *testing.T) {
-	withoutSecret := func(_ int, cfg *agent.Config) { cfg.SecretFile = "" }
+	withoutSecret := func(_ int, cfg *agent.Config) {
+		cfg.SecretFile = ""
+		cfg.Open = true
+	}
 
 	inFleet(t, "n2", "n3", func(t *testing.T, f *fleet) {
 		f.wantSaid(1, "available -on n2 off", "in a pool without a secret")

@@ -61,7 +61,7 @@ func TestInviteListsAndWithdraws(t *testing.T) {
 }
 
 func (b *inviter) Invite(api.InviteRequest) (api.Invitation, error) {
-	return api.Invitation{Code: "CODE"}, nil
+	return api.Invitation{Code: "CODE", ShortCode: "SHORT"}, nil
 }
 
 func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
@@ -83,26 +83,18 @@ func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
 	}
 }
 
-func TestInviteSaysWhenCurrentMembersNeedInvitations(t *testing.T) {
+func TestInviteShowsShortCodeOnlyOnTerminal(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		name, posture string
-		other         api.Member
-		wantNote      bool
-	}{
-		{"open pool", "open", api.Member{Status: "alive"}, true},
-		{"secured pool", "secured", api.Member{Status: "alive"}, false},
-		{"host that left", "open", api.Member{Status: "left"}, false},
-		{"temporary node", "open", api.Member{Status: "alive", Temporary: true}, false},
-	} {
-		b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
-		b.Self.Posture = c.posture
-		b.Pool = []api.Member{{Self: true, Status: "alive"}, c.other}
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 
-		console := cmdtest.NewConsole("")
-		command.Run(&console.Env, []string{"invite", "-addr", cmdtest.Serve(t, server.NewHandler(b, server.Options{}))})
-		if got := strings.Contains(console.Err.String(), "need invitations too"); got != c.wantNote {
-			t.Errorf("%s: stderr is %q", c.name, console.Err.String())
+	for isTerminal, want := range map[bool]string{true: "\n  scagent agent -code SHORT", false: ":\n  scagent join CODE\n"} {
+		c := cmdtest.NewConsole("")
+		c.Terminal = isTerminal
+		command.Run(&c.Env, []string{"invite", "-addr", addr})
+
+		if got := c.Out.String(); !strings.Contains(got, want) || strings.Contains(got, "SHORT") != isTerminal {
+			t.Errorf("invite prints %q, want %q", got, want)
 		}
 	}
 }

@@ -72,7 +72,6 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		if err := checkProject(ctx, e, o, c); err != nil {
 			return 0, err
 		}
-		o.WarnOfOpenPool(ctx, e, c)
 		if err := o.FetchImage(ctx, e, c); err != nil {
 			return 0, err
 		}

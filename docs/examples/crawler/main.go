@@ -115,7 +115,6 @@ func crawl(ctx context.Context, a *agent.Agent, start string, l limits, out *log
 
 func main() {
 	cfg, l := agent.EmbeddedConfig(), limits{}
-	cfg.SecretFile = agent.DefaultSecretFile()
 	cfg.Slots, cfg.Retain = 32, 30*24*time.Hour
 	flag.StringVar(&cfg.StateDir, "state", "crawler-state", "`DIR` that keeps the jobs")
 	flag.StringVar(&cfg.Cluster, "cluster", "crawler", "`NAME` of the pool")

@@ -39,7 +39,6 @@ func main() {
 	agent.RunHelper()
 	log.SetFlags(0)
 	cfg := agent.EmbeddedConfig()
-	cfg.SecretFile = agent.DefaultSecretFile()
 	cfg.Temporary = true
 	flag.StringVar(&cfg.Name, "name", "", "`NAME` of this node (default: the host's)")
 	flag.StringVar(&cfg.Cluster, "cluster", "growingpool", "`NAME` of the pool")

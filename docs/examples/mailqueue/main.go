@@ -83,7 +83,6 @@ func signup(a *agent.Agent) http.HandlerFunc {
 
 func main() {
 	cfg := agent.EmbeddedConfig()
-	cfg.SecretFile = agent.DefaultSecretFile()
 	flag.StringVar(&cfg.StateDir, "state", "mailqueue-state", "`DIR` that keeps the jobs")
 	flag.StringVar(&cfg.Cluster, "cluster", "mailqueue", "`NAME` of the pool")
 	flag.IntVar(&cfg.Slots, "concurrency", 10, "send `N` mails at once")

@@ -120,7 +120,7 @@ var input = bufio.NewScanner(os.Stdin)
 func main() {
 	cfg := agent.EmbeddedConfig()
 	cfg.Roles = []membership.Role{membership.RoleMaster}
-	flag.StringVar(&cfg.SecretFile, "secret-file", agent.DefaultSecretFile(), "`FILE` with the secret of the pool")
+	flag.StringVar(&cfg.SecretFile, "secret-file", "", "`FILE` with the secret of the pool (default: this user's)")
 	flag.Func("join", "`ADDR` of a member, for networks without multicast", func(addr string) error {
 		cfg.Join = append(cfg.Join, addr)
 		return nil

@@ -80,7 +80,7 @@ func main() {
 	cfg := agent.EmbeddedConfig()
 	cfg.Temporary, cfg.Roles = true, []membership.Role{membership.RoleMaster}
 	flag.StringVar(&cfg.Cluster, "cluster", cfg.Cluster, "`NAME` of the pool")
-	flag.StringVar(&cfg.SecretFile, "secret-file", agent.DefaultSecretFile(), "`FILE` with the secret of the pool, if it has one")
+	flag.StringVar(&cfg.SecretFile, "secret-file", "", "`FILE` with the secret of the pool (default: this user's)")
 	flag.Func("join", "`ADDR` of an agent, for networks without multicast", func(addr string) error {
 		cfg.Join = append(cfg.Join, addr)
 		return nil

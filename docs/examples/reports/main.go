@@ -127,7 +127,6 @@ func (s *service) handler(password string) http.HandlerFunc {
 
 func main() {
 	cfg := agent.EmbeddedConfig()
-	cfg.SecretFile = agent.DefaultSecretFile()
 	flag.StringVar(&cfg.StateDir, "state", "reports-state", "`DIR` that keeps the jobs")
 	flag.StringVar(&cfg.Cluster, "cluster", "reports", "`NAME` of the pool")
 	file := flag.String("sales", "sales.csv", "`FILE` with lines of customer,day,cents")

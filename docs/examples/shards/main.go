@@ -92,7 +92,6 @@ var count = tasks.NewFunc("count", func(_ context.Context, key string) (int, err
 func main() {
 	log.SetFlags(0)
 	cfg := agent.EmbeddedConfig()
-	cfg.SecretFile = agent.DefaultSecretFile()
 	cfg.Temporary = true
 
 	flag.StringVar(&cfg.Name, "name", "", "`NAME` of this node (default: the host's)")

@@ -83,7 +83,6 @@ func main() {
 	tracer := provider.Tracer("example")
 
 	cfg := agent.EmbeddedConfig()
-	cfg.SecretFile = agent.DefaultSecretFile()
 	cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Cluster = true, false, "127.0.0.1:0", "tracing"
 	cfg.Slots = 2 // reading-time holds one while it waits for count
 	cfg.Propagate = inject

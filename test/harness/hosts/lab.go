@@ -25,12 +25,13 @@ import (
 type Lab struct {
 	home    string                     // HOME on all hosts; constant
 	prepare func(*syscall.SysProcAttr) // constant; may be nil
+	etc     int                        // pid of the process that keeps the lab's /etc; 0 before the first host
 	mounts  int                        // pid of the process that keeps /run and /var/lib of all hosts; 0: each host has its own
 	keepers []*keeper
 }
 
 // Host is a network namespace, and a mount namespace with its own /run and
-// /var/lib.
+// /var/lib. It shares /etc/scagent with the lab's other hosts, unless OwnSecret is called.
 type Host struct {
 	Env []string // added to the environment of commands
 
@@ -60,12 +61,19 @@ func (l *Lab) Close() {
 		k.cmd.Process.Kill() // an error means that it has ended
 		k.cmd.Wait()
 	}
-	l.keepers = nil
+	l.keepers, l.etc, l.mounts = nil, 0, 0
 }
 
 const (
 	ownNet    = "ip link set lo up"
 	ownMounts = "mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/lib"
+	ownConfig = "mount -t tmpfs -o mode=755 tmpfs /etc/scagent"
+
+	// ownEtc provides the mount point /etc/scagent through an overlay, which leaves the machine's /etc
+	// unchanged. In a container the three copied files are mounts, which the overlay would hide.
+	ownEtc = "mount -t tmpfs tmpfs /run && mkdir -m 755 /run/upper /run/work /run/upper/scagent" +
+		" && for f in /etc/hosts /etc/hostname /etc/resolv.conf; do [ ! -e $f ] || cp -pL $f /run/upper; done" +
+		" && mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc && " + ownConfig
 )
 
 // ShareMounts makes all later hosts share one /run and one /var/lib, as network namespaces do that
@@ -75,10 +83,20 @@ func (l *Lab) ShareMounts() (err error) {
 	return err
 }
 
-// keep creates namespaces and runs a shell line in them. It returns the pid of a process that keeps
-// them until the lab is closed.
+// keep creates namespaces that have the lab's /etc, and runs a shell line in them. It returns the pid
+// of a process that keeps them until the lab is closed.
 func (l *Lab) keep(line string, kinds ...string) (pid int, err error) {
-	cmd := exec.Command("unshare", append(kinds, "sh", "-c", line+" && echo ready && exec cat >/dev/null")...)
+	if l.etc == 0 {
+		if l.etc, err = l.startKeeper(ownEtc, "unshare", "--mount"); err != nil {
+			return 0, err
+		}
+	}
+	return l.startKeeper(line, append([]string{"nsenter", fmt.Sprintf("--mount=/proc/%d/ns/mnt", l.etc), "unshare"}, kinds...)...)
+}
+
+// startKeeper runs a shell line through a command that creates namespaces, and returns its pid.
+func (l *Lab) startKeeper(line string, command ...string) (pid int, err error) {
+	cmd := exec.Command(command[0], append(command[1:], "sh", "-c", line+" && echo ready && exec cat >/dev/null")...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // ^C must not end it before the program that created the lab
 	if l.prepare != nil {
 		l.prepare(cmd.SysProcAttr)
@@ -143,6 +161,10 @@ func (l *Lab) Connect(prefix string, hosts ...*Host) (*Host, error) {
 	}
 	return bridge, nil
 }
+
+// OwnSecret gives the host an empty /etc/scagent of its own, so that root's agents on it form their
+// own pool. It doesn't separate hosts after ShareMounts.
+func (h *Host) OwnSecret() error { return h.Run(ownConfig) }
 
 // NextNIC returns the name of the next interface of the host.
 func (h *Host) NextNIC() string { return fmt.Sprintf("eth%d", h.nics) }

@@ -17,7 +17,7 @@ var exemptions = map[string]string{
 	"a Go function has no work directory for the program":             "-func",
 	"a terminal changes the bytes":                                    "-tty",
 	"no task runs":                                                    "-dry-run",
-	"it concerns real sockets, and not the job":                       "-local -addr -join -cluster -secret-file -insecure -bind -advertise -iface -no-multicast",
+	"it concerns real sockets, and not the job":                       "-local -addr -join -cluster -secret-file -open -insecure -bind -advertise -iface -no-multicast",
 }
 
 func TestEachFlagTakesPart(t *testing.T) {

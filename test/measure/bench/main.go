@@ -67,6 +67,9 @@ func run(names, only string, runs int, verbose bool) error {
 	if err := os.Chmod(tempDir, 0o711); err != nil { // tasks of root's agents run as nobody
 		return err
 	}
+	if err := useOwnSecret(); err != nil {
+		return err
+	}
 	defer end()
 	for _, r := range rows() {
 		if names != "" && !slices.Contains(strings.Split(names, ","), r.name) {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -42,6 +43,9 @@ func newAgent(role membership.Role) (*agent.Agent, error) {
 	cfg.Roles = []membership.Role{role}
 	cfg.Bind = "127.0.0.1:0"
 	cfg.Cluster, cfg.SecretFile, cfg.Slots = s.Cluster, s.Secret, s.Slots
+	if s.Secret == "" { // NewSecretFile keeps the agent from looking for the user's secret, which would forbid Open
+		cfg.Open, cfg.NewSecretFile = true, os.Getenv(secretVar)+".absent"
+	}
 	cfg.Multicast, cfg.Temporary, cfg.Profile = false, true, "local"
 	if s.OwnUser && os.Geteuid() == 0 {
 		cfg.Policy.RunAs = "root"
@@ -168,6 +172,15 @@ func fill(ctx context.Context, a *agent.Agent, o order, next func() (tasks.Task,
 		return figures{}, fmt.Errorf("%d results of %d tasks", n, o.N)
 	}
 	return figures{PerSecond: float64(n) / time.Since(start).Seconds()}, nil
+}
+
+// secretVar names the secret of the agents that have no other, here and in child processes.
+const secretVar = "SCAGENT_SECRET_FILE"
+
+// useOwnSecret keeps agents from using the user's secret. As with that one, root's tasks run as nobody.
+func useOwnSecret() error {
+	path := filepath.Join(tempDir, "default-secret")
+	return errors.Join(secret.Chain{{Secret: secret.New()}}.Save(path), secret.MarkUnasked(path), os.Setenv(secretVar, path))
 }
 
 // newSecret creates the secret of all secured pairs in the temporary directory, and returns its file.

@@ -100,6 +100,8 @@ func start(role membership.Role, join string) (*agent.Agent, error) {
 	}
 	if *secured {
 		cfg.SecretFile = secretFile()
+	} else { // NewSecretFile keeps the agent from looking for the user's secret, which would forbid Open
+		cfg.Open, cfg.NewSecretFile = true, filepath.Join(*dir, "no-secret")
 	}
 	a, err := agent.New(cfg)
 	if err == nil {

@@ -85,6 +85,7 @@ function agentFlags(role, config, cleanup) {
     join: tracker && address(tracker.addr, tracker.port),
     'no-multicast': config.multicast === undefined ? undefined : !config.multicast,
     'secret-file': config.secretFile,
+    open: config.open,
     insecure: config.insecure,
     slots: config.slots,
     'state-dir': config.stateDir,

@@ -15,6 +15,7 @@ const AGENT_OPTIONS = {
   name: 'string',
   cluster: 'string',
   secretFile: 'string',
+  open: 'boolean',
   insecure: 'boolean',
   multicast: 'boolean',
 };

@@ -1,7 +1,7 @@
 // Pools on loopback, and programs that use the package.
 'use strict';
 
-const { spawn } = require('node:child_process');
+const { execFileSync, spawn } = require('node:child_process');
 const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
 const fs = require('node:fs');
@@ -13,6 +13,13 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const scagent = require('..');
 
 /** @import { TestContext } from 'node:test' */
+
+// Agents must not use the user's secret. As with a default secret, the mark makes root's tasks run as nobody.
+const secretDir = fs.mkdtempSync(path.join(os.tmpdir(), 'scagent-test-'));
+process.on('exit', () => fs.rmSync(secretDir, { recursive: true }));
+process.env.SCAGENT_SECRET_FILE = path.join(secretDir, 'secret');
+execFileSync(process.env.SCAGENT_PROGRAM || 'scagent', ['secret', 'new'], { stdio: 'pipe' });
+fs.writeFileSync(`${process.env.SCAGENT_SECRET_FILE}.unasked`, '');
 
 const loopback = () => ({ bindTo: '127.0.0.1', port: 0, multicast: false, cluster: randomUUID().slice(0, 8) });
 

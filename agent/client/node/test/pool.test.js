@@ -7,7 +7,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 
 const scagent = require('..');
-const { project, startPool, until } = require('./pool');
+const { loopback, project, startPool, until } = require('./pool');
 
 const workerName = () => process.env.SCAGENT_NODE;
 
@@ -155,4 +155,10 @@ test('a pool', async (t) => {
     await assert.rejects(master.sendTaskTo(undefined, () => 1), { code: 'closed' });
     assert.equal((await left)[0], 'm');
   });
+});
+
+test('open is rejected if there is a secret that other hosts may have', async (t) => {
+  const worker = scagent.createWorker({ ...loopback(), open: true });
+  t.after(() => worker.close());
+  await assert.rejects(worker.ready(), /-open.* can't be used/);
 });

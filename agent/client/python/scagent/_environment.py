@@ -54,7 +54,7 @@ REJECTED_FLAGS = {
 }
 
 # The flags that tell a scagent command how to find its pool.
-POOL_SWITCHES = "insecure", "no-multicast"
+POOL_SWITCHES = "insecure", "no-multicast", "open"
 POOL_FLAGS = "addr advertise bind cluster iface join secret-file".split()
 
 SETUP_SCRIPT = """\

@@ -42,6 +42,18 @@ class Case(unittest.TestCase):
         self.env = {**os.environ, "TMPDIR": str(self.dir)}
         self.env["XDG_CACHE_HOME"] = str(self.dir / ".cache")
         self.members: list[str] = []
+        self.use_own_secret()
+
+    def use_own_secret(self) -> None:
+        """Keeps agents and commands from using the user's secret."""
+        directory = tempfile.TemporaryDirectory()  # outside of any project
+        self.addCleanup(directory.cleanup)
+        self.secret = os.path.join(directory.name, "secret")
+        self.env["SCAGENT_SECRET_FILE"] = self.secret
+        self.scagent("secret", "new")
+
+        # As with a default secret, root's tasks run as nobody.
+        Path(self.secret + ".unasked").touch()
 
     def write(self, name: str, text: str) -> Path:
         path = self.dir / name
@@ -94,7 +106,11 @@ class Case(unittest.TestCase):
         path = path or os.path.dirname(sys.executable) + ":" + os.defpath
         process = subprocess.Popen(
             command,
-            env={"HOME": str(state), "PATH": path},
+            env={
+                "HOME": str(state),
+                "PATH": path,
+                "SCAGENT_SECRET_FILE": self.secret,
+            },
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,

@@ -1,0 +1,12 @@
+package admin
+
+import (
+	"testing"
+
+	"github.com/scagent/scagent/test/harness/ownsecret"
+)
+
+func TestMain(m *testing.M) {
+	defer ownsecret.Use()()
+	m.Run()
+}
