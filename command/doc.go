@@ -16,7 +16,7 @@
 //	calls      the child process that the Python and Node.js packages start
 //	jobs       tasks, status, logs, attach, wait, fetch, cancel, change, forget, exec, forward
 //	admin      members, join, invite, keep, secret, event, doctor, ui and the other pool commands
-//	install    install
+//	install    install, uninstall
 //	top        the screen that top draws
 //	demo       demo
 //

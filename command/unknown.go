@@ -67,7 +67,7 @@ var foreignCommands = []struct{ words, hint string }{
 	{"pull push images image", "to run a command in a container image: scagent submit -image IMAGE COMMAND; hint: to list cached images: scagent cache"},
 	{"port-forward port expose tunnel proxy", "to reach a port of a running task: scagent forward ID PORT"},
 
-	{"start up init serve server daemon swarm", "to start an agent on this host: scagent agent; hint: to install it as a service on other hosts: scagent install HOST…"},
+	{"start up init serve server daemon swarm", "to start an agent on this host: scagent agent; hint: to install it as a service: scagent install [HOST…]"},
 	{"add connect login", "to add a host, run this on it: scagent agent; hint: if the pool has a secret, first run this here: scagent invite"},
 	{"cordon uncordon taint", "to stop this host from taking tasks: scagent available off; hint: to take tasks again: scagent available on"},
 	{"tags tag label labels annotate", "to label this host, for use with -where: scagent data KEY=VALUE"},

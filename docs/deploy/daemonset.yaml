@@ -1,5 +1,5 @@
 # Runs an agent on each node of a Kubernetes cluster. The agents find each other by the name of
-# the service, scagent.
+# the service, scagent. They need a common secret, because each would otherwise create its own.
 #
 #   scagent secret -secret-file secret new
 #   kubectl create secret generic scagent --from-file=secret

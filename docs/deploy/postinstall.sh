@@ -1,6 +1,6 @@
 #!/bin/sh
 # Creates the user of the tasks. After an upgrade, restarts the agent if it runs. After a first
-# installation, starts nothing.
+# installation, starts nothing. The agent creates its secret, so that a disk image has none.
 set -e
 
 user=scagent-task
@@ -41,10 +41,8 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 fi
 cat <<END
-scagent is installed, but not started. Choose which hosts may run tasks on this one:
-  only hosts with a secret   run "scagent secret new", or copy /etc/scagent/secret from a
-                             host of the pool
-  every host of the LAN      nothing to do
-Then start the agent: $start
-It runs tasks as the user $user.
+scagent is installed, but not started. Start the agent with: $start
+It runs tasks as the user $user, and accepts them only from hosts of its own pool.
+To add this host to an existing pool, run "scagent invite" there, and then here:
+  scagent join -code CODE
 END

@@ -8,6 +8,10 @@ if [ -d /run/systemd/system ]; then
 fi
 if [ "$1" = purge ]; then
 	rm -rf /var/lib/scagent /etc/scagent/secret
+	for suffix in unasked old lock join guest envelope; do
+		rm -f "/etc/scagent/secret.$suffix"
+	done
+	rmdir /etc/scagent 2>/dev/null || : # it may contain the administrator's files
 	if id scagent-task >/dev/null 2>&1; then
 		userdel scagent-task
 	fi

@@ -3,6 +3,7 @@
 package endtoend
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -33,7 +34,8 @@ restart | stop)
 	rm -f $run/scagent.pid
 	[ $verb = stop ] && exit
 	line=$(sed -n 's/^ExecStart=//p' $units/scagent.service | sed "s,%h,$HOME,")
-	(eval "exec setsid $line") </dev/null >>$run/log 2>&1 &
+	variables=$(sed -n 's/^Environment=//p' $units/scagent.service | tr '\n' ' ')
+	(eval "exec setsid env -i HOME=$HOME XDG_RUNTIME_DIR=$run PATH=/usr/bin:/bin $variables $line") </dev/null >>$run/log 2>&1 &
 	echo $! >$run/scagent.pid ;;
 esac
 `
@@ -176,13 +178,20 @@ func TestInstallStartsAnAgentOverSSH(t *testing.T) {
 	s := newSite(t, 1)
 	web1 := s.web[0]
 	r := s.install("root@web1")
-	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, service\n"}) || r.stderr != "scagent: root@web1: options: none (tasks run as user nobody)\nscagent: the agent is up on 1 of 1 host\n" {
+	if out := r.ok(t); !containsAll(out, []string{"root@web1: agent ", " is up at 10.77.0.2:44201, version ", "; new: program, secret, service\n"}) || r.stderr != "scagent: root@web1: options: none (tasks run as user nobody)\nscagent: the agent is up on 1 of 1 host\n" {
 		t.Fatal(r)
 	}
 	pid := web1.sh("cat /run/scagent.pid").ok(t)
 	if r = s.install("root@web1"); !strings.Contains(r.ok(t), "; nothing is new\n") || web1.sh("cat /run/scagent.pid").ok(t) != pid {
 		t.Errorf("the second time: %s\nwant the same agent", r)
 	}
+
+	// The operator's commands are in the pool that install has created.
+	s.operator.scagent("submit", "-q", "--", "id", "-un").want(t, 0, "nobody\n")
+
+	const kept = "kept the jobs in /var/lib/scagent and the secret in /etc/scagent/secret\n"
+	s.operator.scagent("uninstall", "-ssh", "ssh -F "+s.dir+"/config", "root@web1").want(t, 0, "root@web1: removed the service and /usr/local/bin/scagent; "+kept)
+	web1.sh("! kill -0 " + strings.TrimSpace(pid) + " && test -s /etc/scagent/secret -a ! -e /usr/local/bin/scagent").ok(t)
 }
 
 func TestInstallOnSeveralHosts(t *testing.T) {
@@ -259,6 +268,72 @@ install -d -o 4243 /home/ann`).ok(t)
 	if out := web1.sh("ls /usr/local/bin /etc/scagent; stat -c %U /proc/$(cat /run/user/4243/scagent.pid)").stdout; out != "/usr/local/bin:\njournalctl\nloginctl\nsystemctl\nann\n" {
 		t.Errorf("outside of the home directory, and the user of the agent: %q", out)
 	}
+}
+
+func TestInstallOnThisMachine(t *testing.T) {
+	suite.Long(t)
+	need(t, "setpriv")
+	s := newSite(t, 1)
+	h := s.web[0]
+
+	// Bob could use sudo, has directories of his own choice, and has put the binary in its place.
+	h.sh(`set -e
+echo 'bob:x:4242:4242::/home/bob:/bin/sh' >>/etc/passwd
+echo 'bob:*:1::::::' >>/etc/shadow
+echo 'bob ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/bob
+chmod 440 /etc/sudoers.d/bob
+install -d -m 700 -o 4242 /run/user/4242
+install -D ` + binary(t) + ` /home/bob/.local/bin/scagent
+printf '#!/bin/sh\necho hello\n' >/home/bob/.local/bin/greet
+chmod +x /home/bob/.local/bin/greet
+chown -R 4242 /home/bob`).ok(t)
+	defer h.Run("kill $(cat /run/user/4242/scagent.pid)")
+
+	const asBob = "cd /; exec setpriv --reuid 4242 --regid 4242 --clear-groups env -i HOME=/home/bob XDG_RUNTIME_DIR=/run/user/4242" +
+		" XDG_CONFIG_HOME=/home/bob/config XDG_STATE_HOME=/home/bob/state PATH=/home/bob/.local/bin:/usr/local/bin:/usr/bin:/bin "
+	bob := func(line string) *result { return h.sh(asBob + line) }
+
+	inTerminal := start(t, h.Command("sh", "-c", asBob+"scagent agent"))
+	inTerminal.err.await(t, "is up at")
+	job := strings.TrimSpace(bob("scagent submit -q -detach -- echo before").ok(t))
+	bob("scagent wait " + job).ok(t)
+	if r := bob("scagent install"); r.status != 1 || !containsAll(r.stdout, []string{"is already running", "scagent leave"}) {
+		t.Fatalf("beside a running agent: %s", r)
+	}
+	bob("scagent leave").ok(t)
+	inTerminal.await()
+
+	if r := bob("scagent install"); !containsAll(r.ok(t), []string{"localhost: agent ", "; new: service"}) || !strings.Contains(r.stderr, "options: none (tasks run as user bob)") {
+		t.Fatal(r)
+	}
+	bob("scagent logs "+job).want(t, 0, "before\n")
+	bob("scagent submit -q -- greet").want(t, 0, "hello\n")
+
+	// A binary that Bob replaces himself is used after the next install.
+	pid := h.sh("cat /run/user/4242/scagent.pid").ok(t)
+	h.sh("cd /home/bob/.local/bin && cp -p scagent next && mv next scagent").ok(t)
+	bob("scagent install").ok(t)
+	if h.sh("cat /run/user/4242/scagent.pid").ok(t) == pid {
+		t.Errorf("the agent still runs the old binary")
+	}
+
+	// The secret is still replaceable, so the service can join a pool.
+	s.operator.start("agent").err.await(t, "is up at")
+	var invitation struct {
+		Code string `json:"short_code"`
+	}
+	if err := json.Unmarshal([]byte(s.operator.scagent("invite", "-json").ok(t)), &invitation); err != nil {
+		t.Fatal(err)
+	}
+	bob("scagent join -code " + invitation.Code).ok(t)
+	eventually(t, patience, "the service is in the operator's pool", func() (bool, any) {
+		out := s.operator.scagent("members", "-status", "alive", "-json").stdout
+		return strings.Count(out, `"status":"alive"`) == 2, out
+	})
+
+	bob("scagent uninstall").want(t, 0, "localhost: removed the service, but not /home/bob/.local/bin/scagent, which was there before it"+
+		"; kept the jobs in /home/bob/state/scagent and the secret in /home/bob/config/scagent/secret\n")
+	h.sh("test ! -e /etc/scagent -a ! -e /home/bob/.config/scagent -a -x /home/bob/.local/bin/scagent").ok(t)
 }
 
 // OpenRC's supervisor starts an agent again after every exit status, so the agent has to end it.

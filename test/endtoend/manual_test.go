@@ -21,7 +21,8 @@ var pagesWithOwnTests = []string{"environments.md", "node.md"}
 
 // helpLeftOut has parts of the examples in the help that the lab cannot run, and the reason for each.
 var helpLeftOut = map[string]string{
-	"scagent install ":          "needs hosts with ssh",
+	"scagent install":           "changes the services of this machine, or needs hosts with ssh",
+	"scagent uninstall":         "changes the services of this machine, or needs hosts with ssh",
 	"scagent top":               "needs a terminal",
 	"scagent remove ":           "asks on a terminal",
 	"scagent journal ":          "needs the directory of a stopped agent",

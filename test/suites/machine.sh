@@ -220,7 +220,7 @@ check_power_cut() {
 uninstall() {
   local commands left
   commands=$(awk -v want="$1" '/^To undo/ { begun = 1 } /^```/ { on = 0 } on; begun && /^```sh$/ { on = ++n == want }' docs/operate/install.md)
-  as "$user" "set -e; $commands"
+  as "$user" "set -e; PATH=\$PATH:.local/bin; $commands"
 
   left=$(as root "pgrep -a scagent; find /etc /usr/local /var/lib /home /root -name '*scagent*'")
   [ -z "$left" ] || fail "this is left: $left"

@@ -103,7 +103,8 @@ run_block() {
 }
 
 run_block 1 | tee "$work/installed"
-grep -q 'scagent secret new' "$work/installed" && grep -q 'the LAN' "$work/installed" || fail 'the package does not name the two choices'
+grep -q 'scagent join -code' "$work/installed" || fail 'the package does not say how to join a pool'
+[ -z "$(in_a find /etc/scagent -name 'secret*')" ] || fail 'the package created a secret'
 [ "$(in_a systemctl is-enabled scagent)" = disabled ] || fail 'the package enabled the service'
 [ "$(in_a systemctl is-active scagent)" = inactive ] || fail 'the package started the service'
 [ -z "$(in_a find / -xdev -user scagent-task)" ] || fail 'the user of the tasks owns files'
@@ -258,6 +259,20 @@ in_a systemctl stop scagent
 [ "$(in_a systemctl show -P Result scagent)" = success ] || fail 'systemd ended the agent'
 in_b scagent wait "$id" || fail 'the task did not end by itself'
 stop_peer
+
+step 'scagent uninstall keeps the jobs and the secret'
+state_files() { in_a sha256sum /etc/scagent/secret /var/lib/scagent/1/node.key; }
+state_files >"$work/before"
+in_a systemctl start scagent
+in_a scagent uninstall
+! in_a pgrep -a scagent || fail 'a process is left'
+[ "$(in_a systemctl show -P LoadState scagent)" = not-found ] || fail 'the unit is left'
+[ ! -e "$root/usr/local/bin/scagent" ] || fail 'the binary is left'
+
+step 'scagent install without a host'
+cp "$work/scagent" "$root/root/scagent"
+in_a /root/scagent install || fail 'no agent is up'
+state_files | diff "$work/before" - || fail 'the agent has another identity or secret'
 
 step 'the package names the files of scagent install'
 cp "$debs/scagent_1.0.1_$arch.deb" "$root/root"

@@ -48,7 +48,7 @@ var foreignFlags = []struct{ words, needs, hint string }{
 	{"node hostname", "role", "to name this host, use -name NAME"},
 	{"tag tags label labels", "data", "to label this host, use -data KEY=VALUE"},
 	{"p port listen", "role", "to choose the address and port, use -bind ADDR:PORT"},
-	{"d daemon detach background", "role", "the agent stays in the foreground, so to run it as a service, use scagent install HOST"},
+	{"d daemon detach background", "role", "the agent stays in the foreground, so to run it as a service, use scagent install"},
 	{"v verbose debug", "log-level", "for more detail, use -log-level DEBUG"},
 	{"event-handler", "on-event", "use -on-event, see: scagent help hooks"},
 	{"encrypt token", "secret-file", "to give the pool's secret, use -secret-file FILE"},

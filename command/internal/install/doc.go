@@ -1,9 +1,14 @@
-// Package install implements "scagent install", which installs and starts agents over ssh.
+// Package install implements "scagent install" and "scagent uninstall", which manage the agent's
+// service on this machine, or on other hosts over ssh.
 //
-// install.go works out what to install, and host.go runs the commands on each host. The first
-// script, installlook.sh, examines the host without changing anything. newPlan compares its output
-// with the desired state. The plan then builds a second script from installsteps.sh, which installs
-// whatever is missing.
+// install.go works out what to install, and host.go installs it on one host, with commands that
+// shell.go runs there. The first script, installlook.sh, examines the host without changing
+// anything, and facts.go reads its output. plan.go compares that with the desired state, and builds
+// a second script from installsteps.sh, which installs whatever is missing. service.go writes the
+// service files, and dryrun.go prints the scripts.
+//
+// pool.go finds this host's pool, and secret.go decides whether a host gets that pool's secret.
+// local.go contains what differs on this machine. uninstall.go uses the same first script.
 //
 // options.go decides which options an agent gets, and installedoptions.go reads the options from a
 // service that is already installed.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -18,7 +19,12 @@ import (
 
 // emptyHost returns a host on which nothing is installed.
 func emptyHost(as, manager string) hostFacts {
-	return hostFacts{system: "Linux x86_64", as: as, manager: manager}
+	f := hostFacts{system: "Linux x86_64", as: as, manager: manager}
+	f.secret.file = "/etc/scagent/secret"
+	if as == "user" {
+		f.secret.file = ".config/scagent/secret"
+	}
+	return f
 }
 
 // testProgram is the program of a release.
@@ -31,16 +37,16 @@ scagent-install as sudo
 scagent-install manager systemd
 scagent-install version scagent v1.2.3 (go1.26, linux/arm64)
 `)
-	if want := (hostFacts{system: "Linux aarch64", as: "sudo", manager: systemd, version: "v1.2.3"}); got != want {
+	if want := (hostFacts{system: "Linux aarch64", as: "sudo", manager: systemd, version: "v1.2.3"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("facts are %+v, want %+v", got, want)
 	}
-	if got := parseFacts("scagent-install system Linux x86_64\nscagent-install version\n"); got != (hostFacts{system: "Linux x86_64"}) {
+	if got := parseFacts("scagent-install system Linux x86_64\nscagent-install version\n"); !reflect.DeepEqual(got, hostFacts{system: "Linux x86_64"}) {
 		t.Errorf("facts of a host with nothing are %+v", got)
 	}
 }
 
 func TestInstallScriptForNewHost(t *testing.T) {
-	p, err := newPlan(emptyHost("root", systemd), testProgram, "/usr/local", "sck1-x\n", []string{"-join", "10.0.0.1:44201", "-data", `note="50% $x"`})
+	p, err := newPlan(emptyHost("root", systemd), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-join", "10.0.0.1:44201", "-data", `note="50% $x"`})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +54,10 @@ func TestInstallScriptForNewHost(t *testing.T) {
 		t.Errorf("the program is sent to %q, want %q", got, want)
 	}
 	want := "{\nas=root manager=systemd bin=/usr/local/bin/scagent\n" + installSteps + `program
-write /etc/scagent/secret 600 secret <<'END'
+stage /etc/scagent/secret <<'END'
 sck1-x
 END
+put /etc/scagent/secret 600 secret
 write /etc/systemd/system/scagent.service 644 service <<'END'
 `
 	script := p.script()
@@ -92,12 +99,11 @@ func TestServicesOfInstall(t *testing.T) {
 }
 
 func TestInstallBelowPrefix(t *testing.T) {
-	p, err := newPlan(emptyHost("root", systemd), testProgram, "/opt", "", nil)
+	p, err := newPlan(emptyHost("root", systemd), testProgram, "/opt", secretChange{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	in := installer{prefix: "/opt"}
-	for name, text := range map[string]string{"upload": p.upload(), "script": p.script(), "look": in.lookScript()} {
+	for name, text := range map[string]string{"upload": p.upload(), "script": p.script(), "look": (&shell{}).lookScript("/opt")} {
 		if !strings.Contains(text, "/opt/bin/scagent") || strings.Contains(text, "/usr/local") {
 			t.Errorf("%s: want the program in /opt/bin:\n%s", name, text)
 		}
@@ -144,7 +150,7 @@ func TestInstallSkipsUnchangedFiles(t *testing.T) {
 		{"other options", fakeProgram + "\n", "sck1-y\n", []string{"-slots", "2"}, "service", true},
 		{"the agent does not run", fakeProgram + "\n", "sck1-y\n", []string{"-slots", "2"}, "", true},
 	} {
-		p, err := newPlan(emptyHost("user", systemd), testProgram, "", c.secret, c.options)
+		p, err := newPlan(emptyHost("user", systemd), testProgram, "", secretChange{text: c.secret}, c.options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,7 +197,7 @@ func TestInstallScriptsAreValidShell(t *testing.T) {
 	check("look", lookScript)
 	for _, as := range []string{"root", "sudo", "user"} {
 		for _, manager := range []string{systemd, openrc, ""} {
-			p, err := newPlan(emptyHost(as, manager), testProgram, "/usr/local", "sck1-x\n", []string{"-name", "it's"})
+			p, err := newPlan(emptyHost(as, manager), testProgram, "/usr/local", secretChange{text: "sck1-x\n"}, []string{"-name", "it's"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -231,7 +237,6 @@ func TestJoinOptions(t *testing.T) {
 		{api.Info{Cluster: "default", Posture: "secured", Addr: "10.0.0.1:44201"}, true, "-join 10.0.0.1:44201"},
 		{api.Info{Cluster: "render", Posture: "secured", Addr: "[fd00::1]:44201"}, true, "-cluster render -join [fd00::1]:44201"},
 		{api.Info{Cluster: "default", Posture: "secured", Addr: "10.0.0.1:44201"}, false, ""}, // -no-secret
-		{api.Info{Cluster: "default", Posture: "open", Addr: "10.0.0.1:44201"}, true, ""},
 		{api.Info{Cluster: "default", Posture: "secured", Addr: "127.0.0.1:44201"}, true, ""},
 	} {
 		if got := strings.Join(joinOptions(&c.info, c.secured), " "); got != c.want {
@@ -242,8 +247,9 @@ func TestJoinOptions(t *testing.T) {
 
 func TestInstallUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
-		"":                               "missing host: expected an ssh destination, such as root@web1",
-		"-- -join x":                     "missing host: expected an ssh destination, such as root@web1",
+		"-ssh x":                         "missing host for -ssh: expected an ssh destination, such as root@web1",
+		"web1 -- -code k7mq-2xvd-5rtw":   "-code can't be an option of a service, because a code must never be stored",
+		"web1 -secret-file x -- -open":   "-secret-file can't be used with -open or -insecure",
 		"web1 -j 0":                      "invalid -j 0: expected at least 1",
 		"web1 -prefix opt":               `invalid -prefix "opt": expected an absolute path without special characters, such as /opt`,
 		"web1 -prefix /a;b":              `invalid -prefix "/a;b": expected an absolute path without special characters, such as /opt`,
@@ -310,6 +316,7 @@ case $stdin in
 *'say system'*)
 	echo "scagent-install system $SYSTEM"
 	echo "scagent-install as root"
+	echo "scagent-install secret-file /etc/scagent/secret"
 	[ $host != package ] || echo "scagent-install packaged"
 	echo "scagent-install manager systemd" ;;
 *'write /etc'*)
@@ -331,8 +338,9 @@ func TestInstallReportsEachHost(t *testing.T) {
 	if err := os.WriteFile(ssh, []byte(fakeSSH), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	cmdtest.NewConsole("").Want(t, []string{"secret", "new", "-secret-file", secretFile}, 0, "",
-		"scagent: saved a new secret in "+secretFile+"\nscagent: hint: copy that file to the other hosts (mode 0600), and restart any running agents with -secret-file "+tasks.QuoteWord(secretFile)+"\n")
+	if err := newChain().Save(secretFile); err != nil {
+		t.Fatal(err)
+	}
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Self = api.Info{Cluster: "render", Posture: "secured", Addr: "10.0.0.1:44201"}
 	install := func(args ...string) (*cmdtest.Console, int) {

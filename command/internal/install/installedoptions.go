@@ -25,6 +25,19 @@ func installedOptions(service string) ([]string, error) {
 	return systemdOptions(service)
 }
 
+// binaryLine matches the line of a service that names a binary in a place where install puts it.
+var binaryLine = text.MustCompile(`(?m)^(?:ExecStart|command)=(?:%h/(\.local/bin/scagent)|(/[A-Za-z0-9_./:,=@+-]*bin/scagent))(?: |$)`)
+
+// installedBinary returns the binary of a service, as an absolute path or relative to the home
+// directory. It returns "" if the service runs anything else.
+func installedBinary(service string) string {
+	match := binaryLine.FindStringSubmatch(service)
+	if match == nil {
+		return ""
+	}
+	return match[1] + match[2]
+}
+
 var (
 	execStart = text.MustCompile(`(?m)^\s*ExecStart *= *(\S+) +agent( .*)?$`)
 

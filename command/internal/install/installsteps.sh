@@ -1,8 +1,9 @@
 # The functions of the script that installs on a host. The variables as, manager and bin are set.
+# shellcheck disable=SC2154
 set -e
 umask 022
 PATH=$PATH:/usr/sbin:/sbin
-new= user= sockets=/run/scagent
+new='' user='' sockets=/run/scagent
 if [ $as = user ]; then
 	export XDG_RUNTIME_DIR="${XDG_RUNTIME_DIR:-/run/user/$(id -u)}"
 	user=--user sockets=$XDG_RUNTIME_DIR/scagent
@@ -20,12 +21,31 @@ put() {
 	echo "scagent-install new $3"
 }
 
-# write FILE MODE WHAT is put with the contents of standard input.
-write() {
+# stage FILE saves standard input as FILE.new.
+stage() {
 	mkdir -p "${1%/*}"
 	rm -f "$1.new"
 	(umask 077; cat >"$1.new")
+}
+
+# write FILE MODE WHAT is put with the contents of standard input.
+write() {
+	stage "$1"
 	put "$@"
+}
+
+# check_replaceable FILE ends the script if the host has joined another pool since it was examined.
+check_replaceable() {
+	if [ -e "$1" ] && ! cmp -s "$1.new" "$1" && ! head -n 1 "$1" | grep -q '^# only on this host'; then
+		rm "$1.new"
+		echo "the host has just joined another pool" >&2
+		exit 1
+	fi
+}
+
+# keep_old FILE OLD copies a secret that is about to be replaced. With a shared home, another host may have been first.
+keep_old() {
+	cmp -s "$1.new" "$1" || (umask 077; sed '/^#/d' "$1" >"$2")
 }
 
 # program installs the program that was copied to $bin.new.
@@ -40,6 +60,12 @@ runs() {
 	systemd) systemctl $user --quiet is-active scagent ;;
 	openrc) rc-service -q scagent status ;;
 	esac >&2
+}
+
+# is_outdated succeeds if the agent's binary has been replaced since it started.
+is_outdated() {
+	[ $manager = systemd ] &&
+		readlink "/proc/$(systemctl $user show -p MainPID scagent | tr -dc 0-9)/exe" 2>/dev/null | grep -q ' (deleted)$'
 }
 
 # restart does not fail if the agent does: its log says why.
@@ -61,7 +87,7 @@ start() {
 	if [ "$user" ]; then
 		loginctl enable-linger 2>/dev/null || echo "scagent-install note the agent stops when $(id -un) logs out, unless root runs: loginctl enable-linger $(id -un)"
 	fi
-	if [ "$new" ] || ! runs; then
+	if [ "$new" ] || ! runs || is_outdated; then
 		restart
 	fi
 	n=0

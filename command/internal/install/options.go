@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/render"
 )
 
@@ -13,14 +14,24 @@ type optionRules struct {
 	given []string // the options after "--"; nil if there was no "--"
 	pool  []string // the options for joining this host's pool
 	guest bool     // add -guest
+	open  bool     // this host's pool is open, so add -open
+
+	inherited [][2]string // for this machine, the flags and values that the user has set as variables
 }
 
 // forNewHost returns the options for a host without a service.
 func (r *optionRules) forNewHost() []string {
+	options := r.pool
 	if r.given != nil {
-		return r.withGuest(r.given)
+		options = r.given
 	}
-	return r.withGuest(r.pool)
+
+	for _, flag := range r.inherited {
+		if !hasFlag(options, flag[0]) {
+			options = slices.Concat(options, []string{"-" + flag[0], flag[1]})
+		}
+	}
+	return r.withGuest(options)
 }
 
 // forHost returns the options that the agent on a host should get. before contains the options of
@@ -40,14 +51,14 @@ func (r *optionRules) forHost(f hostFacts) (options, before []string, err error)
 	}
 
 	options = before
-	if !f.hasSecret {
+	if !f.secret.isShared() && !f.isSetOpen && !isOpen(options) && !namesOtherSecret(&f, options) {
 		options = r.withJoin(options)
 	}
 	return r.withGuest(options), before, nil
 }
 
 // withJoin adds the pool's -join to the existing options of a host that is getting its first
-// secret. (r.pool contains -join only if the pool has a secret.) It leaves the options unchanged if
+// shared secret. (r.pool contains -join only if the pool has a secret.) It leaves the options unchanged if
 // they may refer to another pool.
 func (r *optionRules) withJoin(options []string) []string {
 	kept, err := parseAgentOptions(options)
@@ -60,6 +71,39 @@ func (r *optionRules) withJoin(options []string) []string {
 		return options
 	}
 	return slices.Concat(options, []string{"-join", pool.Join[0]})
+}
+
+// withOpen adds -open if this host's pool is open. It doesn't open a host that shares a secret, nor
+// a service with any secret unless the user replaces its options. The note then says so.
+func (r *optionRules) withOpen(f hostFacts, options []string) (_ []string, note string) {
+	if !r.open || f.isSetOpen || hasFlag(options, "open", "insecure", "secret-file") {
+		return options, ""
+	}
+
+	keepsPrivateService := f.secret.exists && f.installed != "" && r.given == nil
+	if f.secret.isShared() || keepsPrivateService {
+		return options, "it has a secret, so it isn't in this host's open pool"
+	}
+	return slices.Concat(options, []string{"-open"}), ""
+}
+
+// isOpen reports whether these options ask for an agent without a secret.
+func isOpen(options []string) bool {
+	o, err := parseAgentOptions(options)
+	return err == nil && (o.Open || o.Insecure)
+}
+
+// namesOtherSecret reports whether these options make the agent ignore the file that install writes.
+func namesOtherSecret(f *hostFacts, options []string) bool {
+	o, err := parseAgentOptions(options)
+	return err == nil && o.SecretFile != "" && f.absolute(o.SecretFile) != f.absolute(f.secret.file)
+}
+
+// hasFlag reports whether the agent options set one of the flags.
+func hasFlag(options []string, names ...string) bool {
+	f := agentFlags(&agentcmd.Options{})
+	_, _ = f.Parse(options) // the flags before an invalid one still count
+	return len(f.Given(names...)) > 0
 }
 
 func (r *optionRules) withGuest(options []string) []string {

@@ -84,7 +84,7 @@ func TestUpgradeAddsJoinOnlyWithFirstSecret(t *testing.T) {
 		{"another cluster", "", "-cluster a -join 10.0.0.1:1", false, ""},
 	} {
 		host := factsWith(systemdUnit("/bin/scagent", strings.Fields(c.installed), false))
-		host.hasSecret = c.hasSecret
+		host.secret.exists = c.hasSecret
 
 		got, _, err := (&optionRules{pool: strings.Fields(c.pool)}).forHost(host)
 		if err != nil || shellLine(got) != c.want {

@@ -230,7 +230,7 @@ func TestDryRunUnpacksArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	in := &installer{ssh: []string{"ssh"}, prefix: "/usr/local", programs: programs}
+	in := &installer{shell: &shell{ssh: []string{"ssh"}}, prefix: "/usr/local", programs: programs}
 	script := in.dryRun([]string{"root@web1"})
 	for _, want := range []string{"#   linux/armv6 ", " -- release/scagent | ssh "} {
 		if !strings.Contains(script, want) {
