@@ -81,6 +81,11 @@ func (a *Agent) describeNeighbours() string {
 		return "another agent on this host isn't in this pool; hint: " + p.Advice(heard[0].Kind, netip.IPv6Loopback())
 	}
 
+	// A link-local address means little to a person, and its host is usually heard at another one too.
+	if named := slices.DeleteFunc(slices.Clone(remote), func(s beacon.Sighting) bool { return s.From.IsLinkLocalUnicast() }); len(named) > 0 {
+		remote = named
+	}
+
 	who := fmt.Sprintf("the agent at %s isn't", remote[0].From)
 	if len(remote) > 1 {
 		who = fmt.Sprintf("agents on %d hosts, such as %s, aren't", len(remote), remote[0].From)

@@ -60,6 +60,18 @@ func (a *Agent) findSecret(stateDir string) (err error) {
 	return err
 }
 
+// poolEnv returns the variables that let scagent join this pool from within a task, whose HOME isn't
+// the user's. Only a task that may read the secret anyway gets its path.
+func (a *Agent) poolEnv() map[string]string {
+	if a.cfg.SecretFile == "" {
+		return map[string]string{secret.OpenVariable: "true"}
+	}
+	if a.runAs != nil && int(a.runAs.UID) != os.Geteuid() {
+		return nil
+	}
+	return map[string]string{secret.FileVariable: secret.Absolute(a.cfg.SecretFile)}
+}
+
 // joinInviter tries the seeds at once after the agent has adopted another secret. They then include
 // the inviting host.
 func (a *Agent) joinInviter() {

@@ -235,7 +235,7 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 	})
 	if !found {
 		text := fmt.Sprintf("the job was not accepted: the copy of this program that stores job keys (%s) isn't responding; "+
-			"hint: check that it is running with the same secret, and that this host's network is up", keys.Path)
+			"hint: check that this host's network is up, and stop that copy if it has another secret or none", keys.Path)
 		return "", &api.Error{Code: api.CodeOwnerAway, Status: http.StatusBadGateway, Message: text, NotAccepted: true}
 	}
 	return node, nil

@@ -125,6 +125,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Policy:    &a.cfg.Policy,
 		Guest:     a.cfg.Guest,
 		TaskEnv:   a.cfg.TaskEnv,
+		PoolEnv:   a.poolEnv(),
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,

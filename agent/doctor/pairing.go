@@ -39,7 +39,7 @@ func (p *Pairing) Advice(kind beacon.Kind, at netip.Addr) string {
 	case kind == beacon.SecretThere:
 		return fmt.Sprintf(`to pair, run "scagent invite" %s, then start this agent with that -code instead of -open`, there)
 	case kind == beacon.SecretHere:
-		return fmt.Sprintf(`to pair, run "scagent invite" here, then restart it %s with that -code instead of -open, upgrading it if necessary`, there)
+		return fmt.Sprintf(`to pair, run "scagent invite" here, then restart it %s with that -code and without -open, upgrading it if necessary`, there)
 	case p.IsReplaceable:
 		return fmt.Sprintf(`to pair, run "scagent invite" %s, then run here: scagent join -code CODE`, there)
 	}

@@ -138,6 +138,10 @@ func (e *Env) StateBase() string {
 	return base
 }
 
+// RuntimeDir returns a directory that only this user can write to, even without a home, and creates
+// it if necessary. It may be emptied when the host restarts.
+func (e *Env) RuntimeDir() (string, error) { return claimDir(e, false) }
+
 // claimDir returns the directory for the sockets of the user's agents, and creates it if necessary.
 // If shared is set, it chooses a directory that members of the socket's group can traverse.
 func claimDir(env *Env, shared bool) (string, error) {

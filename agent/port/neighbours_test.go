@@ -75,7 +75,7 @@ func TestNeighbours(t *testing.T) {
 			t.Errorf("with -iface %q Has(%s) = %t, want %t", c.iface, c.addr, got, c.want)
 		}
 		err := n.Check(netip.MustParseAddr(c.addr))
-		if (err == nil) != c.want || err != nil && (!strings.Contains(err.Error(), "scagent secret new") || !strings.Contains(err.Error(), "-insecure") || strings.Contains(err.Error(), "\n")) {
+		if (err == nil) != c.want || err != nil && (!strings.Contains(err.Error(), "scagent invite") || !strings.Contains(err.Error(), "-insecure") || strings.Contains(err.Error(), "\n")) {
 			t.Errorf("Check(%s) = %v; want one line with the remedy", c.addr, err)
 		}
 	}

@@ -72,7 +72,7 @@ type HandshakeError struct {
 }
 
 func (e *HandshakeError) Error() string {
-	return fmt.Sprintf("TLS handshake with %s failed: %v (do both hosts have the same secret?)", e.Addr, e.Err)
+	return fmt.Sprintf("TLS handshake with %s failed: %v (do both hosts have the same secret? scagent invite pairs them)", e.Addr, e.Err)
 }
 
 func (e *HandshakeError) Unwrap() error { return e.Err }

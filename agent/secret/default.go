@@ -17,8 +17,11 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// OpenVariable is the environment variable that asks for a pool without a secret.
-const OpenVariable = "SCAGENT_OPEN"
+// These are environment variables.
+const (
+	OpenVariable = "SCAGENT_OPEN"        // asks for a pool without a secret
+	FileVariable = "SCAGENT_SECRET_FILE" // names the secret file
+)
 
 // ErrNoPlace means that the default secret is missing, and can't be created in any of its places.
 var ErrNoPlace = errors.New("can't create a secret")
@@ -108,12 +111,12 @@ func (s *Source) Named() string {
 	if s.File != "" || s.NewFile != "" {
 		return s.File
 	}
-	return s.Env.Getenv("SCAGENT_SECRET_FILE")
+	return s.Env.Getenv(FileVariable)
 }
 
 // IsDefault reports whether path is one of the places of the default secret.
 func (s *Source) IsDefault(path string) bool {
-	return slices.ContainsFunc(s.Places(), func(place string) bool { return absolute(place) == absolute(path) })
+	return slices.ContainsFunc(s.Places(), func(place string) bool { return Absolute(place) == Absolute(path) })
 }
 
 // Find returns the named file, or else the default secret, or "" if that doesn't exist. It ignores
@@ -171,7 +174,7 @@ func (s *Source) Ensure() (string, error) {
 		return "", err
 	}
 	if err := Create(file); err != nil {
-		return "", fmt.Errorf("%w in %s: %w; hint: name an existing one with -secret-file", ErrNoPlace, file, home.Cause(err))
+		return "", fmt.Errorf("%w in %s: %w; hint: free some space there if the disk is full, or name an existing secret with -secret-file", ErrNoPlace, file, home.Cause(err))
 	}
 	return file, nil
 }
@@ -225,10 +228,10 @@ func RecordShared(stateDir, file string) error {
 	switch {
 	case file == "":
 		return os.RemoveAll(path)
-	case readShared(stateDir) == absolute(file):
+	case readShared(stateDir) == Absolute(file):
 		return nil
 	}
-	return home.WriteFile(path, []byte(absolute(file)), 0o600)
+	return home.WriteFile(path, []byte(Absolute(file)), 0o600)
 }
 
 func readShared(stateDir string) string {
@@ -288,7 +291,8 @@ func Create(path string) error {
 	return fsutil.SyncDir(dir)
 }
 
-func absolute(path string) string {
+// Absolute returns path as an absolute path, if possible.
+func Absolute(path string) string {
 	abs, err := filepath.Abs(path)
 	if err != nil { // the current directory has been removed
 		return path

@@ -463,6 +463,23 @@ func (h *host) script(interpreter, name, text string) *process {
 	return start(t, cmd)
 }
 
+func TestTaskSubmitsToItsOwnPool(t *testing.T) {
+	t.Parallel()
+
+	for name, flags := range map[string][]string{"private": {"-run-as", "root"}, "open": {"-open", "-run-as", "root"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newLab(t).strangers(1)[0]
+			a := h.agent(append(flags, "-name", "solo", "-slots", "2")...)
+
+			inner := `echo "$SCAGENT_SECRET_FILE$SCAGENT_OPEN"`
+			want := map[string]string{"private": "/etc/scagent/secret\n", "open": "true\n"}[name]
+			a.call("submit", "-shell", inner).want(t, 0, want)
+			a.call("submit", "--", binary(t), "submit", "echo", "nested").want(t, 0, "nested\n")
+		})
+	}
+}
+
 func TestNodeProgramJoinsOpenPool(t *testing.T) {
 	need(t, "node")
 	t.Parallel()

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"errors"
+	"fmt"
 	"os"
 
 	"github.com/scagent/scagent/agent/api"
@@ -16,7 +18,15 @@ func (i *Invitations) change(apply func(*invite.List, secret.Chain) error) error
 	// seconds.
 	i.cfg.Rotation.Reload()
 
-	return i.cfg.Settings.Change(func(s *state.Values) error { return apply(&s.List, i.cfg.Access.Keys.Chain()) })
+	var failure error
+	err := i.cfg.Settings.Change(func(s *state.Values) error {
+		failure = apply(&s.List, i.cfg.Access.Keys.Chain())
+		return failure
+	})
+	if err != nil && failure == nil {
+		return fmt.Errorf("the inviting host can't save its invitations: %w; hint: check its disk, and try again", errors.Unwrap(err))
+	}
+	return err
 }
 
 // bindStored ties each stored invitation that doesn't record a secret to one. It runs when an agent

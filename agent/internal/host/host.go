@@ -26,10 +26,11 @@ type Config struct {
 	Network port.Network
 
 	Policy    *policy.Policy
-	Guest     bool            // tasks get the lowest priority
-	Grace     time.Duration   // the default time for a stopped task to end
-	Resources tasks.Resources // set by the user; they override the detected amounts
-	TaskEnv   []string        // NAME=VALUE or NAME, for all tasks
+	Guest     bool              // tasks get the lowest priority
+	Grace     time.Duration     // the default time for a stopped task to end
+	Resources tasks.Resources   // set by the user; they override the detected amounts
+	TaskEnv   []string          // NAME=VALUE or NAME, for all tasks
+	PoolEnv   map[string]string // the variables with which a task finds this pool
 
 	Budget *budget.Budget // the disk budget that all caches share
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 
@@ -30,9 +31,12 @@ func CheckTaskEnv(entries []string) error {
 	return nil
 }
 
-// taskEnv returns the variables of cfg.TaskEnv by name. A later entry replaces an earlier one.
+// taskEnv returns the variables of cfg.PoolEnv and cfg.TaskEnv by name. A later entry replaces an
+// earlier one.
 func taskEnv(cfg *Config) map[string]string {
 	env := map[string]string{}
+	maps.Copy(env, cfg.PoolEnv)
+
 	for _, entry := range cfg.TaskEnv {
 		name, value, isSet := strings.Cut(entry, "=")
 		if !isSet {

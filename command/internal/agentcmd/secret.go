@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"unsafe"
 
@@ -35,7 +36,11 @@ func (o *Options) insistsOnOpen() bool {
 // useSecret gives cfg the secret of s, or opens it. It creates the default secret if necessary.
 func useSecret(cfg *agent.Config, s *secret.Source) error {
 	file, err := s.Ensure()
-	if errors.Is(err, secret.ErrNoPlace) && cfg.Temporary { // the agent creates one in its own directory
+	if errors.Is(err, secret.ErrNoPlace) && cfg.Temporary {
+		// The user's temporary agents share one. Failing that, the agent creates one in its own directory.
+		if dir, err := s.Env.RuntimeDir(); err == nil {
+			cfg.NewSecretFile = filepath.Join(dir, "secret")
+		}
 		cfg.Open = false
 		return nil
 	}
