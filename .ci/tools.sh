@@ -8,7 +8,7 @@ ci_cache=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci
 
 # The gate runs these packages with the race detector, and the full run all others.
 raced=(./agent/bus ./agent/internal/keeper ./agent/secret ./membership/... ./tasks ./tasks/master ./tasks/store/blob
-  ./tasks/wire ./tasks/worker ./test/memnet)
+  ./tasks/wire ./tasks/worker ./agent/port/memnet)
 # The job service has few tests of its own. Those of the handlers and of the table of jobs drive it.
 raced+=(./agent/internal/jobs ./agent/api/server ./test/jobtable)
 

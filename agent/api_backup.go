@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/backup"
 )
 
@@ -14,7 +14,7 @@ func (a *Agent) writeBackup(w io.Writer) error {
 		return err
 	}
 	if a.journal == nil {
-		return schema.BadRequest("a temporary agent has no state to back up")
+		return api.BadRequest("a temporary agent has no state to back up")
 	}
 
 	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs, Keeper: a.keeper}

@@ -161,6 +161,6 @@ func (a *Agent) Page(prefix string) http.Handler {
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), server.NewHandler(backend{a}, o))
 }
 
-// Existing programs may pass an Agent to api.NewHandler, so it must keep implementing
+// Existing programs may pass an Agent to server.NewHandler, so it must keep implementing
 // server.Backend.
 var _ server.Backend = (*Agent)(nil)

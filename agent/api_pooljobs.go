@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/pooljobs"
 )
 
@@ -12,9 +12,9 @@ func (a *Agent) poolJobsService() *pooljobs.Service {
 }
 
 // jobsOfPool serves /v1/pool/jobs.
-func (a *Agent) jobsOfPool(ctx context.Context) (schema.PoolJobs, error) {
+func (a *Agent) jobsOfPool(ctx context.Context) (api.PoolJobs, error) {
 	if err := a.running(); err != nil {
-		return schema.PoolJobs{}, err
+		return api.PoolJobs{}, err
 	}
 	return a.poolJobsService().OfPool(ctx)
 }

@@ -3,7 +3,7 @@ package agent
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/session"
 	"github.com/scagent/scagent/tasks"
@@ -22,7 +22,7 @@ func (a *Agent) sessionService() *session.Service {
 }
 
 // serveClientSession serves an exec or forward request from a client of the local API.
-func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error {
+func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error {
 	if err := a.running(); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -41,7 +42,7 @@ type Reply struct {
 	// an error that wraps context.DeadlineExceeded.
 	Err error
 
-	data bus.Data
+	data message.Data
 }
 
 func replyOf(r bus.Result) Reply {
@@ -157,7 +158,7 @@ func (s *events) open(self bus.Peer, c *reach.Connector) {
 // docs/reference/events.md for the guarantees.
 func (s *events) Send(ctx context.Context, to tasks.Target, event string, data any) error {
 	var failed []Reply
-	d, err := bus.Pack(data)
+	d, err := message.Pack(data)
 	if err == nil {
 		_, failed, err = s.send(ctx, to, event, d)
 	}
@@ -191,7 +192,7 @@ func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, er
 
 // send sends an event. It returns the number of nodes addressed, and a Reply for each node that may
 // not have received the event.
-func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.Data) (nodes int, failed []Reply, err error) {
+func (s *events) send(ctx context.Context, to tasks.Target, event string, d message.Data) (nodes int, failed []Reply, err error) {
 	hosts, err := s.hosts(ctx, to, event)
 	if err != nil {
 		return 0, nil, err
@@ -271,7 +272,7 @@ func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func
 }
 
 func (s *events) request(ctx context.Context, to tasks.Target, event string, data any) (iter.Seq[Reply], error) {
-	d, err := bus.Pack(data)
+	d, err := message.Pack(data)
 	if err != nil {
 		return nil, err
 	}
@@ -306,7 +307,7 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 // Events yields the events whose names match one of the patterns. Without patterns, it yields all
 // events except api.EventReceived and api.EventComplete. It starts with the next event, and ends
 // when ctx ends or the agent is closed. A pattern is a name that may have wildcards, as in
-// "build.*" (see bus.Pattern). An invalid pattern is an error.
+// "build.*" (see message.Pattern). An invalid pattern is an error.
 //
 // A slow reader loses the oldest events, and instead gets one event whose Missed field says how
 // many.
@@ -314,10 +315,10 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 // In a pool of more than eight members, changes in the workers' busy slots and load may be reported
 // late or not at all, unless one of the patterns is "update", which makes the agent poll them.
 func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event], error) {
-	ps := make([]bus.Pattern, len(patterns))
+	ps := make([]message.Pattern, len(patterns))
 	for i, p := range patterns {
 		var err error
-		if ps[i], err = bus.ParsePattern(p); err != nil {
+		if ps[i], err = message.ParsePattern(p); err != nil {
 			return nil, err
 		}
 	}
@@ -394,7 +395,7 @@ func (s *events) guard(given, event string, f func()) (err error) {
 
 // answerer answers the requests that match its pattern.
 type answerer struct {
-	pattern bus.Pattern
+	pattern message.Pattern
 	answer  func(context.Context, Event) (any, error)
 }
 
@@ -408,7 +409,7 @@ type answerer struct {
 // If several handlers match a request, the one registered first replies. On and Events also deliver
 // the request, as an ordinary event.
 func (s *events) Answer(pattern string, f func(context.Context, Event) (any, error)) (stop func(), err error) {
-	p, err := bus.ParsePattern(pattern)
+	p, err := message.ParsePattern(pattern)
 	if err != nil {
 		return nil, err
 	}
@@ -426,7 +427,7 @@ func (s *events) Answer(pattern string, f func(context.Context, Event) (any, err
 }
 
 // answer answers a request with a function that was given to Answer. If none matches, a hook answers.
-func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error) {
+func (s *events) answer(ctx context.Context, request bus.Event) (message.Data, error) {
 	e := s.event(request)
 	e.Time = api.Time{Time: time.Now()}
 
@@ -443,12 +444,12 @@ func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error
 		var err error
 		panicked := s.guard("Answer", e.Event, func() { v, err = a.answer(ctx, e) })
 		if panicked != nil {
-			return bus.Data{}, panicked
+			return message.Data{}, panicked
 		}
 		if err != nil {
-			return bus.Data{}, err
+			return message.Data{}, err
 		}
-		return bus.Pack(v)
+		return message.Pack(v)
 	}
 
 	// Hooks answer only if no function of the program does.
@@ -457,7 +458,7 @@ func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error
 			return d, err
 		}
 	}
-	return bus.Data{}, bus.ErrNoAnswer
+	return message.Data{}, bus.ErrNoAnswer
 }
 
 // event converts an event from the bus to the type that the feed stores.
@@ -520,7 +521,7 @@ func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64
 	hc.Hooks = hooks
 	hc.Timeout = timeout
 	hc.Logger = s.stdLogger
-	hc.Subscribe = func(p bus.Pattern) hook.Source { return s.feed.Subscribe(after, p) }
+	hc.Subscribe = func(p message.Pattern) hook.Source { return s.feed.Subscribe(after, p) }
 	hc.Environ = os.Environ()
 	hc.EnvNow = s.hookEnv
 	hc.PositionsFile = s.hookPositions

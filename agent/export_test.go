@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
@@ -68,11 +68,11 @@ const (
 )
 
 // AnswerHook answers a request with a hook.
-func (a *Agent) AnswerHook(ctx context.Context, e api.Event) (bus.Data, bool, error) {
+func (a *Agent) AnswerHook(ctx context.Context, e api.Event) (message.Data, bool, error) {
 	if h := a.hooks.Hooks(); h != nil {
 		return h.Answer(ctx, e)
 	}
-	return bus.Data{}, false, nil
+	return message.Data{}, false, nil
 }
 
 // AskOwners forwards a request to nodes over the connections that dial opens.
@@ -135,7 +135,7 @@ func (a *Agent) WatchReach() { a.wg.Go(a.conns.Watch) }
 
 // PoolBlob fetches a content from the member pool, as a worker does.
 func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
-	pool, _ := server.PoolOf(a.Members())
+	pool, _ := jobs.PoolOf(a.Members())
 	res, err := a.conns.Request(ctx, a.conns.Client, http.MethodGet, pool.ID, content.Path+hash)
 	if err != nil {
 		return nil, err

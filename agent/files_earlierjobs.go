@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
@@ -255,7 +254,7 @@ func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	}
 
 	content, err := c.open(ctx, out)
-	if errors.Is(err, blob.ErrNotFound) && schema.HasReuse(c.task) { // the later job may not need the file, or may reuse a result too
+	if errors.Is(err, blob.ErrNotFound) && api.HasReuse(c.task) { // the later job may not need the file, or may reuse a result too
 		c.add(out.FullName(), reuse.Absent(in))
 		return nil
 	}

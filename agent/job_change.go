@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -29,7 +28,7 @@ func (a *Agent) Change(ctx context.Context, id tasks.ID, c tasks.Change) error {
 // by the keepers. Jobs that are submitted later keep their own N. It is safe to call it again after
 // an error.
 func (j Jobs) ChangeLimit(ctx context.Context, limit tasks.Limit) (int, error) {
-	answer, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (schema.ChangedJobs, error) {
+	answer, err := withJobs(ctx, &j.a.queue, func(ctx context.Context) (api.ChangedJobs, error) {
 		return j.a.service.ChangeLimit(ctx, j.identity(), limit)
 	})
 	return answer.Changed, err

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -109,7 +108,7 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 	return api.SubmitRequest{
 		Task:      api.TaskSpec{Task: s.Task},
 		Target:    target,
-		Options:   schema.OptionsSpecOf(options),
+		Options:   api.OptionsSpecOf(options),
 		Unmatched: true,
 	}, done, err
 }

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
@@ -106,7 +105,7 @@ func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []strin
 func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return nil, schema.BadRequest("invalid pattern %.80q: expected a glob such as *.gz", pattern)
+			return nil, api.BadRequest("invalid pattern %.80q: expected a glob such as *.gz", pattern)
 		}
 	}
 
@@ -284,6 +283,6 @@ func (c jobContents) GetProjectFile(ctx context.Context, task tasks.ID, hash, na
 }
 
 // GetSelection opens only the selected files of a task's output, for FetchMatching.
-func (c jobContents) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
+func (c jobContents) GetSelection(ctx context.Context, task tasks.ID, r api.SelectionRequest) (io.ReadCloser, error) {
 	return c.a.service.OpenSelection(ctx, task, r)
 }

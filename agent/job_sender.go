@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
@@ -176,7 +175,7 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 
 	files := s.inputsOf(spec.Files)
 	if spec.Project {
-		req.Project = schema.RetryProjectOf(&s.builder.Task)
+		req.Project = api.RetryProjectOf(&s.builder.Task)
 		files = append(files, s.builder.RenewCovers(preview.Files)...)
 	}
 

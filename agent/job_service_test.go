@@ -20,7 +20,6 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -92,7 +91,7 @@ func TestServiceAnswersAlikeForEachOwner(t *testing.T) {
 		}
 		out.Close()
 
-		if _, err := service.Follow(ctx, job, jobs.FollowOptions{Attempt: 9}); err == nil || api.ErrorOf(err).Code != schema.CodeUnknownAttempt {
+		if _, err := service.Follow(ctx, job, jobs.FollowOptions{Attempt: 9}); err == nil || api.ErrorOf(err).Code != api.CodeUnknownAttempt {
 			t.Errorf("Follow of attempt 9 = %v; want that there is none", err)
 		}
 		if _, err := service.OpenFile(ctx, task, strings.Repeat("0", 64)); !errors.Is(err, blob.ErrNotFound) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
@@ -154,7 +153,7 @@ func sparseOptions(o tasks.Options) (api.OptionsSpec, error) {
 		return api.OptionsSpec{}, err
 	}
 
-	s := schema.OptionsSpecOf(o)
+	s := api.OptionsSpecOf(o)
 	omitIfZero(&s.Attempts, o.Attempts)
 	omitIfZero(&s.RetryWaitSeconds, o.RetryWait)
 	omitIfZero(&s.Slots, o.Slots)
@@ -177,7 +176,7 @@ func (s *JobSpec) options() (api.OptionsSpec, error) {
 
 	options, err := sparseOptions(o)
 	if s.KeepHere {
-		options.Keep = schema.KeepHere
+		options.Keep = api.KeepHere
 	}
 	return options, err
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -117,7 +116,7 @@ func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 		if err != nil {
 			return err
 		}
-		req.Image = schema.ImageSpecOf(image)
+		req.Image = api.ImageSpecOf(image)
 
 		_, err = j.a.service.Retry(ctx, id, req)
 		return err

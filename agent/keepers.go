@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
@@ -99,7 +98,7 @@ func (a *Agent) releaseOf(node string) release.Number {
 // keepers that this host remembers.
 func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 	members := a.pool.Members()
-	if _, kept := server.PoolOf(members); kept {
+	if _, kept := jobs.PoolOf(members); kept {
 		hosts = announcedKeepers(members)
 	}
 
@@ -182,7 +181,7 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 		}
 	}
 
-	setsBefore := len(server.PoolsOf(a.pool.Members()))
+	setsBefore := len(jobs.PoolsOf(a.pool.Members()))
 	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
 		return err
 	}
@@ -195,13 +194,13 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 // that it knew of setsBefore sets. From then on, new jobs are stored locally or go to another set.
 func (a *Agent) keepersHaveEnded(setsBefore int) bool {
 	members := a.pool.Members()
-	if sets := len(server.PoolsOf(members)); sets > 0 {
+	if sets := len(jobs.PoolsOf(members)); sets > 0 {
 		return sets < setsBefore && !slices.ContainsFunc(members, func(m membership.Member) bool {
 			return m.Self && m.Traits.Has(membership.Keeper)
 		})
 	}
 
-	_, kept := server.PoolOf(members)
+	_, kept := jobs.PoolOf(members)
 	return !kept && !a.keeperMemory.hasKeepers()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/wire"
@@ -14,7 +15,7 @@ import (
 
 // PostToPool sends a body to a route of the member pool, without the checks of this agent.
 func (a *Agent) PostToPool(route, body string) (*http.Response, error) {
-	pool, _ := server.PoolOf(a.Members())
+	pool, _ := jobs.PoolOf(a.Members())
 	client := http.Client{Transport: a.conns.Keepers}
 	return client.Post("http://"+pool.ID+server.PoolPrefix+route, "application/json", strings.NewReader(body))
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
@@ -172,7 +172,7 @@ func (m *keeperMemory) learn(k *knownKeepers) {
 	}
 
 	members := m.a.pool.Members()
-	if pool, _ := server.PoolOf(members); pool.ID != "" {
+	if pool, _ := jobs.PoolOf(members); pool.ID != "" {
 		k.Pool = pool.ID
 		announced := announcedKeepers(members)
 		if pool.Status.Present() && len(announced) > 0 {

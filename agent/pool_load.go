@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/membership"
@@ -55,7 +55,7 @@ func (f *figures) follow() (stop func()) {
 // name. Hooks for all events don't count: they usually run on every host, and each host would then
 // poll all others every second.
 func (f *figures) followForHooks(hooks []hook.Hook) {
-	f.hooked.Store(slices.ContainsFunc(hooks, func(h hook.Hook) bool { return h.Pattern == bus.Pattern(eventUpdate) }))
+	f.hooked.Store(slices.ContainsFunc(hooks, func(h hook.Hook) bool { return h.Pattern == message.Pattern(eventUpdate) }))
 }
 
 // keepCurrent polls the workers' load figures whenever a subscriber or the master needs them, until

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -324,7 +325,7 @@ func (a *Agent) openOwners(context.Context) error {
 		WhilePresent: a.conns.WhilePresent,
 		Sender:       a.conns.Sender,
 		MayAsk:       a.access.CheckSubmit,
-		Pool:         server.Peers{Transport: a.conns.Keepers, Header: http.Header{server.AskerHeader: {a.id.ID}}},
+		Pool:         jobs.Peers{Transport: a.conns.Keepers, Header: http.Header{server.AskerHeader: {a.id.ID}}},
 		TravelTime:   a.conns.TravelTime,
 		Removed:      a.hostRemovals().RemovedOwner,
 		WaitHere:     a.waitHere,

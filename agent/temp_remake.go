@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -16,7 +16,7 @@ func (f tempFiles) Missing(ctx context.Context, files []tasks.Content) ([]string
 }
 
 func (f tempFiles) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (master.Remaking, error) {
-	state, err := withJobs(ctx, &f.a.queue, func(ctx context.Context) (schema.Remaking, error) {
+	state, err := withJobs(ctx, &f.a.queue, func(ctx context.Context) (api.Remaking, error) {
 		return f.a.service.Remake(ctx, id, blobs, awaited)
 	})
 	return master.Remaking(state), keepAwaiting(err)

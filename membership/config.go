@@ -54,7 +54,7 @@ const (
 // have no effect.
 //
 // The caller supplies the network: a stream listener, a packet socket and dial functions. Package
-// agent/port provides sockets for a real network, and test/memnet for tests. Callbacks must not
+// agent/port provides sockets for a real network, and agent/port/memnet for tests. Callbacks must not
 // call Leave or Close, which can deadlock: Close waits for the callbacks to return, and Leave waits
 // for a running Close.
 type Config struct {

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership/internal/guard"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // mobile holds a node's wildcard sockets on a host whose address changes.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/test/harness/bounds"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // lab is a network in memory with its nodes, for use in one synctest bubble.

@@ -1,6 +1,5 @@
-// Package api is the agent's local HTTP API, which commands and scripts use to talk to it. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package api declares the JSON types, codes and errors of the agent's local HTTP API, which commands
+// and scripts use to talk to it.
 //
 // Go programs call the API through package client. From a shell, use curl:
 //
@@ -11,9 +10,14 @@
 // and `scagent info` prints its path. Most bodies are JSON or streams of JSON values. The
 // exceptions include task output, blobs, tar archives and metrics.
 //
-// This package contains only aliases: package schema declares the JSON types, codes and errors, and
-// package server the handlers. Importing api therefore links in the server too, so a client should
-// import only schema.
+// Packages client and server both import this one, so it also contains their shared code: the strict
+// parser for request bodies, and the settings of the HTTP server. It imports neither package agent
+// nor package server, which keeps programs that need only a client small.
+//
+// A few terms recur. A run is a single submission, and a job is its first run plus any retries. A
+// batch is a run whose client adds the tasks one by one, as `scagent map` does. A blob is content
+// that the agent stores under its hash. Keepers are always-on hosts that manage the pool's detached
+// jobs.
 //
 // # Routes
 //

@@ -42,7 +42,7 @@ type Config struct {
 	// order. The Bus holds a lock during the call, so Deliver must neither block nor call the Bus.
 	Deliver func(Event)
 	// Answer answers a request, or returns ErrNoAnswer. At most maxAnswers calls run at once.
-	Answer func(ctx context.Context, e Event) (Data, error)
+	Answer func(ctx context.Context, e Event) (message.Data, error)
 
 	Logger *log.Logger
 }
@@ -140,7 +140,7 @@ func (b *Bus) Stats() Stats {
 // them to receive it. It blocks while this node is over its sending limit (sendRate). Every member
 // that can reach this node receives the event once, after this node's earlier events. That usually
 // takes less than a second, or longer if packets or connections are lost.
-func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
+func (b *Bus) SendAll(ctx context.Context, name string, d message.Data) error {
 	if err := b.admit(ctx, name, d, 1+b.cfg.Count()); err != nil {
 		return err
 	}
@@ -162,11 +162,11 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 
 // admit validates an event, and waits until the rate limit allows sending it to the given number of
 // nodes.
-func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
+func (b *Bus) admit(ctx context.Context, name string, d message.Data, nodes int) error {
 	if d.Len() > MaxDataBytes {
 		return fmt.Errorf("%w: %d bytes, and the limit is %d; hint: upload a file with a task instead, or send a name to fetch it by", ErrTooLarge, d.Len(), MaxDataBytes)
 	}
-	if err := CheckName(name); err != nil {
+	if err := message.CheckName(name); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil { // checked first, so that the error doesn't blame the rate limit

@@ -38,7 +38,7 @@ type node struct {
 	handler http.Handler
 	mu      sync.Mutex
 	got     []Event
-	answer  func(context.Context, Event) (Data, error)
+	answer  func(context.Context, Event) (message.Data, error)
 }
 
 func (n *node) events() []Event {
@@ -101,9 +101,9 @@ func (w *network) add(t testing.TB, id string) *node {
 			defer n.mu.Unlock()
 			n.got = append(n.got, e)
 		},
-		Answer: func(ctx context.Context, e Event) (Data, error) {
+		Answer: func(ctx context.Context, e Event) (message.Data, error) {
 			if n.answer == nil {
-				return Data{}, ErrNoAnswer
+				return message.Data{}, ErrNoAnswer
 			}
 			return n.answer(ctx, e)
 		},
@@ -188,7 +188,7 @@ func TestRepeatedDirectEventIsDeliveredOnce(t *testing.T) {
 				return nil
 			}
 		})
-		results, err := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "x", Data{})
+		results, err := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "x", message.Data{})
 		if err != nil || results[0].Err != nil || lost != 1 {
 			t.Errorf("SendTo = %+v, %v, with %d answers lost; want that b has it", results, err, lost)
 		}
@@ -204,11 +204,11 @@ func TestDirectEventFollowsEarlierEventsToAll(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		w.set(func() { w.deaf = true })
 		for range 3 {
-			if err := a.SendAll(t.Context(), "all", Data{}); err != nil {
+			if err := a.SendAll(t.Context(), "all", message.Data{}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if results, err := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "one", Data{}); err != nil || results[0].Err != nil {
+		if results, err := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "one", message.Data{}); err != nil || results[0].Err != nil {
 			t.Fatalf("SendTo = %+v, %v", results, err)
 		}
 		if got := names(b.events()); got != "all all all one " {
@@ -220,14 +220,14 @@ func TestDirectEventFollowsEarlierEventsToAll(t *testing.T) {
 // A forged head with a number that is too large does not stop later events.
 func TestForgedHeadDoesNotStopEvents(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		h := head{boot: "1", last: 1 << 60, quiet: time.Hour}
 		b.Hear("a", h.append(nil, time.Now()))
 		time.Sleep(time.Minute)
 		if p := b.Stats().Pulls; p > 3 {
 			t.Errorf("b sent %d requests for events that do not exist, want at most 3", p)
 		}
-		a.SendAll(t.Context(), "y", Data{})
+		a.SendAll(t.Context(), "y", message.Data{})
 		time.Sleep(time.Minute)
 		if got := names(b.events()); got != "x y " {
 			t.Errorf("b got %q, want x and y", got)
@@ -239,13 +239,13 @@ func TestForgedHeadDoesNotStopEvents(t *testing.T) {
 func TestConcurrentAnswersAreLimited(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		release := make(chan struct{})
-		b.answer = func(context.Context, Event) (Data, error) { <-release; return Data{}, nil }
+		b.answer = func(context.Context, Event) (message.Data, error) { <-release; return message.Data{}, nil }
 		var busy, answered int
 		var mu sync.Mutex
 		var wg sync.WaitGroup
 		for range maxAnswers + 6 {
 			wg.Go(func() {
-				results, err := a.Request(t.Context(), []Peer{{ID: "b"}}, "x", Data{})
+				results, err := a.Request(t.Context(), []Peer{{ID: "b"}}, "x", message.Data{})
 				if err != nil {
 					t.Error(err)
 					return
@@ -274,10 +274,10 @@ func TestConcurrentAnswersAreLimited(t *testing.T) {
 func TestRequestAndCloseDoNotWaitForHangingAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		release := make(chan struct{})
-		never := func(context.Context, Event) (Data, error) { <-release; return Data{}, nil }
+		never := func(context.Context, Event) (message.Data, error) { <-release; return message.Data{}, nil }
 		a.answer, b.answer = never, never
 		began := time.Now()
-		results, err := a.Request(t.Context(), []Peer{{ID: "a"}, {ID: "b"}}, "x", Data{})
+		results, err := a.Request(t.Context(), []Peer{{ID: "a"}, {ID: "b"}}, "x", message.Data{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -299,7 +299,7 @@ func TestRequestAndCloseDoNotWaitForHangingAnswer(t *testing.T) {
 // beyond that the sender waits".
 func TestSendersWaitAboveRateLimit(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		data := message.Encoded(Msgpack, make([]byte, 1<<20))
+		data := message.Encoded(message.Msgpack, make([]byte, 1<<20))
 		began := time.Now()
 		const many = 100
 		for range many {

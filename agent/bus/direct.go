@@ -99,7 +99,7 @@ const DefaultPatience = 10 * time.Second
 // received the event or, for a request, why there is no reply.
 type Result struct {
 	Peer Peer
-	Data Data // the reply to a request
+	Data message.Data // the reply to a request
 	Err  error
 }
 
@@ -107,7 +107,7 @@ type Result struct {
 // received it. Each node receives it at most once, after all of this node's earlier events. If ctx
 // ends or a connection breaks while SendTo waits for a node, that node may or may not have received
 // the event. Events from concurrent calls arrive in any order.
-func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d Data) ([]Result, error) {
+func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d message.Data) ([]Result, error) {
 	results, err := b.post(ctx, to, name, d, false)
 	if err != nil {
 		return nil, err
@@ -123,11 +123,11 @@ func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d Data) ([]Res
 // Request sends a request to the given nodes, and returns a channel that yields each node's result
 // as soon as it is known. The channel is closed after the last result, at the latest when ctx ends.
 // The delivery guarantees are the same as for SendTo.
-func (b *Bus) Request(ctx context.Context, to []Peer, name string, d Data) (<-chan Result, error) {
+func (b *Bus) Request(ctx context.Context, to []Peer, name string, d message.Data) (<-chan Result, error) {
 	return b.post(ctx, to, name, d, true)
 }
 
-func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request bool) (<-chan Result, error) {
+func (b *Bus) post(ctx context.Context, to []Peer, name string, d message.Data, request bool) (<-chan Result, error) {
 	if err := b.admit(ctx, name, d, len(to)); err != nil {
 		return nil, err
 	}
@@ -196,14 +196,14 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 // postOne sends a direct event to a node, and retries once if the connection fails. If the
 // connection times out, it keeps trying until ctx ends or the node leaves the pool. The receiver
 // recognizes duplicates by the event's number.
-func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (Data, error) {
+func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (message.Data, error) {
 	began := time.Now()
 	present, cancel := b.cfg.While(ctx, p.ID)
 	defer cancel()
 
 	var err error
 	for broken := 0; broken < 2 && present.Err() == nil; {
-		var d Data
+		var d message.Data
 		d, err = b.postOnce(present, p, body)
 		if !errors.Is(err, errBroken) {
 			return d, err
@@ -221,7 +221,7 @@ func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (D
 	case present.Err() != nil:
 		err = ErrGone
 	}
-	return Data{}, err
+	return message.Data{}, err
 }
 
 // tooLate returns the error for a node that had not answered when ctx ended.
@@ -263,10 +263,10 @@ func (b *Bus) exchange(ctx context.Context, method, target string, body []byte, 
 	return res, answer, err
 }
 
-func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
+func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (message.Data, error) {
 	res, answer, err := b.exchange(ctx, http.MethodPost, "http://"+p.ID+Path+"event", body, maxDirectBytes)
 	if err != nil {
-		return Data{}, fmt.Errorf("%w: %w", errBroken, err)
+		return message.Data{}, fmt.Errorf("%w: %w", errBroken, err)
 	}
 
 	if lamport, err := strconv.ParseUint(res.Header.Get(clockHeader), 10, 64); err == nil {
@@ -280,13 +280,13 @@ func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
 		d := r.data()
 		return d, r.end()
 	case http.StatusNotImplemented:
-		return Data{}, ErrNoAnswer
+		return message.Data{}, ErrNoAnswer
 	case http.StatusServiceUnavailable:
-		return Data{}, ErrBusy
+		return message.Data{}, ErrBusy
 	case http.StatusUnprocessableEntity:
-		return Data{}, &AnswerError{text}
+		return message.Data{}, &AnswerError{text}
 	}
-	return Data{}, fmt.Errorf("%s: %s", res.Status, text)
+	return message.Data{}, fmt.Errorf("%s: %s", res.Status, text)
 }
 
 // AnswerError is the error that Config.Answer of the receiver returned for a request.

@@ -27,7 +27,7 @@ type Event struct {
 	Name    string
 	From    string // id of the node that sent it
 	Lamport uint64 // larger than that of every event that the sender had sent or received before
-	Data    Data
+	Data    message.Data
 	Request bool // the sender waits for a reply
 
 	// Boot identifies the process that sent the event, and changes when the sender restarts. Number
@@ -56,7 +56,7 @@ type item struct {
 	seq, lamport uint64 // seq is 0 unless the event is a broadcast
 	at           time.Time
 	name         string
-	data         Data
+	data         message.Data
 	size         int // encoded size or slightly more; set only in the log
 }
 
@@ -90,15 +90,15 @@ func newReader(b []byte) *reader { return &reader{packet.Reader{Rest: b}} }
 func (r *reader) uvarint() uint64 { return r.Number(math.MaxUint64) }
 
 // data reads an event's data. The result shares memory with the message.
-func (r *reader) data() Data {
-	e := Encoding(r.Byte())
+func (r *reader) data() message.Data {
+	e := message.Encoding(r.Byte())
 	b := r.Bytes(r.uvarint())
 	if !isValidData(e, b) {
 		r.Fail()
 	}
 
-	if r.Bad || e == None {
-		return Data{}
+	if r.Bad || e == message.None {
+		return message.Data{}
 	}
 	return message.Encoded(e, b)
 }
@@ -117,7 +117,7 @@ func (r *reader) item() item {
 		name:    r.Text(),
 		data:    r.data(),
 	}
-	if !r.Bad && CheckName(it.name) != nil {
+	if !r.Bad && message.CheckName(it.name) != nil {
 		r.Fail()
 	}
 	return it
@@ -140,22 +140,22 @@ var reserved = []string{
 
 // isValidData reports whether the received bytes b are acceptable as data in encoding e. It
 // validates JSON, but not msgpack.
-func isValidData(e Encoding, b []byte) bool {
+func isValidData(e message.Encoding, b []byte) bool {
 	if len(b) > MaxDataBytes {
 		return false
 	}
 
 	switch e {
-	case None:
+	case message.None:
 		return len(b) == 0
-	case JSON:
+	case message.JSON:
 		return json.Valid(b)
 	}
-	return e == Msgpack
+	return e == message.Msgpack
 }
 
 // appendData appends the encoding, the length and the bytes.
-func appendData(b []byte, d Data) []byte {
+func appendData(b []byte, d message.Data) []byte {
 	b = append(b, byte(message.EncodingOf(d)))
 	b = binary.AppendUvarint(b, uint64(d.Len()))
 	return append(b, message.BytesOf(d)...)

@@ -27,13 +27,13 @@ func TestGossipDuringPullIsDeliveredOnce(t *testing.T) {
 			w.trouble = func(r *http.Request, answered bool) error {
 				if answered && !once && strings.HasSuffix(r.URL.Path, "/log") {
 					once = true
-					a.SendAll(t.Context(), "y", Data{})
+					a.SendAll(t.Context(), "y", message.Data{})
 					time.Sleep(200 * time.Millisecond) // the answer is under way; y's head is faster
 				}
 				return nil
 			}
 		})
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(time.Minute)
 		if got := names(b.events()); got != "x y " {
 			t.Errorf("b got %q, want x and y, each once", got)
@@ -45,14 +45,14 @@ func TestGossipDuringPullIsDeliveredOnce(t *testing.T) {
 // to all members".
 func TestDirectEventWaitsForEventsAfterPull(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		once := false
 		w.set(func() {
 			w.trouble = func(r *http.Request, answered bool) error {
 				if answered && !once && strings.HasSuffix(r.URL.Path, "/log") {
 					once = true
-					a.SendAll(t.Context(), "large", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
-					go a.SendTo(context.Background(), []Peer{{ID: "b"}}, "one", Data{})
+					a.SendAll(t.Context(), "large", message.Encoded(message.JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
+					go a.SendTo(context.Background(), []Peer{{ID: "b"}}, "one", message.Data{})
 					time.Sleep(200 * time.Millisecond)
 				}
 				return nil
@@ -69,10 +69,10 @@ func TestDirectEventWaitsForEventsAfterPull(t *testing.T) {
 // at 0 again, because it is made from Member.Since.
 func TestEventsArriveAfterPartitionHeals(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(time.Minute)
 		w.set(func() { w.deaf = true })
-		a.SendAll(t.Context(), "y", Data{})
+		a.SendAll(t.Context(), "y", message.Data{})
 		time.Sleep(time.Minute)
 		back := time.Now()
 		w.set(func() {
@@ -95,7 +95,7 @@ func TestEventToAllCostsItsSizeForEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestBus(t, "a")
 		n.cfg.Count = func() int { return 999 }
-		data := message.Encoded(JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`))
+		data := message.Encoded(message.JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`))
 		began := time.Now()
 		for range 20 {
 			if err := n.SendAll(t.Context(), "x", data); err != nil {
@@ -113,7 +113,7 @@ func TestEventToAllCostsItsSizeForEachNode(t *testing.T) {
 func TestHeadsAreRepeatedWhileManyNodesJoin(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		w.set(func() { w.deaf = true })
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(100 * time.Millisecond)
 		w.set(func() { w.deaf = false })
 		for range 120 {
@@ -144,10 +144,10 @@ func TestLateRepetitionIsDeliveredOnce(t *testing.T) {
 				return nil
 			}
 		})
-		go a.SendTo(context.Background(), []Peer{{ID: "b"}}, "x", Data{})
+		go a.SendTo(context.Background(), []Peer{{ID: "b"}}, "x", message.Data{})
 		synctest.Wait()
 		for range 5000 { // within 5 s
-			a.SendTo(context.Background(), []Peer{{ID: "b"}}, "y", Data{})
+			a.SendTo(context.Background(), []Peer{{ID: "b"}}, "y", message.Data{})
 		}
 		time.Sleep(time.Minute)
 		n := 0
@@ -167,7 +167,7 @@ func TestForgedLamportTimeDoesNotStopClock(t *testing.T) {
 		h := head{boot: "1", last: 1, lamport: math.MaxUint64, quiet: time.Hour}
 		b.Hear("a", h.append(nil, time.Now()))
 		before := b.lamport.Load()
-		b.SendAll(t.Context(), "x", Data{})
+		b.SendAll(t.Context(), "x", message.Data{})
 		if got := b.events(); got[0].Lamport <= before {
 			t.Errorf("Lamport time goes from %d to %d", before, got[0].Lamport)
 		}
@@ -176,23 +176,23 @@ func TestForgedLamportTimeDoesNotStopClock(t *testing.T) {
 
 // docs/reference/events.md: "After a reply, it is also larger than that of every event that the replying node had".
 func TestReplyAdvancesLamportTime(t *testing.T) {
-	for what, answer := range map[string]func(context.Context, Event) (Data, error){
-		"a reply":   func(context.Context, Event) (Data, error) { return Data{}, nil },
-		"an error":  func(context.Context, Event) (Data, error) { return Data{}, io.ErrUnexpectedEOF },
+	for what, answer := range map[string]func(context.Context, Event) (message.Data, error){
+		"a reply":   func(context.Context, Event) (message.Data, error) { return message.Data{}, nil },
+		"an error":  func(context.Context, Event) (message.Data, error) { return message.Data{}, io.ErrUnexpectedEOF },
 		"no answer": nil,
 	} {
 		bubble(t, func(t *testing.T, w *network, a, b *node) {
 			w.set(func() { w.deaf = true })
 			b.answer = answer
 			for range 10 {
-				b.SendAll(t.Context(), "published", Data{})
+				b.SendAll(t.Context(), "published", message.Data{})
 			}
-			replies, err := a.Request(t.Context(), []Peer{{ID: "b"}}, "what", Data{})
+			replies, err := a.Request(t.Context(), []Peer{{ID: "b"}}, "what", message.Data{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			<-replies
-			a.SendAll(t.Context(), "newer", Data{})
+			a.SendAll(t.Context(), "newer", message.Data{})
 			published, newer := b.events()[9], a.events()[0]
 			if published.Lamport >= newer.Lamport {
 				t.Errorf("after %s, an event at %d follows one at %d", what, newer.Lamport, published.Lamport)
@@ -212,7 +212,7 @@ func heap() int64 {
 // The answers to pulls share the data of the log: in a large pool, 1000 nodes pull within a second.
 func TestConcurrentPullsShareData(t *testing.T) {
 	n := newTestBus(t, "a")
-	n.SendAll(t.Context(), "x", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`)))
+	n.SendAll(t.Context(), "x", message.Encoded(message.JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`)))
 	before := heap()
 	const many = 200
 	release := make(chan struct{})
@@ -254,8 +254,8 @@ func TestSmallEventDoesNotRetainAnswer(t *testing.T) {
 	before := heap()
 	for i := range uint64(100) {
 		body := binary.AppendUvarint(binary.AppendUvarint(nil, 2*i+1), 2*i+2)
-		large := item{seq: 2*i + 1, name: "large", data: message.Encoded(Msgpack, make([]byte, 900<<10))}
-		small := item{seq: 2*i + 2, name: "small", data: message.Encoded(JSON, []byte("1"))}
+		large := item{seq: 2*i + 1, name: "large", data: message.Encoded(message.Msgpack, make([]byte, 900<<10))}
+		small := item{seq: 2*i + 2, name: "small", data: message.Encoded(message.JSON, []byte("1"))}
 		for _, it := range []item{large, small} {
 			body = append(it.appendHead(body, time.Now()), message.BytesOf(it.data)...)
 		}
@@ -272,7 +272,7 @@ func TestSmallEventDoesNotRetainAnswer(t *testing.T) {
 // The sender was considered dead here for a while, but has not noticed it.
 func TestPullResumesWhenSenderReturns(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(time.Minute)
 		var cut atomic.Bool
 		cut.Store(true)
@@ -286,7 +286,7 @@ func TestPullResumesWhenSenderReturns(t *testing.T) {
 				return nil
 			}
 		})
-		a.SendAll(t.Context(), "large", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
+		a.SendAll(t.Context(), "large", message.Encoded(message.JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
 		time.Sleep(40 * time.Second)
 		died() // b considers a dead
 		time.Sleep(time.Second)
@@ -306,8 +306,8 @@ func TestDirectEventWaitsForGossipAboutSender(t *testing.T) {
 		w.set(func() {
 			w.peer = func(p Peer, ok bool) (Peer, bool) { return p, ok && (p.ID != "a" || time.Now().After(came)) }
 		})
-		a.SendAll(t.Context(), "x", Data{})
-		results, _ := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "one", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
+		results, _ := a.SendTo(t.Context(), []Peer{{ID: "b"}}, "one", message.Data{})
 		if results[0].Err != nil {
 			t.Errorf("a node that has just joined cannot send: %v", results[0].Err)
 		}
@@ -357,7 +357,7 @@ func TestWebPageCannotSendEvents(t *testing.T) {
 // Inline events are delivered also after forged ones.
 func TestForgedEventsDoNotBlockInlineEvents(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(time.Minute)
 		for i := range uint64(64) {
 			h := head{boot: "1", last: 1000 + i, quiet: time.Hour, items: []item{{seq: 1000 + i, name: "forged"}}}
@@ -366,7 +366,7 @@ func TestForgedEventsDoNotBlockInlineEvents(t *testing.T) {
 		time.Sleep(time.Minute)
 		before := b.Stats().Pulls
 		for range 20 {
-			a.SendAll(t.Context(), "y", Data{})
+			a.SendAll(t.Context(), "y", message.Data{})
 			time.Sleep(time.Second)
 		}
 		if p := b.Stats().Pulls - before; p > 2 {
@@ -378,7 +378,7 @@ func TestForgedEventsDoNotBlockInlineEvents(t *testing.T) {
 // Events from before a restart of the sender arrive before those after it, or not at all.
 func TestAnswerFromBeforeRestartIsDropped(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		a.SendAll(t.Context(), "x", Data{})
+		a.SendAll(t.Context(), "x", message.Data{})
 		time.Sleep(time.Minute)
 		var mu sync.Mutex
 		boot := "1"
@@ -407,7 +407,7 @@ func TestAnswerFromBeforeRestartIsDropped(t *testing.T) {
 				return nil
 			}
 		})
-		a.SendAll(t.Context(), "old", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
+		a.SendAll(t.Context(), "old", message.Encoded(message.JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
 		time.Sleep(time.Second)
 		if got := names(b.events()); got != "x new " && got != "x old new " {
 			t.Errorf("b got %q", got)

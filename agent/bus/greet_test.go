@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/agent/bus/message"
 )
 
 // missEvent fills the network up to a large pool, and lets a send an event whose heads no node receives.
@@ -13,7 +15,7 @@ func missEvent(t *testing.T, w *network, a *node) (others []*node) {
 	}
 
 	w.set(func() { w.deaf = true })
-	if err := a.SendAll(t.Context(), "x", Data{}); err != nil {
+	if err := a.SendAll(t.Context(), "x", message.Data{}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Minute)

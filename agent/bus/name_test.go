@@ -5,16 +5,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/tasks"
 )
 
 func TestNames(t *testing.T) {
 	for s, ok := range map[string]bool{
-		"build": true, "build.done": true, "a-b_c.D9": true, strings.Repeat("x", MaxNameBytes): true,
+		"build": true, "build.done": true, "a-b_c.D9": true, strings.Repeat("x", message.MaxNameBytes): true,
 		"": false, ".": false, "a.": false, ".a": false, "a..b": false, "a b": false, "a\n": false, "ä": false,
-		"a*": false, "*": false, "a/b": false, strings.Repeat("x", MaxNameBytes+1): false,
+		"a*": false, "*": false, "a/b": false, strings.Repeat("x", message.MaxNameBytes+1): false,
 	} {
-		if err := CheckName(s); (err == nil) != ok || err != nil && !errors.Is(err, ErrBadName) {
+		if err := message.CheckName(s); (err == nil) != ok || err != nil && !errors.Is(err, message.ErrBadName) {
 			t.Errorf("CheckName(%.40q) = %v, want ok %v", s, err, ok)
 		}
 	}
@@ -45,13 +46,13 @@ func TestPatterns(t *testing.T) {
 		{"**", "build", true},
 		{"**", "build.linux.done", true},
 	} {
-		p, err := ParsePattern(c.pattern)
+		p, err := message.ParsePattern(c.pattern)
 		if err != nil || p.Match(c.name) != c.match {
 			t.Errorf("pattern %q, %v: matches %q = %v, want %v", c.pattern, err, c.name, p.Match(c.name), c.match)
 		}
 	}
 	for _, s := range []string{"", "a*", "**.a", "a.**.b", "a..*", "***", "a b"} {
-		if p, err := ParsePattern(s); !errors.Is(err, ErrBadName) {
+		if p, err := message.ParsePattern(s); !errors.Is(err, message.ErrBadName) {
 			t.Errorf("ParsePattern(%q) = %q, %v; want ErrBadName", s, p, err)
 		}
 	}

@@ -151,12 +151,12 @@ func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) 
 }
 
 // receive delivers a direct event, and answers it if it is a request.
-func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
+func (b *Bus) receive(ctx context.Context, e *direct) (message.Data, error) {
 	event := Event{Name: e.item.name, From: e.from, Lamport: e.item.lamport, Data: e.item.data, Request: e.request}
 
 	if e.from != b.cfg.Self.ID {
 		if arrived := b.awaitEarlier(ctx, e.from, e.boot, e.after); !arrived {
-			return Data{}, errUnknown
+			return message.Data{}, errUnknown
 		}
 
 		event.Boot = e.boot
@@ -165,7 +165,7 @@ func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
 	}
 
 	if err := b.deliver(e, event); err != nil || !e.request {
-		return Data{}, err
+		return message.Data{}, err
 	}
 
 	d, err := b.answer(ctx, event)
@@ -211,9 +211,9 @@ func (b *Bus) deliver(e *direct, event Event) error {
 
 // answer calls Config.Answer, and waits for it until ctx ends. A call that ignores ctx counts
 // towards maxAnswers until it returns.
-func (b *Bus) answer(ctx context.Context, e Event) (Data, error) {
+func (b *Bus) answer(ctx context.Context, e Event) (message.Data, error) {
 	if !wake.TryPut(b.answers, struct{}{}) {
-		return Data{}, ErrBusy
+		return message.Data{}, ErrBusy
 	}
 
 	done := make(chan Result, 1)
@@ -227,6 +227,6 @@ func (b *Bus) answer(ctx context.Context, e Event) (Data, error) {
 	case r := <-done:
 		return r.Data, r.Err
 	case <-ctx.Done():
-		return Data{}, fmt.Errorf("it didn't answer in time: %w", context.Cause(ctx))
+		return message.Data{}, fmt.Errorf("it didn't answer in time: %w", context.Cause(ctx))
 	}
 }

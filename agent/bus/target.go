@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
@@ -43,13 +44,13 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 // Check returns an error if the event's name is invalid or reserved, or if the target can't be used
 // for events.
 func Check(event string, to tasks.Target) error {
-	if err := CheckName(event); err != nil {
+	if err := message.CheckName(event); err != nil {
 		return err
 	}
 
 	switch {
 	case slices.Contains(reserved, event):
-		return fmt.Errorf("%w: %q is reserved for the agent's own events; hint: choose another name", ErrBadName, event)
+		return fmt.Errorf("%w: %q is reserved for the agent's own events; hint: choose another name", message.ErrBadName, event)
 	case to.N != 0 || to.Prefer != "" || to.Force:
 		return fmt.Errorf("%w: n, prefer and force apply only to tasks; hint: use on, all, where or except", tasks.ErrBadTarget)
 	case to.Trusted:

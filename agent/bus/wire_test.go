@@ -19,21 +19,21 @@ var at = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func exampleHead() head {
 	return head{boot: "b7", last: 300, lamport: 1000, quiet: 2 * time.Second, items: []item{
-		{seq: 299, lamport: 998, at: at.Add(-150 * time.Millisecond), name: "build.done", data: message.Encoded(JSON, []byte(`{"ok":true}`))},
+		{seq: 299, lamport: 998, at: at.Add(-150 * time.Millisecond), name: "build.done", data: message.Encoded(message.JSON, []byte(`{"ok":true}`))},
 		{seq: 300, lamport: 1000, at: at, name: "tick"},
 	}}
 }
 
 func exampleDirect() direct {
 	return direct{request: true, from: "abcd", boot: "b7", number: 9, after: 300, patience: 10 * time.Second,
-		item: item{lamport: 1001, at: at, name: "sum", data: message.Encoded(Msgpack, []byte{0x92, 2, 3})}}
+		item: item{lamport: 1001, at: at, name: "sum", data: message.Encoded(message.Msgpack, []byte{0x92, 2, 3})}}
 }
 
 // The bytes that other versions of this program read and write.
 func TestGoldenBytes(t *testing.T) {
 	h, l := exampleHead(), exampleDirect()
 	var b strings.Builder
-	for _, msg := range [][]byte{h.append(nil, at), l.encode(at), appendData(nil, message.Encoded(JSON, []byte("42")))} {
+	for _, msg := range [][]byte{h.append(nil, at), l.encode(at), appendData(nil, message.Encoded(message.JSON, []byte("42")))} {
 		b.WriteString(hex.EncodeToString(msg) + "\n")
 	}
 	want, err := os.ReadFile("testdata/messages.hex")
@@ -96,7 +96,9 @@ func TestInvalidMessagesAreRejected(t *testing.T) {
 		"a head of no event":                           func(h *head, _ *direct) { h.last, h.items = 0, nil },
 		"an event with a bad name":                     func(h *head, _ *direct) { h.items[0].name = "a b" },
 		"an unknown encoding":                          func(h *head, _ *direct) { h.items[0].data = message.Encoded(3, message.BytesOf(h.items[0].data)) },
-		"data without an encoding":                     func(h *head, _ *direct) { h.items[0].data = message.Encoded(None, message.BytesOf(h.items[0].data)) },
+		"data without an encoding": func(h *head, _ *direct) {
+			h.items[0].data = message.Encoded(message.None, message.BytesOf(h.items[0].data))
+		},
 		"invalid JSON": func(h *head, _ *direct) {
 			h.items[0].data = message.Encoded(message.EncodingOf(h.items[0].data), []byte("{\n"))
 		},

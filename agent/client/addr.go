@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 )
 
@@ -41,8 +41,8 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 		return nil, tcp, err
 	}
 
-	tcp, err = schema.ParseTCP(u.Host)
-	if errors.Is(err, schema.ErrNotLoopback) {
+	tcp, err = api.ParseTCP(u.Host)
+	if errors.Is(err, api.ErrNotLoopback) {
 		err = fmt.Errorf("agent address %q isn't on this host, and the API token must not cross the network; hint: run the command on that host; hint: or set %s, and forward a port with: ssh -L PORT:127.0.0.1:PORT HOST", addr, tokenFileVariable)
 	} else if err != nil {
 		err = badAddr(addr, "it's malformed")

@@ -8,53 +8,53 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Keepers reports the state of the pool's keepers, the always-on hosts that store its detached
 // jobs. Older agents return an error with the code not_found.
-func (c *Client) Keepers(ctx context.Context) (schema.Keepers, error) {
-	return ask[schema.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
+func (c *Client) Keepers(ctx context.Context) (api.Keepers, error) {
+	return ask[api.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
 }
 
 // Keep changes which hosts are the pool's keepers, and returns their state. New keepers copy the
 // jobs after Keep has returned.
-func (c *Client) Keep(ctx context.Context, r schema.KeepRequest) (schema.Keepers, error) {
-	return ask[schema.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
+func (c *Client) Keep(ctx context.Context, r api.KeepRequest) (api.Keepers, error) {
+	return ask[api.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
 }
 
 // Info returns the agent's identity, addresses, settings and counters.
-func (c *Client) Info(ctx context.Context) (schema.Info, error) {
-	return ask[schema.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)
+func (c *Client) Info(ctx context.Context) (api.Info, error) {
+	return ask[api.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)
 }
 
 // Members returns the members of the agent's pool.
-func (c *Client) Members(ctx context.Context) ([]schema.Member, error) {
-	return ask[[]schema.Member](ctx, c, http.MethodGet, "/v1/members", nil, nil)
+func (c *Client) Members(ctx context.Context) ([]api.Member, error) {
+	return ask[[]api.Member](ctx, c, http.MethodGet, "/v1/members", nil, nil)
 }
 
 // SetAvailable sets whether the agent's worker gets new tasks. Running tasks continue.
 func (c *Client) SetAvailable(ctx context.Context, available bool) error {
-	return c.call(ctx, http.MethodPut, "/v1/available", schema.AvailableRequest{Available: &available})
+	return c.call(ctx, http.MethodPut, "/v1/available", api.AvailableRequest{Available: &available})
 }
 
 // ChangeAvailability is like SetAvailable, but can also move the running tasks to other workers
 // (r.Now), and make the worker available again after a set time (r.ForSeconds). It doesn't wait for
 // the stopped tasks to end; TasksHere lists them until they have.
-func (c *Client) ChangeAvailability(ctx context.Context, r schema.AvailableRequest) (schema.Availability, error) {
-	return ask[schema.Availability](ctx, c, http.MethodPut, "/v1/available", nil, r)
+func (c *Client) ChangeAvailability(ctx context.Context, r api.AvailableRequest) (api.Availability, error) {
+	return ask[api.Availability](ctx, c, http.MethodPut, "/v1/available", nil, r)
 }
 
 // TasksHere returns the tasks on the agent's worker, oldest first, no matter which node submitted
 // them. Older agents return an error with the code not_found.
-func (c *Client) TasksHere(ctx context.Context) ([]schema.HostTask, error) {
-	return ask[[]schema.HostTask](ctx, c, http.MethodGet, "/v1/here", nil, nil)
+func (c *Client) TasksHere(ctx context.Context) ([]api.HostTask, error) {
+	return ask[[]api.HostTask](ctx, c, http.MethodGet, "/v1/here", nil, nil)
 }
 
 // SetData replaces the node's data, the JSON by which queries select workers. The error has the
-// code schema.CodeDataTooLarge if the data is too large.
+// code api.CodeDataTooLarge if the data is too large.
 func (c *Client) SetData(ctx context.Context, data json.RawMessage) error {
 	return c.call(ctx, http.MethodPut, "/v1/data", data)
 }
@@ -67,32 +67,32 @@ func (c *Client) Drain(ctx context.Context) error {
 // Join makes the agent join a pool through the members at addrs, and returns how many of them
 // answered.
 func (c *Client) Join(ctx context.Context, addrs ...string) (int, error) {
-	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Addrs: addrs})
+	out, err := ask[api.Joined](ctx, c, http.MethodPost, "/v1/join", nil, api.JoinRequest{Addrs: addrs})
 	return out.Joined, err
 }
 
 // JoinInvited makes the agent join a pool with a short code or a long invitation, and returns the
 // name of the inviting node. agent.Agent.JoinInvited describes code and now.
 func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool string, err error) {
-	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Code: code, Now: now})
+	out, err := ask[api.Joined](ctx, c, http.MethodPost, "/v1/join", nil, api.JoinRequest{Code: code, Now: now})
 	return out.Pool, err
 }
 
 // Invite creates an invitation with which another host can join the agent's pool (see JoinInvited).
-func (c *Client) Invite(ctx context.Context, r schema.InviteRequest) (schema.Invitation, error) {
-	return ask[schema.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
+func (c *Client) Invite(ctx context.Context, r api.InviteRequest) (api.Invitation, error) {
+	return ask[api.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
 }
 
 // Invitations returns the agent's invitations that haven't expired or been withdrawn, oldest first.
 // The list includes invitations that are used up.
-func (c *Client) Invitations(ctx context.Context) ([]schema.OpenInvitation, error) {
-	return ask[[]schema.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
+func (c *Client) Invitations(ctx context.Context) ([]api.OpenInvitation, error) {
+	return ask[[]api.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
 }
 
 // WithdrawInvitation revokes one of the agent's invitations, and returns it. Hosts that have
 // already used it stay in the pool.
-func (c *Client) WithdrawInvitation(ctx context.Context, id string) (schema.OpenInvitation, error) {
-	return ask[schema.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
+func (c *Client) WithdrawInvitation(ctx context.Context, id string) (api.OpenInvitation, error) {
+	return ask[api.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
 }
 
 // Leave makes the agent leave the pool and shut down.
@@ -102,27 +102,27 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Remove shuts hosts out of a pool that has a secret, by giving all other known members a new
 // secret. Older agents return an error with the code not_found.
-func (c *Client) Remove(ctx context.Context, r schema.RemoveRequest) (schema.Removal, error) {
-	return ask[schema.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
+func (c *Client) Remove(ctx context.Context, r api.RemoveRequest) (api.Removal, error) {
+	return ask[api.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
 }
 
 // ForceLeave removes a failed member, given by name or ID, from the member lists of all nodes. It
 // returns the member's last state.
-func (c *Client) ForceLeave(ctx context.Context, member string) (schema.Member, error) {
-	return ask[schema.Member](ctx, c, http.MethodPost, "/v1/force-leave", nil, schema.ForceLeaveRequest{Member: member})
+func (c *Client) ForceLeave(ctx context.Context, member string) (api.Member, error) {
+	return ask[api.Member](ctx, c, http.MethodPost, "/v1/force-leave", nil, api.ForceLeaveRequest{Member: member})
 }
 
 // Diagnose makes the agent look for reasons why nodes don't see each other or get no work, as
 // `scagent doctor` does. The agent tests connections to some members, to nodes that announce
 // themselves, and to addrs.
-func (c *Client) Diagnose(ctx context.Context, addrs ...string) (schema.Diagnosis, error) {
-	return ask[schema.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
+func (c *Client) Diagnose(ctx context.Context, addrs ...string) (api.Diagnosis, error) {
+	return ask[api.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
 }
 
 // Bench makes the agent benchmark the pool, and passes every figure to the callback as soon as it
 // is measured. The benchmark stops early if ctx ends or the callback returns an error.
-func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(schema.Figure) error) error {
-	for l, err := range askEach[schema.BenchLine](ctx, c, "/v1/bench", r) {
+func (c *Client) Bench(ctx context.Context, r api.BenchRequest, each func(api.Figure) error) error {
+	for l, err := range askEach[api.BenchLine](ctx, c, "/v1/bench", r) {
 		switch {
 		case err != nil:
 			return err
@@ -144,7 +144,7 @@ func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(sch
 // not close r, and returns a read error from r unchanged.
 func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
 	from := &source{r: r}
-	out, err := ask[schema.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{from, fsutil.SizeOf(r)})
+	out, err := ask[api.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{from, fsutil.SizeOf(r)})
 	return out.Blob, out.Size, from.blame(ctx, err)
 }
 
@@ -169,7 +169,7 @@ func (u upload) WriteTo(w io.Writer) (int64, error) {
 // PutCachedBlob is like PutBlob, but for data that later jobs may need too. After its tasks have
 // ended, the blob stays in the agent's cache as long as there is space.
 func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	return c.withHeader(schema.CacheHeader, "1").PutBlob(ctx, r)
+	return c.withHeader(api.CacheHeader, "1").PutBlob(ctx, r)
 }
 
 // PutBlock is for scagent's own commands. It is like PutBlob, but uploads the standard input of one
@@ -177,14 +177,14 @@ func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, s
 // hash. Older workers get the data as an ordinary blob.
 func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
 	// Workers accept such names from release 7 on.
-	return c.withHeader(schema.BlockHeader, "1").PutBlob(ctx, r)
+	return c.withHeader(api.BlockHeader, "1").PutBlob(ctx, r)
 }
 
 // PutBlobAgain has the effect of PutCachedBlob for a blob that the agent already has, without
 // uploading the data again. It returns an error if the agent lacks the blob, and on older agents.
 func (c *Client) PutBlobAgain(ctx context.Context, hash string) (size int64, err error) {
 	// Agents have this route from release 7 on.
-	out, err := ask[schema.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
+	out, err := ask[api.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
 	return out.Size, err
 }
 
@@ -220,7 +220,7 @@ func (c *Client) GetFile(ctx context.Context, task tasks.ID, hash string) (io.Re
 }
 
 // GetBlob downloads the blob with the given hash from the agent. The caller must close the reader.
-// The error has the code schema.CodeUnknownBlob if the agent lacks the blob.
+// The error has the code api.CodeUnknownBlob if the agent lacks the blob.
 func (c *Client) GetBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
 	return c.open(ctx, "/v1/blobs/"+hash, nil)
 }

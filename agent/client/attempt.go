@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -30,5 +30,5 @@ func (c *Client) AttemptOutput(ctx context.Context, id tasks.ID, attempt uint32,
 }
 
 func attemptQuery(attempt uint32) url.Values {
-	return url.Values{schema.AttemptParameter: {strconv.FormatUint(uint64(attempt), 10)}}
+	return url.Values{api.AttemptParameter: {strconv.FormatUint(uint64(attempt), 10)}}
 }

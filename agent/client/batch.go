@@ -8,7 +8,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -18,7 +18,7 @@ import (
 // Call Add and Seal in one goroutine and Next in another, because the agent accepts tasks only as
 // fast as Next reads results.
 //
-// If the agent rejects an added task, Next returns a *schema.Error, along with an event that has
+// If the agent rejects an added task, Next returns a *api.Error, along with an event that has
 // the task's index. The agent then accepts no more tasks, but Next continues with those that were
 // accepted.
 type Batch struct {
@@ -32,7 +32,7 @@ var ErrBatchEnded = errors.New("the agent accepts no more tasks for this batch")
 
 // OpenBatch starts a job to which tasks can be added with Batch.Add. The unfinished tasks are
 // cancelled if ctx ends, or if the Batch is closed before its last result.
-func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, error) {
+func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, error) {
 	in := newLines()
 	in.head = r
 	if err := in.add(r); err != nil {
@@ -56,9 +56,9 @@ func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, 
 }
 
 // HandOver submits a batch that runs in the background. It calls add, which must call send with a
-// *schema.BatchTask for each task. HandOver returns when the agent or the keepers have all tasks on
+// *api.BatchTask for each task. HandOver returns when the agent or the keepers have all tasks on
 // disk. If add returns an error, or ctx ends, all of them are discarded.
-func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(send func(task any) error) error) (s schema.Submitted, err error) {
+func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send func(task any) error) error) (s api.Submitted, err error) {
 	r.Detached = true
 
 	in := newLines()
@@ -72,7 +72,7 @@ func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(s
 	defer stop()
 
 	go func() { in.end(add(in.add)) }() // nothing waits for this goroutine, because add may be reading from a terminal
-	s, err = ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
+	s, err = ask[api.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
 
 	// If the body ended early, its cause explains the error best.
 	if cause := context.Cause(in.open); err != nil && cause != nil && !errors.Is(cause, ErrBatchEnded) {
@@ -83,13 +83,13 @@ func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(s
 
 // Add sends a task to the agent, and blocks while the agent isn't ready for more. It returns
 // ErrBatchEnded once the batch accepts no more tasks.
-func (b *Batch) Add(t *schema.BatchTask) error { return b.in.add(t) }
+func (b *Batch) Add(t *api.BatchTask) error { return b.in.add(t) }
 
 // Next waits for the next event, and returns io.EOF after the last result. After it has returned an
 // error from the agent, Add sends no more tasks.
-func (b *Batch) Next() (schema.StreamEvent, error) {
+func (b *Batch) Next() (api.StreamEvent, error) {
 	e, err := b.Stream.Next()
-	if e.Type == schema.StreamError {
+	if e.Type == api.StreamError {
 		b.in.end(nil)
 	}
 	return e, err
@@ -110,7 +110,7 @@ const maxWaitingLines = 128
 // lines is the request body of a batch, with one JSON value on each line. Lines that are added
 // during a write are sent together in the next one.
 type lines struct {
-	head schema.BatchRequest // some of its fields are sent as headers
+	head api.BatchRequest // some of its fields are sent as headers
 
 	queue  chan []byte     // add waits while it is full
 	open   context.Context // ends when no more lines are added; the cause is ErrBatchEnded unless lines are missing
@@ -172,12 +172,12 @@ func (l *lines) Read(p []byte) (int, error) {
 
 // SetList is for scagent's own commands. It stores the complete list of tasks of an open batch, so
 // that a retry can run those that were never added.
-func (c *Client) SetList(ctx context.Context, run tasks.ID, list schema.ListRequest) error {
+func (c *Client) SetList(ctx context.Context, run tasks.ID, list api.ListRequest) error {
 	return c.call(ctx, http.MethodPost, "/v1/runs/"+run.String()+"/list", list)
 }
 
 // Reusable is for scagent's own commands. It asks which tasks would get an earlier result instead
 // of running (see tasks.Options.Reuse).
-func (c *Client) Reusable(ctx context.Context, r schema.ReusableRequest) (schema.Reusable, error) {
-	return ask[schema.Reusable](ctx, c, http.MethodPost, "/v1/reusable", nil, r)
+func (c *Client) Reusable(ctx context.Context, r api.ReusableRequest) (api.Reusable, error) {
+	return ask[api.Reusable](ctx, c, http.MethodPost, "/v1/reusable", nil, r)
 }

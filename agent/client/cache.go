@@ -6,12 +6,12 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // Caches lists what hosts have cached on disk for later tasks, or clears those caches if r.Clear is
 // set. If a host doesn't answer, the Error field of its entry is set.
-func (c *Client) Caches(ctx context.Context, r schema.CacheRequest) ([]schema.HostCache, error) {
+func (c *Client) Caches(ctx context.Context, r api.CacheRequest) ([]api.HostCache, error) {
 	query := url.Values{}
 	if r.All {
 		query.Set("all", "1")
@@ -24,5 +24,5 @@ func (c *Client) Caches(ctx context.Context, r schema.CacheRequest) ([]schema.Ho
 	if r.Clear {
 		method = http.MethodDelete
 	}
-	return ask[[]schema.HostCache](ctx, c, method, "/v1/cache", query, nil)
+	return ask[[]api.HostCache](ctx, c, method, "/v1/cache", query, nil)
 }

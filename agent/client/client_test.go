@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -477,7 +477,7 @@ func TestEventsAreFiltered(t *testing.T) {
 		defer s.Close()
 		synctest.Wait()
 		// The data that takes the most bytes in JSON.
-		worst, err := bus.Pack(strings.Repeat("\x01", api.MaxEventDataBytes-100))
+		worst, err := message.Pack(strings.Repeat("\x01", api.MaxEventDataBytes-100))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -494,7 +494,7 @@ func TestEventsAreFiltered(t *testing.T) {
 				t.Errorf("%s arrived with %d bytes, want %d", e.Event, len(got), len(sent))
 			}
 		}
-		if _, err := c.Events(t.Context(), 0, "a*"); !errors.Is(err, bus.ErrBadName) {
+		if _, err := c.Events(t.Context(), 0, "a*"); !errors.Is(err, message.ErrBadName) {
 			t.Errorf("Events of an invalid pattern = %v, want ErrBadName", err)
 		}
 	})
@@ -540,7 +540,7 @@ func TestSendEvent(t *testing.T) {
 			}
 			return api.Sent{Sent: r.Data.Len(), Failed: []api.Reply{{Name: "n2", Error: "gone"}}}, nil
 		}
-		data, err := bus.Pack(map[string]int{"a": 1})
+		data, err := message.Pack(map[string]int{"a": 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -549,7 +549,7 @@ func TestSendEvent(t *testing.T) {
 			t.Errorf("SendEvent = %+v, %v; want %+v", sent, err, want)
 		}
 		markup := json.RawMessage(`"` + strings.Repeat("<&>", 300_000) + `"`)
-		if data, err = bus.Pack(markup); err != nil {
+		if data, err = message.Pack(markup); err != nil {
 			t.Fatal(err)
 		}
 		if sent, err := c.SendEvent(t.Context(), api.SendRequest{Event: "x", Data: data}); err != nil || sent.Sent != len(markup) {
@@ -558,7 +558,7 @@ func TestSendEvent(t *testing.T) {
 		if _, err := c.SendEvent(t.Context(), api.SendRequest{Event: "x", Target: &tasks.Target{Where: "true"}}); !errors.Is(err, tasks.ErrNoMatch) {
 			t.Errorf("SendEvent = %v, want ErrNoMatch", err)
 		}
-		if _, err := c.SendEvent(t.Context(), api.SendRequest{Event: "missed"}); !errors.Is(err, bus.ErrBadName) {
+		if _, err := c.SendEvent(t.Context(), api.SendRequest{Event: "missed"}); !errors.Is(err, message.ErrBadName) {
 			t.Errorf("SendEvent = %v, want ErrBadName", err)
 		}
 	})
@@ -619,7 +619,7 @@ func TestRequestEvent(t *testing.T) {
 		if names, err := ask(t.Context(), "breaks", 9); err == nil || !strings.Contains(err.Error(), "closed the connection") || len(names) != 2 {
 			t.Errorf("an agent that ends has sent %v, %v; want two replies and that it hung up", names, err)
 		}
-		if names, err := ask(t.Context(), "a b", 9); !errors.Is(err, bus.ErrBadName) || len(names) != 0 {
+		if names, err := ask(t.Context(), "a b", 9); !errors.Is(err, message.ErrBadName) || len(names) != 0 {
 			t.Errorf("replies to an event with an invalid name are %v, %v; want ErrBadName", names, err)
 		}
 	})
@@ -628,7 +628,7 @@ func TestRequestEvent(t *testing.T) {
 // The agent does not wait for a client that does not read the replies.
 func TestUnreadReplies(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *apitest.Backend, c *Client) {
-		data, err := bus.Pack(strings.Repeat("x", api.MaxEventDataBytes/2))
+		data, err := message.Pack(strings.Repeat("x", api.MaxEventDataBytes/2))
 		if err != nil {
 			t.Fatal(err)
 		}

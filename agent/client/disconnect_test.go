@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 func TestBatchFailsIfAgentDiesBeforeItsAnswer(t *testing.T) {
@@ -23,7 +23,7 @@ func TestBatchFailsIfAgentDiesBeforeItsAnswer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
-		if _, err := c.OpenBatch(ctx, schema.BatchRequest{}); err == nil || ctx.Err() != nil {
+		if _, err := c.OpenBatch(ctx, api.BatchRequest{}); err == nil || ctx.Err() != nil {
 			t.Errorf("OpenBatch = %v, want an error at once", err)
 		}
 	})

@@ -31,12 +31,11 @@
 // [ForHandler] for an agent in this process. The example of agent.Agent.APIHandler is a complete
 // program.
 //
-// Requests and responses are types of package agent/api/schema. Package agent/api has aliases for
-// the common ones, so api.Error and schema.Error are the same type.
+// Requests and responses are types of package agent/api.
 //
 // # Errors
 //
-// If the agent rejects a request, the error is a *schema.Error, whose Code is a stable word. If no
+// If the agent rejects a request, the error is a *api.Error, whose Code is a stable word. If no
 // agent listens at the address, it is a [*NoAnswerError], and if this user may not connect, a
 // *home.NoAccessError. If the connection breaks during a request, the error wraps [ErrHungUp], and
 // it is unknown whether the agent has carried out the request.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -24,7 +24,7 @@ func FuzzEventReader(f *testing.F) {
 		bounds.Input(t, line)
 		defer bounds.Check(t)()
 
-		var got, want schema.StreamEvent
+		var got, want api.StreamEvent
 		line, _, _ = bytes.Cut(line, []byte("\n"))
 		r := eventReader{from: bufio.NewReaderSize(strings.NewReader(string(line)+"\n"), 16)}
 		err := r.read(&got)

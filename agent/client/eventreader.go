@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // eventBufferBytes is enough for an event with 32 KiB of output, which is the most that a worker sends at once.
@@ -27,11 +27,11 @@ func newEventReader(r io.Reader) eventReader {
 }
 
 // read decodes the next event into e. It returns io.EOF after the last one.
-func (r eventReader) read(e *schema.StreamEvent) error {
+func (r eventReader) read(e *api.StreamEvent) error {
 	for {
 		line, err := r.readLine()
 		switch {
-		case len(line) > 0 && line[0] == schema.RawMark:
+		case len(line) > 0 && line[0] == api.RawMark:
 			return cmp.Or(unexpected(err), r.readRaw(line[1:], e))
 		case err == io.EOF: // a Decoder returns io.EOF for no data, but another error for a partial event
 			return json.NewDecoder(bytes.NewReader(line)).Decode(e)
@@ -45,7 +45,7 @@ func (r eventReader) read(e *schema.StreamEvent) error {
 
 // readRaw reads output that was sent as raw bytes, followed by the line with its event. count is
 // the number of bytes, in decimal.
-func (r eventReader) readRaw(count []byte, e *schema.StreamEvent) error {
+func (r eventReader) readRaw(count []byte, e *api.StreamEvent) error {
 	const maxBytes = 64 << 20
 
 	n, err := strconv.ParseUint(string(bytes.TrimSpace(count)), 10, 32)
@@ -87,7 +87,7 @@ func (r eventReader) readLine() ([]byte, error) {
 
 // decodeEvent decodes a line of JSON into e. It decodes a task's output itself, because the three
 // passes that package json makes over a string take ten times as long as decoding the base64.
-func decodeEvent(line []byte, e *schema.StreamEvent) error {
+func decodeEvent(line []byte, e *api.StreamEvent) error {
 	rest, output := cutOutput(line)
 	e.DataBase64 = output
 	return json.Unmarshal(rest, e)

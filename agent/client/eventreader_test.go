@@ -10,12 +10,12 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 func TestOutputBypassesJSONDecoder(t *testing.T) {
 	want := bytes.Repeat([]byte{0, 0xfb, 0xff, '\n'}, 8<<10)
-	line, err := json.Marshal(schema.StreamEvent{Type: schema.StreamOutput, Worker: "n1", Stream: "stdout", DataBase64: want})
+	line, err := json.Marshal(api.StreamEvent{Type: api.StreamOutput, Worker: "n1", Stream: "stdout", DataBase64: want})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestEventReaderAgreesWithJSONDecoder(t *testing.T) {
 			decoder := json.NewDecoder(strings.NewReader(stream))
 
 			for {
-				var got, want schema.StreamEvent
+				var got, want api.StreamEvent
 				err := reader.read(&got)
 				wantErr := decoder.Decode(&want)
 
@@ -69,7 +69,7 @@ func TestEventReaderAgreesWithJSONDecoder(t *testing.T) {
 func TestEventReaderReturnsErrorOfConnection(t *testing.T) {
 	broken := io.MultiReader(strings.NewReader(`{"type":`), iotest.ErrReader(io.ErrClosedPipe))
 
-	if err := newEventReader(broken).read(new(schema.StreamEvent)); !errors.Is(err, io.ErrClosedPipe) {
+	if err := newEventReader(broken).read(new(api.StreamEvent)); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("read = %v, want %v", err, io.ErrClosedPipe)
 	}
 }

@@ -13,13 +13,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus/message"
 )
 
 // maxEventBytes limits a line of an EventStream. A byte of data takes at most six bytes in JSON,
 // and the other fields of an event are far smaller.
-const maxEventBytes = 6*schema.MaxEventDataBytes + 2<<20
+const maxEventBytes = 6*api.MaxEventDataBytes + 2<<20
 
 // EventStream delivers the events of Client.Events: changes of members and tasks, and messages that
 // members send. Only one goroutine may use it, except for Close.
@@ -34,7 +34,7 @@ type EventStream struct {
 // stream starts with the next event, and otherwise after the event with that number. If patterns
 // are given, it includes only the events whose name matches one of them.
 //
-// A slow reader loses the oldest events, and gets a schema.EventMissed event in their place. The
+// A slow reader loses the oldest events, and gets a api.EventMissed event in their place. The
 // agent disconnects a client that doesn't read at all. To continue, call Events again with the
 // number of the last event that was read.
 func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.Pattern) (*EventStream, error) {
@@ -58,8 +58,8 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.P
 
 // Next waits for the next event. It returns io.EOF when the agent closes the stream, either because
 // it is shutting down or because the client didn't read.
-func (s *EventStream) Next() (schema.Event, error) {
-	e := schema.Event{Data: new(message.Data)}
+func (s *EventStream) Next() (api.Event, error) {
+	e := api.Event{Data: new(message.Data)}
 	for s.lines.Scan() {
 		data, ok := strings.CutPrefix(s.lines.Text(), "data:")
 		if !ok {
@@ -70,7 +70,7 @@ func (s *EventStream) Next() (schema.Event, error) {
 			return e, fmt.Errorf("the agent at %s sent an invalid event: %w", s.c.addr, err)
 		}
 
-		schema.FillOlder(&e)
+		api.FillOlder(&e)
 		return e, nil
 	}
 
@@ -85,15 +85,15 @@ func (s *EventStream) Close() error { return s.body.Close() }
 
 // SendEvent sends an event to members of the pool, by default to all. It returns how many nodes
 // receive the event, and which of the named or matching nodes don't.
-func (c *Client) SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error) {
+func (c *Client) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
 	r.Request = false
-	return ask[schema.Sent](ctx, c, http.MethodPost, "/v1/events", nil, r)
+	return ask[api.Sent](ctx, c, http.MethodPost, "/v1/events", nil, r)
 }
 
 // RequestEvent sends an event to members of the pool, and yields their replies as they come in. For
 // each node that doesn't reply, it yields a Reply with the reason. The sequence ends after an
 // error. Leaving the loop or ending ctx cancels the request.
-func (c *Client) RequestEvent(ctx context.Context, r schema.SendRequest) iter.Seq2[schema.Reply, error] {
+func (c *Client) RequestEvent(ctx context.Context, r api.SendRequest) iter.Seq2[api.Reply, error] {
 	r.Request = true
-	return askEach[schema.Reply](ctx, c, "/v1/events", r)
+	return askEach[api.Reply](ctx, c, "/v1/events", r)
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/tasks"
 )
@@ -19,7 +19,7 @@ type Execution struct{ session }
 // Exec starts a command inside a running task, or in the directory of a failed task that
 // tasks.Options.KeepFailed has kept. Call Attach to connect its streams and wait for it. The
 // command is killed when ctx ends. The caller must close the Execution.
-func (c *Client) Exec(ctx context.Context, id tasks.ID, r schema.ExecRequest) (*Execution, error) {
+func (c *Client) Exec(ctx context.Context, id tasks.ID, r api.ExecRequest) (*Execution, error) {
 	s, err := c.openSession(ctx, id, "/exec", r)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (c *Client) Exec(ctx context.Context, id tasks.ID, r schema.ExecRequest) (*
 // Attach connects the command to stdin, stdout and stderr, waits until it has ended, and returns
 // its result. An error from one of these streams kills the command. A read from stdin may still be
 // in progress when Attach returns, and after an error, so may a write.
-func (x *Execution) Attach(stdin io.Reader, stdout, stderr io.Writer) (schema.ExecResult, error) {
+func (x *Execution) Attach(stdin io.Reader, stdout, stderr io.Writer) (api.ExecResult, error) {
 	go func() {
 		if x.copy("input", x.conn.Standard, stdin) {
 			x.conn.Standard.CloseWrite()
@@ -66,15 +66,15 @@ func (x *Execution) copy(name string, to io.Writer, from io.Reader) bool {
 
 // Resize changes the size of the command's terminal.
 func (x *Execution) Resize(rows, columns uint16) {
-	x.control(schema.ExecControl{Size: &schema.TerminalSize{Rows: rows, Columns: columns}})
+	x.control(api.ExecControl{Size: &api.TerminalSize{Rows: rows, Columns: columns}})
 }
 
 // Stop asks the command to end. With tasks.StopInterrupt, the first signal is SIGINT. Any other
 // reason is treated as tasks.StopCancel, which starts with SIGTERM.
 func (x *Execution) Stop(reason tasks.StopReason) {
-	x.control(schema.ExecControl{Stop: reason.String()})
+	x.control(api.ExecControl{Stop: reason.String()})
 }
 
-func (x *Execution) control(message schema.ExecControl) {
+func (x *Execution) control(message api.ExecControl) {
 	json.NewEncoder(x.conn.Control).Encode(message) // Attach reports a lost connection
 }

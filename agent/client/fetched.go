@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -17,9 +17,9 @@ import (
 // Older agents can't check this. They delete the files if orDrop is set, and otherwise reject the
 // request.
 func (c *Client) DropFetched(ctx context.Context, id tasks.ID, orDrop bool) (keptFor tasks.ID, err error) {
-	query := url.Values{schema.FetchedParameter: {"1"}}
-	kept, err := askAboutJob[schema.KeptFiles](ctx, c, id, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", query, nil)
-	if orDrop && schema.UnknownParameter(err) == schema.FetchedParameter {
+	query := url.Values{api.FetchedParameter: {"1"}}
+	kept, err := askAboutJob[api.KeptFiles](ctx, c, id, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", query, nil)
+	if orDrop && api.UnknownParameter(err) == api.FetchedParameter {
 		err = c.DropOutputs(ctx, id)
 	}
 	return kept.For, err
@@ -30,10 +30,10 @@ func (c *Client) DropFetched(ctx context.Context, id tasks.ID, orDrop bool) (kep
 // another job still needs the files, keptFor is that job.
 //
 // With older agents, whose disks would otherwise fill up, it calls DropFetched instead.
-func (c *Client) SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error) {
-	kept, err := askAboutJob[schema.KeptFiles](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/receipt", nil, r)
+func (c *Client) SendReceipt(ctx context.Context, id tasks.ID, r api.Receipt, orDrop bool) (keptFor tasks.ID, err error) {
+	kept, err := askAboutJob[api.KeptFiles](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/receipt", nil, r)
 	// Agents up to release 5 lack this route.
-	if err != nil && schema.ErrorOf(err).Status == http.StatusNotFound {
+	if err != nil && api.ErrorOf(err).Status == http.StatusNotFound {
 		return c.DropFetched(ctx, id, orDrop)
 	}
 	return kept.For, err

@@ -7,7 +7,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/tasks"
 )
@@ -20,7 +20,7 @@ type Forwarding struct{ session }
 // local connection to Forwarding.Carry. The connections are closed when ctx ends. The caller must
 // close the Forwarding.
 func (c *Client) Forward(ctx context.Context, id tasks.ID, port int) (*Forwarding, error) {
-	s, err := c.openSession(ctx, id, "/forward", schema.ForwardRequest{Port: port})
+	s, err := c.openSession(ctx, id, "/forward", api.ForwardRequest{Port: port})
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // ThisProcess is what Client.Addr returns for a client from ForHandler.
@@ -17,7 +17,7 @@ const ThisProcess = "this process"
 // also ends open streams, and waits until the handler has returned.
 func ForHandler(h http.Handler) *Client {
 	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
-	srv := schema.NewServer(h)
+	srv := api.NewServer(h)
 
 	var wg sync.WaitGroup // the accept loop, and the connections, each with its handler
 	srv.ConnState = func(_ net.Conn, s http.ConnState) {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -50,7 +50,7 @@ func (c *Client) WithSyntax(text string) *Client {
 }
 
 // WithView returns a client that requests a variant of the event streams of jobs:
-// schema.ViewAbridged or schema.ViewInputs. Older agents ignore it. Both clients share their
+// api.ViewAbridged or api.ViewInputs. Older agents ignore it. Both clients share their
 // connections.
 func (c *Client) WithView(view string) *Client {
 	own := *c
@@ -66,10 +66,10 @@ func inJobView[T any](ctx context.Context, c *Client, id tasks.ID, query url.Val
 		return send(query)
 	}
 
-	withJob := url.Values{schema.JobParameter: {"1"}}
+	withJob := url.Values{api.JobParameter: {"1"}}
 	maps.Copy(withJob, query)
 	answer, err := send(withJob)
-	if schema.RejectsJobParameter(err) && !c.hasRetries(ctx, id) {
+	if api.RejectsJobParameter(err) && !c.hasRetries(ctx, id) {
 		return send(query)
 	}
 	return answer, err
@@ -82,7 +82,7 @@ func (c *Client) hasRetries(ctx context.Context, id tasks.ID) bool {
 		return false
 	}
 
-	run, _ := ask[schema.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil) // the next request gets the error too
+	run, _ := ask[api.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil) // the next request gets the error too
 	return run.Retried
 }
 
@@ -94,10 +94,10 @@ func askAboutJob[T any](ctx context.Context, c *Client, id tasks.ID, method, pat
 
 // PreviewRetry describes the tasks that Retry would run, without running them. If inputs is true
 // and the job is a batch, it includes each task's input.
-func (c *Client) PreviewRetry(ctx context.Context, id tasks.ID, inputs bool) (schema.RetryPreview, error) {
+func (c *Client) PreviewRetry(ctx context.Context, id tasks.ID, inputs bool) (api.RetryPreview, error) {
 	query := url.Values{}
 	if inputs {
 		query.Set("inputs", "1")
 	}
-	return ask[schema.RetryPreview](ctx, c, http.MethodGet, "/v1/tasks/"+id.String()+"/retry", query, nil)
+	return ask[api.RetryPreview](ctx, c, http.MethodGet, "/v1/tasks/"+id.String()+"/retry", query, nil)
 }

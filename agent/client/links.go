@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // A client that has the same rights as its agent, and is on the same file system, can share a file
@@ -30,7 +30,7 @@ func (c *Client) LinkBlob(ctx context.Context, hash, to string) error {
 	}
 	resp.Body.Close()
 
-	from := resp.Header.Get(schema.FileHeader)
+	from := resp.Header.Get(api.FileHeader)
 	if !strings.HasPrefix(filepath.Base(from), hash) {
 		return errNoLink
 	}
@@ -52,20 +52,20 @@ func (c *Client) PutLinkedBlob(ctx context.Context, path string) (hash string, s
 		return "", 0, cmp.Or(err, errNoLink)
 	}
 
-	link := filepath.Join(info.StateDir, "blobs", schema.LinkPrefix+rand.Text())
+	link := filepath.Join(info.StateDir, "blobs", api.LinkPrefix+rand.Text())
 	if err := os.Link(path, link); err != nil {
 		return "", 0, err
 	}
 	defer os.Remove(link) // fails harmlessly if the agent has taken the link
 
-	hash, size, err = c.withHeader(schema.LinkHeader, filepath.Base(link)).PutBlob(ctx, http.NoBody)
+	hash, size, err = c.withHeader(api.LinkHeader, filepath.Base(link)).PutBlob(ctx, http.NoBody)
 	if err == nil && size == 0 { // an older agent ignored the link, and stored the empty body
 		err = errNoLink
 	}
 	return hash, size, err
 }
 
-// KeepPack is for scagent's own commands, and implements schema.PackStore. It reports whether the
+// KeepPack is for scagent's own commands, and implements api.PackStore. It reports whether the
 // agent has a pack, one part of an `-image mine` snapshot. If not, it tries to share the file at
 // path with the agent. It uses a symbolic link, because the file may be on another file system.
 func (c *Client) KeepPack(ctx context.Context, hash, path string) (bool, error) {
@@ -79,11 +79,11 @@ func (c *Client) KeepPack(ctx context.Context, hash, path string) (bool, error) 
 		return false, err
 	}
 
-	link := filepath.Join(info.StateDir, "blobs", schema.LinkPrefix+rand.Text())
+	link := filepath.Join(info.StateDir, "blobs", api.LinkPrefix+rand.Text())
 	if err := os.Symlink(path, link); err != nil {
 		return false, nil // the agent belongs to another user or host
 	}
 	defer os.Remove(link)
 
-	return c.withHeader(schema.LinkHeader, filepath.Base(link)).keepsBlob(ctx, route)
+	return c.withHeader(api.LinkHeader, filepath.Base(link)).keepsBlob(ctx, route)
 }

@@ -3,7 +3,7 @@ package client
 import (
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
@@ -19,8 +19,8 @@ func (c *Client) OwnedBy(owner string) *Client {
 // Mine returns a client whose Runs and Tasks methods list only the calling user's jobs. info must
 // be the result of c.Info. Unlike with OwnedBy, the lists include jobs submitted under earlier
 // names of this host, and omit jobs from another host with the same name.
-func (c *Client) Mine(info *schema.Info) *Client {
-	who := schema.IdentityOf(info)
+func (c *Client) Mine(info *api.Info) *Client {
+	who := api.IdentityOf(info)
 
 	own := *c
 	own.owner = &who
@@ -33,5 +33,5 @@ func (c *Client) listQuery() url.Values {
 	if c.owner == nil {
 		return url.Values{}
 	}
-	return schema.OwnerQuery(*c.owner)
+	return api.OwnerQuery(*c.owner)
 }

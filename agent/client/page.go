@@ -10,14 +10,14 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // PageCode is for scagent's own commands. It returns a login code, which the agent's web page
 // exchanges for the API token. If user isn't nil, only the OS user with that ID may use the code.
 // c must connect over TCP, where the agent serves the page. The agent's socket rejects the request.
 func (c *Client) PageCode(ctx context.Context, user *int) (string, error) {
-	out, err := ask[schema.Code](ctx, c, http.MethodPost, "/v1/codes", nil, schema.CodeRequest{User: user})
+	out, err := ask[api.Code](ctx, c, http.MethodPost, "/v1/codes", nil, api.CodeRequest{User: user})
 	return out.Code, err
 }
 
@@ -58,8 +58,8 @@ func (c *Client) Proxy() http.Handler {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusBadGateway)
 
-			noAgent := &schema.Error{Code: schema.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
-			json.NewEncoder(w).Encode(schema.ErrorBody{Error: noAgent})
+			noAgent := &api.Error{Code: api.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
+			json.NewEncoder(w).Encode(api.ErrorBody{Error: noAgent})
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // would only report streams that break when the agent stops
 	}

@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -49,7 +49,7 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 	return &body{resp.Body, c, ctx}, nil
 }
 
-// projectFile is a value for schema.ProjectFileHeader. If it is passed as the body to Client.do,
+// projectFile is a value for api.ProjectFileHeader. If it is passed as the body to Client.do,
 // the request gets that header and no body.
 type projectFile string
 
@@ -68,8 +68,8 @@ func (c *Client) GetProjectFile(ctx context.Context, task tasks.ID, hash, name s
 func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, part any) (*http.Response, error) {
 	resp, err := c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, part)
 
-	var rejected *schema.Error
-	lacksRoute := errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound
+	var rejected *api.Error
+	lacksRoute := errors.As(err, &rejected) && rejected.Code == api.CodeNotFound
 	if !lacksRoute {
 		return resp, err
 	}
@@ -84,7 +84,7 @@ func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, pa
 
 // GetSelection is for scagent's own commands. It downloads a task's output tree (see package
 // tasks/tree), with the contents of only the selected files. Older agents reject the request.
-func (c *Client) GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error) {
+func (c *Client) GetSelection(ctx context.Context, task tasks.ID, r api.SelectionRequest) (io.ReadCloser, error) {
 	// Agents up to release 5 lack this route.
 	resp, err := c.do(ctx, http.MethodPost, "/v1/tasks/"+task.String()+"/selection", nil, r)
 	if err != nil {

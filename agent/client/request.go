@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 )
 
@@ -42,7 +42,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		return nil, c.failed(ctx, err)
 	}
 
-	if c.incomplete != nil && resp.Header.Get(schema.IncompleteHeader) != "" {
+	if c.incomplete != nil && resp.Header.Get(api.IncompleteHeader) != "" {
 		(*c.incomplete)()
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
@@ -69,22 +69,22 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	}
 
 	if c.sources != "" && method == http.MethodPost {
-		header.Set(schema.SourcesHeader, c.sources)
+		header.Set(api.SourcesHeader, c.sources)
 	}
 	if c.packing != "" && method == http.MethodPost {
-		header.Set(schema.PackingHeader, c.packing)
+		header.Set(api.PackingHeader, c.packing)
 	}
 	if c.syntax != "" && method == http.MethodPost {
-		header.Set(schema.SyntaxHeader, c.syntax)
+		header.Set(api.SyntaxHeader, c.syntax)
 	}
 	if c.headerName != "" {
 		header.Set(c.headerName, c.headerValue)
 	}
 	if c.view != "" {
-		header.Set(schema.ViewHeader, c.view)
+		header.Set(api.ViewHeader, c.view)
 	}
 	if c.notices {
-		header.Set(schema.NoticesHeader, "1")
+		header.Set(api.NoticesHeader, "1")
 	}
 	if c.token.text != "" {
 		header.Set("Authorization", "Bearer "+c.token.text)
@@ -111,25 +111,25 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 	case nil:
 	case addresses:
 		if len(b) > 0 {
-			header.Set(schema.AddrsHeader, strings.Join(b, ","))
+			header.Set(api.AddrsHeader, strings.Join(b, ","))
 		}
 	case byteRange:
 		header.Set("Range", string(b))
 	case projectFile:
-		header.Set(schema.ProjectFileHeader, url.PathEscape(string(b)))
+		header.Set(api.ProjectFileHeader, url.PathEscape(string(b)))
 	case *lines:
 		r = b
-		header.Set("Content-Type", schema.NDJSON)
+		header.Set("Content-Type", api.NDJSON)
 		if b.head.Command != "" {
-			header.Set(schema.CommandHeader, url.PathEscape(b.head.Command))
+			header.Set(api.CommandHeader, url.PathEscape(b.head.Command))
 		}
 		if b.head.ClientHalt != "" {
-			header.Set(schema.ClientHaltHeader, b.head.ClientHalt)
+			header.Set(api.ClientHaltHeader, b.head.ClientHalt)
 		}
 	case upload:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")
-		header.Set(schema.SizeHeader, strconv.FormatInt(b.size, 10))
+		header.Set(api.SizeHeader, strconv.FormatInt(b.size, 10))
 	case io.Reader:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")
@@ -146,12 +146,12 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 
 	// Send these fields as headers, because older agents reject unknown JSON fields but ignore
 	// unknown headers.
-	if s, ok := body.(schema.SubmitRequest); ok {
+	if s, ok := body.(api.SubmitRequest); ok {
 		if s.Wait > 0 {
-			header.Set(schema.WaitHeader, s.Wait.String())
+			header.Set(api.WaitHeader, s.Wait.String())
 		}
 		if s.Unmatched {
-			header.Set(schema.UnmatchedHeader, "1")
+			header.Set(api.UnmatchedHeader, "1")
 		}
 	}
 	return r, nil
@@ -187,14 +187,14 @@ var ErrHungUp = errors.New("closed the connection")
 func (c *Client) refused(resp *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // a read error shows up below, as invalid JSON
 
-	var e schema.ErrorBody
+	var e api.ErrorBody
 	err := json.Unmarshal(b, &e)
 	if err != nil || e.Error == nil || e.Error.Message == "" {
 		return fmt.Errorf("the program at %s isn't a scagent agent: it answered %s", c.addr, resp.Status)
 	}
 	e.Error.Status = resp.StatusCode
 
-	if e.Error.Code != schema.CodeUnauthorized {
+	if e.Error.Code != api.CodeUnauthorized {
 		return e.Error
 	}
 
@@ -235,7 +235,7 @@ func ask[T any](ctx context.Context, c *Client, method, path string, query url.V
 		return answer, c.failed(ctx, err)
 	}
 
-	schema.FillOlder(&answer)
+	api.FillOlder(&answer)
 	return answer, nil
 }
 
@@ -262,7 +262,7 @@ func askEach[T any](ctx context.Context, c *Client, path string, body any) iter.
 				err = c.failed(ctx, err)
 			}
 
-			schema.FillOlder(&v)
+			api.FillOlder(&v)
 			more := yield(v, err)
 			if !more || err != nil {
 				return

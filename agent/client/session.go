@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/tasks"
 )
@@ -53,8 +53,8 @@ func (c *Client) openSession(ctx context.Context, id tasks.ID, route string, bod
 	}
 
 	// The session works without these values, so an invalid header isn't an error.
-	s.Task, _ = tasks.ParseID(resp.Header.Get(schema.TaskHeader))
-	s.Worker, _ = url.QueryUnescape(resp.Header.Get(schema.WorkerHeader))
+	s.Task, _ = tasks.ParseID(resp.Header.Get(api.TaskHeader))
+	s.Worker, _ = url.QueryUnescape(resp.Header.Get(api.WorkerHeader))
 
 	s.client = c
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
@@ -63,10 +63,10 @@ func (c *Client) openSession(ctx context.Context, id tasks.ID, route string, bod
 }
 
 // awaitEnd waits for the last message of the worker, and hangs up. The streams keep the bytes that came before it.
-func (s *session) awaitEnd() (schema.ExecResult, error) {
+func (s *session) awaitEnd() (api.ExecResult, error) {
 	defer s.conn.Close()
 
-	var end schema.SessionEnd
+	var end api.SessionEnd
 	err := json.NewDecoder(io.LimitReader(s.conn.Control, maxErrorBytes)).Decode(&end)
 	switch {
 	case s.ctx.Err() != nil:

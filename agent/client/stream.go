@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // Stream delivers the events of a job's tasks, such as their output and results. The events of each
@@ -18,12 +18,12 @@ type Stream struct {
 	ctx       context.Context
 	body      io.ReadCloser
 	events    eventReader
-	submitted schema.Submitted
+	submitted api.Submitted
 }
 
 // stream sends a request whose answer is a Stream, and reads the first event.
 func (c *Client) stream(ctx context.Context, method, path string, query url.Values, body any) (*Stream, error) {
-	resp, err := c.withHeader("Accept", schema.RawEvents).do(ctx, method, path, query, body)
+	resp, err := c.withHeader("Accept", api.RawEvents).do(ctx, method, path, query, body)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 	switch {
 	case err == io.EOF:
 		err = fmt.Errorf("the agent at %s closed the connection before it confirmed the job", c.addr)
-	case err == nil && (e.Type != schema.StreamSubmitted || e.Submitted == nil):
+	case err == nil && (e.Type != api.StreamSubmitted || e.Submitted == nil):
 		err = fmt.Errorf("the program at %s isn't a scagent agent: its stream begins with %q", c.addr, e.Type)
 	}
 	if err != nil {
@@ -47,23 +47,23 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 
 // Submitted returns the IDs of the job and its tasks, which the agent sends at the start of the
 // stream. For a batch, it doesn't list the tasks.
-func (s *Stream) Submitted() schema.Submitted { return s.submitted }
+func (s *Stream) Submitted() api.Submitted { return s.submitted }
 
 // Next waits for the next event. After the last result, it returns io.EOF. If the agent ends the
-// stream early, the error is a *schema.Error with the reason.
-func (s *Stream) Next() (schema.StreamEvent, error) {
-	var e schema.StreamEvent
+// stream early, the error is a *api.Error with the reason.
+func (s *Stream) Next() (api.StreamEvent, error) {
+	var e api.StreamEvent
 	err := s.events.read(&e)
 	switch {
 	case err == io.EOF:
 		return e, io.EOF
 	case err != nil:
 		return e, s.c.failed(s.ctx, err)
-	case e.Type == schema.StreamError && e.Error != nil:
+	case e.Type == api.StreamError && e.Error != nil:
 		return e, e.Error
 	}
 
-	schema.FillOlder(&e)
+	api.FillOlder(&e)
 	return e, nil
 }
 

@@ -11,27 +11,27 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 // Submit submits a job, and returns the IDs of the job and its tasks without waiting for them to
 // end. ctx limits the request, including the wait for workers, but submitted tasks continue after
-// it ends. If no worker matches, the error has the code schema.CodeNoMatch.
-func (c *Client) Submit(ctx context.Context, s schema.SubmitRequest) (schema.Submitted, error) {
-	return ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
+// it ends. If no worker matches, the error has the code api.CodeNoMatch.
+func (c *Client) Submit(ctx context.Context, s api.SubmitRequest) (api.Submitted, error) {
+	return ask[api.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
 }
 
 // SubmitFollow submits a job as Submit does, and returns a stream of its output and results. The
 // caller must close the stream. The tasks continue even if the stream is closed or ctx ends.
-func (c *Client) SubmitFollow(ctx context.Context, s schema.SubmitRequest) (*Stream, error) {
+func (c *Client) SubmitFollow(ctx context.Context, s api.SubmitRequest) (*Stream, error) {
 	return c.stream(ctx, http.MethodPost, "/v1/tasks", url.Values{"follow": {"1"}}, s)
 }
 
 // DryRun reports which workers would get the task, and why the others would not. It submits
 // nothing.
-func (c *Client) DryRun(ctx context.Context, s schema.SubmitRequest) (schema.DryRun, error) {
-	return ask[schema.DryRun](ctx, c, http.MethodPost, "/v1/tasks", url.Values{"dry_run": {"1"}}, s)
+func (c *Client) DryRun(ctx context.Context, s api.SubmitRequest) (api.DryRun, error) {
+	return ask[api.DryRun](ctx, c, http.MethodPost, "/v1/tasks", url.Values{"dry_run": {"1"}}, s)
 }
 
 // Filter selects the tasks that Client.Tasks lists. The zero Filter selects the oldest tasks in any
@@ -45,7 +45,7 @@ type Filter struct {
 
 // Tasks lists the tasks of the agent and of the pool's keepers, the oldest first, without their
 // output and results.
-func (c *Client) Tasks(ctx context.Context, f Filter) ([]schema.TaskStatus, error) {
+func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) {
 	q := c.listQuery()
 	if len(f.States) > 0 {
 		q.Set("state", join(f.States))
@@ -61,9 +61,9 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]schema.TaskStatus, erro
 	}
 
 	if f.After.IsZero() { // a caller that asks for later tasks wants those of retries too
-		return askAboutJob[[]schema.TaskStatus](ctx, c, tasks.ID{}, http.MethodGet, "/v1/tasks", q, nil)
+		return askAboutJob[[]api.TaskStatus](ctx, c, tasks.ID{}, http.MethodGet, "/v1/tasks", q, nil)
 	}
-	return ask[[]schema.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
+	return ask[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 }
 
 // join returns words separated by commas.
@@ -77,45 +77,45 @@ func join[S ~string](words []S) string {
 
 // Runs lists up to limit jobs of the agent and of the pool's keepers, oldest first. If there are
 // more, it selects the newest unfinished jobs first, and then the newest ended ones.
-func (c *Client) Runs(ctx context.Context, limit int) ([]schema.RunSummary, error) {
+func (c *Client) Runs(ctx context.Context, limit int) ([]api.RunSummary, error) {
 	q := c.listQuery()
 	q.Set("limit", strconv.Itoa(limit))
-	return askAboutJob[[]schema.RunSummary](ctx, c, tasks.ID{}, http.MethodGet, "/v1/runs", q, nil)
+	return askAboutJob[[]api.RunSummary](ctx, c, tasks.ID{}, http.MethodGet, "/v1/runs", q, nil)
 }
 
 // Run returns the state of a job, which may belong to any agent in the pool. If id is a task, the
 // result describes a job with only that task. Older agents return an error with the code not_found.
-func (c *Client) Run(ctx context.Context, id tasks.ID) (schema.RunOverview, error) {
-	return askAboutJob[schema.RunOverview](ctx, c, id, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
+func (c *Client) Run(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
+	return askAboutJob[api.RunOverview](ctx, c, id, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
 // FindID expands a short ID. It searches the tasks and jobs of the agent and of the pool's keepers,
 // and returns the ID that ends with the given characters, or an error unless exactly one does.
 func (c *Client) FindID(ctx context.Context, ending string) (tasks.ID, error) {
-	out, err := ask[schema.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
+	out, err := ask[api.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
 	return out.ID, err
 }
 
 // found is the response to GET /v1/tasks/{id}. It describes one task or, if its ID field is zero,
 // all tasks of a job.
 type found struct {
-	schema.TaskStatus
-	Several bool                `json:"several"`
-	Tasks   []schema.TaskStatus `json:"tasks"`
+	api.TaskStatus
+	Several bool             `json:"several"`
+	Tasks   []api.TaskStatus `json:"tasks"`
 }
 
 // Task returns the state of a task, which may belong to any agent in the pool. The error has the
 // code owner_away if the agent that issued id isn't in the pool, and unknown_task if that agent
 // doesn't know the task or id is a job.
-func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, error) {
+func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) {
 	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
-		return schema.TaskStatus{}, err
+		return api.TaskStatus{}, err
 	}
 
 	if out.ID.IsZero() {
-		return schema.TaskStatus{}, &schema.Error{
-			Code:    schema.CodeUnknownTask,
+		return api.TaskStatus{}, &api.Error{
+			Code:    api.CodeUnknownTask,
 			Status:  http.StatusNotFound,
 			Message: fmt.Sprintf("%s is a job of %d tasks, not a task", id, len(out.Tasks)),
 		}
@@ -125,17 +125,17 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, erro
 
 // RunTasks returns the tasks of a job, ordered by index. If id is a task, it returns only that
 // task.
-func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (schema.RunStatus, error) {
+func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (api.RunStatus, error) {
 	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
-		return schema.RunStatus{}, err
+		return api.RunStatus{}, err
 	}
-	schema.FillOlder(&out.Tasks)
+	api.FillOlder(&out.Tasks)
 
 	if out.ID.IsZero() {
-		return schema.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
+		return api.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
 	}
-	return schema.RunStatus{Run: out.Run, Tasks: []schema.TaskStatus{out.TaskStatus}}, nil
+	return api.RunStatus{Run: out.Run, Tasks: []api.TaskStatus{out.TaskStatus}}, nil
 }
 
 // FollowRun returns a stream of the events of a job or a single task. It starts with the stored
@@ -185,69 +185,69 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 
 // Retry reruns a job's unsuccessful tasks, and returns the IDs of the new run and, unless the job
 // is a batch, of its tasks. Fields that are set in r replace the job's settings.
-func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
+func (c *Client) Retry(ctx context.Context, id tasks.ID, r api.RetryRequest) (api.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 
 	var body any = r
-	isUnchanged := reflect.DeepEqual(r, schema.RetryRequest{RoundOnly: r.RoundOnly})
+	isUnchanged := reflect.DeepEqual(r, api.RetryRequest{RoundOnly: r.RoundOnly})
 	if isUnchanged {
 		body = nil // the oldest agents reject any body
 	}
 
 	if r.RoundOnly {
-		return askAboutJob[schema.Submitted](ctx, c.ByJob(), id, http.MethodPost, path, nil, body)
+		return askAboutJob[api.Submitted](ctx, c.ByJob(), id, http.MethodPost, path, nil, body)
 	}
-	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, body)
+	return ask[api.Submitted](ctx, c, http.MethodPost, path, nil, body)
 }
 
 // DryRetry reports which workers would get the tasks of a Retry, and why the others would not. It
 // runs nothing.
-func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.DryRun, error) {
+func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r api.RetryRequest) (api.DryRun, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 	query := url.Values{"dry_run": {"1"}}
 
 	if r.RoundOnly {
-		return askAboutJob[schema.DryRun](ctx, c.ByJob(), id, http.MethodPost, path, query, r)
+		return askAboutJob[api.DryRun](ctx, c.ByJob(), id, http.MethodPost, path, query, r)
 	}
-	return ask[schema.DryRun](ctx, c, http.MethodPost, path, query, r)
+	return ask[api.DryRun](ctx, c, http.MethodPost, path, query, r)
 }
 
 // Drop cancels the tasks of a job that haven't started, and returns how many. Running tasks
 // continue.
 func (c *Client) Drop(ctx context.Context, run tasks.ID) (int, error) {
-	return c.cancel(ctx, run, schema.CancelRequest{Queued: true})
+	return c.cancel(ctx, run, api.CancelRequest{Queued: true})
 }
 
 // Cancel stops a task, or all tasks of a job, and returns how many had not ended yet. The reason
 // must be tasks.StopCancel, tasks.StopInterrupt or tasks.StopKill.
 func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReason) (int, error) {
-	return c.cancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
+	return c.cancel(ctx, id, api.CancelRequest{Reason: reason.String()})
 }
 
 // CancelAndReport is like Cancel, but also returns the workers that the cancellation has not
 // reached.
-func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.StopReason) (schema.Stopped, error) {
-	return c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
+func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.StopReason) (api.Stopped, error) {
+	return c.postCancel(ctx, id, api.CancelRequest{Reason: reason.String()})
 }
 
 // CancelUnlessDetached is like Cancel, but leaves the job running if someone has detached it with
 // tasks.Change.Detach, and reports whether that is the case. It is for the client that submitted
 // the job.
 func (c *Client) CancelUnlessDetached(ctx context.Context, id tasks.ID, reason tasks.StopReason) (detached bool, _ error) {
-	out, err := c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String(), UnlessDetached: true})
+	out, err := c.postCancel(ctx, id, api.CancelRequest{Reason: reason.String(), UnlessDetached: true})
 
-	var rejected *schema.Error
+	var rejected *api.Error
 	if errors.As(err, &rejected) && rejected.Status == http.StatusBadRequest { // an older agent cannot detach jobs
 		_, err = c.Cancel(ctx, id, reason)
 	}
 	return out.Detached, err
 }
 
-func (c *Client) cancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (int, error) {
+func (c *Client) cancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (int, error) {
 	out, err := c.postCancel(ctx, id, r)
 	return out.Stopped, err
 }
 
-func (c *Client) postCancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (schema.Stopped, error) {
-	return askAboutJob[schema.Stopped](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
+func (c *Client) postCancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (api.Stopped, error) {
+	return askAboutJob[api.Stopped](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
 }

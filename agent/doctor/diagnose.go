@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -50,8 +49,8 @@ type Doctor struct {
 	Join    []string     // addresses that are examined too if there are no other members
 	Iface   string       // the interface for announcements; empty for all
 	Keepers func(context.Context) api.Keepers
-	Storage func(context.Context) []schema.Storage // may be nil
-	Machine bool                                   // the network is the real one, not a test network
+	Storage func(context.Context) []api.Storage // may be nil
+	Machine bool                                // the network is the real one, not a test network
 
 	StaleSecretFile *api.StaleSecretFile // nil if the secret file is up to date
 	// RemovedAt returns the name of the removed host at an address. It is nil if no host was removed.

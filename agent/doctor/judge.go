@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/tasks"
@@ -88,7 +87,7 @@ var order = []api.Cause{
 	api.CauseSecretThere, api.CauseSplit, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
 	api.CauseStranger, api.CauseCluster, api.CauseMulticast, api.CauseAlone, api.CauseStateGone, fitness.DiskFull, fitness.InodesFull, fitness.NoExec,
 	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers, api.CauseSecretFile,
-	api.CauseNoImages, schema.CauseUnread,
+	api.CauseNoImages, api.CauseUnread,
 }
 
 // Sort puts the most important findings first, and keeps one for each cause and node.

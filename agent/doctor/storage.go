@@ -5,15 +5,15 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
 // judgeStorage returns the problems with disk space for jobs. It combines all hosts into one
 // finding for each cause.
-func judgeStorage(all []schema.Storage) (list []api.Finding) {
+func judgeStorage(all []api.Storage) (list []api.Finding) {
 	var full, unread []string
 	for _, s := range all {
 		if s.Full {
@@ -30,12 +30,12 @@ func judgeStorage(all []schema.Storage) (list []api.Finding) {
 	}
 	if len(unread) > 0 {
 		const remedy = "fetch or forget these jobs, hold the schedule that creates them, or raise -retain-bytes"
-		list = append(list, finding(schema.CauseUnread, remedy, "%s", strings.Join(unread, "; ")))
+		list = append(list, finding(api.CauseUnread, remedy, "%s", strings.Join(unread, "; ")))
 	}
 	return list
 }
 
-func describeUnread(s schema.Storage) string {
+func describeUnread(s api.Storage) string {
 	var jobs []string
 	for _, job := range s.Largest {
 		jobs = append(jobs, fmt.Sprintf("%s (%s)", tasks.Line(job.ID.Short()+" "+job.Name), humanize.IBytes(uint64(job.Bytes))))

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/hook"
 )
 
@@ -86,7 +86,7 @@ func start(t *testing.T, change func(*hook.Config), texts ...string) *fixture {
 		}
 		cfg.Hooks = append(cfg.Hooks, h)
 	}
-	cfg.Subscribe = func(bus.Pattern) hook.Source {
+	cfg.Subscribe = func(message.Pattern) hook.Source {
 		q := make(queue, 1000)
 		f.queues = append(f.queues, q)
 		return q

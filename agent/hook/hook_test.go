@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/hook"
 )
 
@@ -40,7 +40,7 @@ func TestParseErrors(t *testing.T) {
 			t.Errorf("%s: Parse(%q) = %q, %v, want one line with %q", c.name, c.in, h, err, c.want)
 		}
 	}
-	if _, err := hook.Parse("a..b=x"); !errors.Is(err, bus.ErrBadName) {
+	if _, err := hook.Parse("a..b=x"); !errors.Is(err, message.ErrBadName) {
 		t.Errorf("Parse of a bad name = %v, want ErrBadName", err)
 	}
 }
@@ -57,7 +57,7 @@ func FuzzParse(f *testing.F) {
 		if h.String() != s || h.Check() != nil {
 			t.Errorf("Parse(%q) = %q, %v", s, h, h.Check())
 		}
-		if _, err := bus.ParsePattern(string(h.Pattern)); err != nil {
+		if _, err := message.ParsePattern(string(h.Pattern)); err != nil {
 			t.Errorf("Parse(%q) accepted the pattern %q: %v", s, h.Pattern, err)
 		}
 	})

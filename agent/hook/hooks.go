@@ -12,14 +12,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"golang.org/x/time/rate"
 )
 
 // DefaultTimeout is the default of Config.Timeout.
@@ -49,7 +50,7 @@ type Config struct {
 	// Subscribe returns a subscription to the events whose names match the pattern, and possibly to
 	// others. The subscription serves as the hook's queue, so it must be bounded, and drop the
 	// oldest events first.
-	Subscribe func(bus.Pattern) Source
+	Subscribe func(message.Pattern) Source
 
 	// PositionsFile is the file that records which events each hook has started to handle, so that
 	// a restart doesn't repeat them. By default, nothing is recorded. Node is the agent's id, which
@@ -208,23 +209,23 @@ func (h *Hooks) answerer(name string) *runner {
 
 // Hook is a command that runs when an event happens.
 type Hook struct {
-	Pattern bus.Pattern // selects events by name
-	Command string      // run by the shell
+	Pattern message.Pattern // selects events by name
+	Command string          // run by the shell
 }
 
-// Parse parses a hook in the form NAME=COMMAND, where NAME is a [bus.Pattern].
+// Parse parses a hook in the form NAME=COMMAND, where NAME is a [message.Pattern].
 func Parse(s string) (Hook, error) {
 	name, command, ok := strings.Cut(s, "=")
 	if !ok {
 		return Hook{}, errors.New("expected NAME=COMMAND, such as workerAvailable=./script")
 	}
-	h := Hook{bus.Pattern(name), command}
+	h := Hook{message.Pattern(name), command}
 	return h, h.Check()
 }
 
 // Check returns an error if h's pattern or command is invalid.
 func (h Hook) Check() error {
-	if _, err := bus.ParsePattern(string(h.Pattern)); err != nil {
+	if _, err := message.ParsePattern(string(h.Pattern)); err != nil {
 		return err
 	}
 

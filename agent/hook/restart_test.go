@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/agent/hook"
 )
@@ -40,7 +40,7 @@ func (r *restartable) start(events int, texts ...string) *fixture {
 		cfg.Dir = r.dir
 		cfg.PositionsFile = r.positions
 		cfg.Node = r.node
-		cfg.Subscribe = func(p bus.Pattern) hook.Source { return all.Subscribe(0, p) }
+		cfg.Subscribe = func(p message.Pattern) hook.Source { return all.Subscribe(0, p) }
 	}, texts...)
 }
 

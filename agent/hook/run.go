@@ -13,14 +13,16 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"golang.org/x/time/rate"
 )
 
 // warningRate is how many warnings a second are logged about one hook, after an initial burst of
@@ -261,16 +263,16 @@ var errTooLarge = fmt.Errorf("the reply is larger than %d bytes", MaxReplyBytes)
 // The reply is the command's standard output. Valid JSON is sent as JSON, other output as a string
 // without its final newline, and empty output as no data. If the command exits with an error, the
 // returned error includes the first line of its standard error.
-func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error) {
+func (h *Hooks) Answer(ctx context.Context, e api.Event) (message.Data, bool, error) {
 	r := h.answerer(e.Event)
 	if r == nil {
-		return bus.Data{}, false, nil
+		return message.Data{}, false, nil
 	}
 
 	h.mu.Lock()
 	if h.ctx.Err() != nil {
 		h.mu.Unlock()
-		return bus.Data{}, true, ErrClosed
+		return message.Data{}, true, ErrClosed
 	}
 	h.wg.Add(1)
 	h.mu.Unlock()
@@ -278,7 +280,7 @@ func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error)
 
 	if !wake.TryPut(h.requests, struct{}{}) {
 		h.busy.Add(1)
-		return bus.Data{}, true, bus.ErrBusy
+		return message.Data{}, true, bus.ErrBusy
 	}
 	defer func() { <-h.requests }()
 
@@ -288,21 +290,21 @@ func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error)
 
 	out := &reply{tooLarge: func() { cancel(errors.Join(errTooLarge, &tasks.StopError{Reason: tasks.StopKill})) }}
 	if err := r.run(ctx, &e, feed.Origin{}, out); err != nil {
-		return bus.Data{}, true, fmt.Errorf("the hook failed: %w", err)
+		return message.Data{}, true, fmt.Errorf("the hook failed: %w", err)
 	}
 	d, err := replyData(out.Bytes())
 	return d, true, err
 }
 
 // replyData converts the output of a command into data.
-func replyData(b []byte) (bus.Data, error) {
+func replyData(b []byte) (message.Data, error) {
 	if len(bytes.TrimSpace(b)) > 0 && json.Valid(b) {
-		return bus.FromJSON(b)
+		return message.FromJSON(b)
 	}
 
 	text := strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r")
 	if text == "" {
-		return bus.Data{}, nil
+		return message.Data{}, nil
 	}
 
 	quoted, err := json.Marshal(text)
@@ -310,7 +312,7 @@ func replyData(b []byte) (bus.Data, error) {
 		err = fmt.Errorf("%w when encoded as JSON", errTooLarge)
 	}
 	if err != nil {
-		return bus.Data{}, err
+		return message.Data{}, err
 	}
-	return bus.FromJSON(quoted)
+	return message.FromJSON(quoted)
 }

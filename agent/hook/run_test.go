@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks"
 )
@@ -39,11 +39,11 @@ func TestCommandReceivesEvent(t *testing.T) {
 	at := api.Time{Time: time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)}
 	nasty := "a\nb\"c'd `touch bad` $(touch bad); touch bad #\x00\\"
 	cleaned := strings.ReplaceAll(nasty, "\x00", "")
-	data, err := bus.Pack(map[string]any{"text": "$(touch bad)"})
+	data, err := message.Pack(map[string]any{"text": "$(touch bad)"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	large, err := bus.Pack(strings.Repeat("x", 4<<10))
+	large, err := message.Pack(strings.Repeat("x", 4<<10))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -328,7 +328,7 @@ func TestBackgroundProcessesEndWithCommand(t *testing.T) {
 
 func TestCommandMayIgnoreItsInput(t *testing.T) {
 	t.Parallel()
-	data, err := bus.FromJSON([]byte(`"` + strings.Repeat("x", 1<<20-2) + `"`))
+	data, err := message.FromJSON([]byte(`"` + strings.Repeat("x", 1<<20-2) + `"`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -414,7 +414,7 @@ func TestNewErrors(t *testing.T) {
 		{"no timeout", func(c *hook.Config) { c.Timeout = 0 }, "invalid Timeout 0s: expected a duration above 0"},
 	} {
 		cfg := hook.DefaultConfig()
-		cfg.Subscribe, cfg.Mark, cfg.Logger = func(bus.Pattern) hook.Source { return make(queue) }, "X=", good.logger()
+		cfg.Subscribe, cfg.Mark, cfg.Logger = func(message.Pattern) hook.Source { return make(queue) }, "X=", good.logger()
 		c.change(&cfg)
 		if _, err := hook.New(cfg); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: New = %v, want %q", c.name, err, c.want)
@@ -424,7 +424,7 @@ func TestNewErrors(t *testing.T) {
 
 func TestSourceErrorIsLogged(t *testing.T) {
 	f := start(t, func(cfg *hook.Config) {
-		cfg.Subscribe = func(bus.Pattern) hook.Source { return broken{} }
+		cfg.Subscribe = func(message.Pattern) hook.Source { return broken{} }
 	}, `a=true`)
 	f.awaitLog(`[ERR] hook: stopped reading events: hook="a=true" err="broken"`, 1)
 }

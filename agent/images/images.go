@@ -7,7 +7,7 @@ package images
 import (
 	"context"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/tasks"
 )
@@ -20,7 +20,7 @@ import (
 type Named string
 
 // Fetch implements agent.ImageSource.
-func (n Named) Fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+func (n Named) Fetch(ctx context.Context, platforms []string, to api.LayerStore) (*tasks.Image, error) {
 	source, err := image.Parse(string(n))
 	if err != nil {
 		return nil, err
@@ -30,6 +30,6 @@ func (n Named) Fetch(ctx context.Context, platforms []string, to schema.LayerSto
 
 // Resolve fetches an image from a registry. Assign it to agent.Config.ResolveImage to let clients
 // of the program's HTTP API use images too. It uses no credentials and never opens image files.
-func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+func Resolve(ctx context.Context, reference string, platforms []string, to api.LayerStore) (*tasks.Image, error) {
 	return image.Resolve(ctx, reference, platforms, to)
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/test/memnet"
+	"github.com/scagent/scagent/agent/port/memnet"
 )
 
 // serverTLS returns the configuration of a server with a self-signed certificate.

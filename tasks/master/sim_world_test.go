@@ -16,12 +16,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // world executes a plan: masters with journals in memory, and workers, on an in-memory network. One goroutine

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/harness/suite"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // recorder records each call of a handler as a line.

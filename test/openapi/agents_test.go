@@ -21,7 +21,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 )
@@ -77,7 +77,7 @@ func (r *tour) send(request, body string, header ...string) (answer *httptest.Re
 	defer cancel()
 
 	method, path, _ := strings.Cut(request, " ")
-	req := httptest.NewRequestWithContext(schema.WithUser(ctx, agentOwner{}), method, base+path, strings.NewReader(body))
+	req := httptest.NewRequestWithContext(api.WithUser(ctx, agentOwner{}), method, base+path, strings.NewReader(body))
 	req.RequestURI = path
 	in, err := r.input(req)
 	if err != nil {
@@ -147,7 +147,7 @@ func (r *tour) await(request, text string) {
 // submit submits a detached job, and returns its id.
 func (r *tour) submit(body string) string {
 	r.t.Helper()
-	return ask[schema.Submitted](r, "POST /v1/tasks", body).Run.String()
+	return ask[api.Submitted](r, "POST /v1/tasks", body).Run.String()
 }
 
 // napFor returns a task that takes some seconds.
@@ -183,7 +183,7 @@ func (r *tour) node() {
 	}
 	r.ok("HEAD /healthz", "")
 	r.ok("HEAD /readyz", "")
-	r.ok("GET /v1/doctor", "", schema.AddrsHeader, "10.0.0.2:44201,10.0.0.9:44201")
+	r.ok("GET /v1/doctor", "", api.AddrsHeader, "10.0.0.2:44201,10.0.0.9:44201")
 
 	r.ok("PUT /v1/data", `{"gpu":"a100"}`)
 	r.ok("PUT /v1/available", `{"available":false,"now":true,"for_seconds":60}`)
@@ -194,7 +194,7 @@ func (r *tour) node() {
 
 func (r *tour) jobs() {
 	r.ok("POST /v1/tasks?dry_run=1", `{"task":`+napFor(1)+`,"target":{"where":"false"}}`)
-	r.ok("POST /v1/tasks?follow=1", `{"task":`+napFor(1)+`,"target":{"all":true,"except":["n3"]}}`, schema.NoticesHeader, "1")
+	r.ok("POST /v1/tasks?follow=1", `{"task":`+napFor(1)+`,"target":{"all":true,"except":["n3"]}}`, api.NoticesHeader, "1")
 	r.ok("POST /v1/tasks?follow=1", `{"task":{"kind":"js","source":"function(){throw 1}"},"options":{"retry":1}}`)
 	r.ok("POST /v1/tasks?follow=1", `{"task":{"type":"function","func":"function(a){console.log(a);return a}","args":[1]}}`)
 
@@ -235,26 +235,26 @@ func (r *tour) jobs() {
 
 func (r *tour) batches() {
 	lines := napFor(20) + "\n" + `{"index":7,"kind":"function","name":"absent","input_text":"7"}` + "\n"
-	r.ok("POST /v1/batches", `{"limit":1,"kept":true}`+"\n"+lines+`{"kind":"command"}`, schema.CommandHeader, "nap%20{}")
+	r.ok("POST /v1/batches", `{"limit":1,"kept":true}`+"\n"+lines+`{"kind":"command"}`, api.CommandHeader, "nap%20{}")
 	r.ok("POST /v1/reusable", `{"detached":true,"promise":true,"tasks":[{"kind":"command","argv":["true"]}]}`)
 	r.ok("POST /v1/batches", `{"detached":true,"tasks":[`+napFor(1)+`]}`, "Content-Type", "application/json")
 
-	run := ask[schema.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()
+	run := ask[api.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()
 	r.ok("GET /v1/runs/"+run+"/events?output=0", "")
 	r.ok("GET /v1/tasks/"+run+"/retry?inputs=1", "")
 
-	var first schema.StreamEvent
+	var first api.StreamEvent
 	events := r.ok("POST /v1/batches", "{}\n"+`{"kind":"command","argv":["cat"],"draft":{"files":[{"path":"a","name":"a"}]}}`)
 	json.NewDecoder(bytes.NewReader(events)).Decode(&first) // ok has checked it
 	run = first.Submitted.Run.String()
 
-	list := ask[schema.Blob](r, "PUT /v1/blobs", "lines").Blob
+	list := ask[api.Blob](r, "PUT /v1/blobs", "lines").Blob
 	r.ok("POST /v1/runs/"+run+"/list", `{"count":1,"blob":"`+list+`","common":{"kind":"command"}}`)
 	r.ok("GET /v1/tasks/"+run+"/retry", "")
 }
 
 func (r *tour) files() {
-	hash := ask[schema.Blob](r, "PUT /v1/blobs", strings.Repeat("x", 2*tasks.MaxInlineBytes)).Blob
+	hash := ask[api.Blob](r, "PUT /v1/blobs", strings.Repeat("x", 2*tasks.MaxInlineBytes)).Blob
 	r.ok("HEAD /v1/blobs/"+hash, "")
 	r.ok("POST /v1/blobs/"+hash, "")
 	r.ok("GET /v1/blobs/"+hash, "")
@@ -265,11 +265,11 @@ func (r *tour) files() {
 	r.ok("GET /v1/runs/"+run+"/events", "")
 	r.ok("GET /v1/tasks/"+run+"/output?stream=stdout", "")
 
-	task := ask[schema.RunStatus](r, "GET /v1/tasks/"+run, "").Tasks[0].ID.String()
+	task := ask[api.RunStatus](r, "GET /v1/tasks/"+run, "").Tasks[0].ID.String()
 	r.ok("GET /v1/tasks/"+task, "")
 	r.ok("GET /v1/tasks/"+task+"/files/"+hash, "")
 
-	code := ask[schema.Code](r, "POST /v1/codes", fmt.Sprintf(`{"task":%q,"blob":%q}`, task, hash)).Code
+	code := ask[api.Code](r, "POST /v1/codes", fmt.Sprintf(`{"task":%q,"blob":%q}`, task, hash)).Code
 	r.ok("GET /v1/downloads/"+code+"/large.out", "")
 	r.ok("GET /v1/tasks/"+task+"/outputs", "")
 	r.ok("PUT /v1/trees", strings.Repeat("\x00", 1024)) // an empty archive
@@ -278,7 +278,7 @@ func (r *tour) files() {
 
 	saving := r.submit(`{"task":{"kind":"command","shell":"echo 1 >state; exit 1","checkpoint":["state"],"checkpoint_every_seconds":60}}`)
 	r.ok("GET /v1/runs/"+saving+"/events", "")
-	saved := ask[[]schema.TaskStatus](r, "GET /v1/runs/"+saving+"/checkpoints", "")[0]
+	saved := ask[[]api.TaskStatus](r, "GET /v1/runs/"+saving+"/checkpoints", "")[0]
 	r.ok("GET /v1/tasks/"+saved.ID.String()+"/files/"+saved.Checkpoint.Blob, "")
 	r.ok("POST /v1/tasks/"+saved.ID.String()+"/selection", `{"blob":"`+saved.Checkpoint.Blob+`","patterns":["x"]}`)
 
@@ -289,7 +289,7 @@ func (r *tour) files() {
 
 	r.ok("PUT /v1/streams/"+strings.Repeat("a", 64), "input")
 
-	layer := ask[schema.Blob](r, "PUT /v1/layers", "layer").Blob
+	layer := ask[api.Blob](r, "PUT /v1/layers", "layer").Blob
 	r.ok("POST /v1/layers/"+layer, "")
 	r.ok("POST /v1/packs/"+layer, "")
 	r.ok("POST /v1/platforms", `{"target":{}}`)
@@ -313,7 +313,7 @@ func (r *tour) page() {
 func (r *tour) members() {
 	r.ok("POST /v1/join", `{"addrs":["10.0.0.2:44201"]}`)
 
-	invitation := ask[schema.Invitation](r, "POST /v1/invitations", `{"seconds":600,"uses":1}`)
+	invitation := ask[api.Invitation](r, "POST /v1/invitations", `{"seconds":600,"uses":1}`)
 	r.ok("GET /v1/invitations", "")
 	r.ok("DELETE /v1/invitations/"+invitation.ID, "")
 
@@ -343,23 +343,23 @@ func TestErrorsMatchDocument(t *testing.T) {
 			code          string
 			malformed     bool // the document rejects the request too
 		}{
-			{"POST /v1/tasks", `{"task":{"kind":"command","cmd":"true"}}`, schema.CodeBadRequest, true},
-			{"POST /v1/tasks", `{"task":{"kind":"command","argv":"true"}}`, schema.CodeBadRequest, true},
-			{"POST /v1/tasks", `{"task":{"kind":"shell"}}`, schema.CodeBadTask, true},
-			{"GET /v1/runs?limit=0", "", schema.CodeBadRequest, true},
-			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"target":{"where":"("}}`, schema.CodeBadTarget, false},
-			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"options":{"at":"soon"}}`, schema.CodeBadOptions, false},
-			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"target":{"on":["n9"]}}`, schema.CodeNoMatch, false},
-			{"GET /v1/tasks/1", "", schema.CodeBadID, false},
-			{"GET /v1/tasks/aaaa", "", schema.CodeUnknownTask, false},
-			{"GET /v1/tasks/" + tasks.ID{1}.String(), "", schema.CodeOwnerAway, false},
-			{"GET /v1/blobs/" + strings.Repeat("0", 64), "", schema.CodeUnknownBlob, false},
-			{"POST /v1/events", `{"event":"a b"}`, schema.CodeBadEvent, false},
-			{"POST /v1/events", `{"event":"a","target":{"where":"false"}}`, schema.CodeNoMember, false},
-			{"POST /v1/force-leave", `{"member":"n2"}`, schema.CodeMemberAlive, false},
-			{"DELETE /v1/invitations/abcd", "", schema.CodeUnknownInvitation, false},
-			{"PUT /v1/keepers", `{"hosts":["n9"]}`, schema.CodeCannotKeep, false},
-			{"POST /v1/token", `{"code":"abcd"}`, schema.CodeUnauthorized, false},
+			{"POST /v1/tasks", `{"task":{"kind":"command","cmd":"true"}}`, api.CodeBadRequest, true},
+			{"POST /v1/tasks", `{"task":{"kind":"command","argv":"true"}}`, api.CodeBadRequest, true},
+			{"POST /v1/tasks", `{"task":{"kind":"shell"}}`, api.CodeBadTask, true},
+			{"GET /v1/runs?limit=0", "", api.CodeBadRequest, true},
+			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"target":{"where":"("}}`, api.CodeBadTarget, false},
+			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"options":{"at":"soon"}}`, api.CodeBadOptions, false},
+			{"POST /v1/tasks", `{"task":` + napFor(1) + `,"target":{"on":["n9"]}}`, api.CodeNoMatch, false},
+			{"GET /v1/tasks/1", "", api.CodeBadID, false},
+			{"GET /v1/tasks/aaaa", "", api.CodeUnknownTask, false},
+			{"GET /v1/tasks/" + tasks.ID{1}.String(), "", api.CodeOwnerAway, false},
+			{"GET /v1/blobs/" + strings.Repeat("0", 64), "", api.CodeUnknownBlob, false},
+			{"POST /v1/events", `{"event":"a b"}`, api.CodeBadEvent, false},
+			{"POST /v1/events", `{"event":"a","target":{"where":"false"}}`, api.CodeNoMember, false},
+			{"POST /v1/force-leave", `{"member":"n2"}`, api.CodeMemberAlive, false},
+			{"DELETE /v1/invitations/abcd", "", api.CodeUnknownInvitation, false},
+			{"PUT /v1/keepers", `{"hosts":["n9"]}`, api.CodeCannotKeep, false},
+			{"POST /v1/token", `{"code":"abcd"}`, api.CodeUnauthorized, false},
 		} {
 			answer, err := r.send(c.request, c.body)
 			if !strings.Contains(answer.Body.String(), `"code":"`+c.code+`"`) {

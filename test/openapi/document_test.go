@@ -103,12 +103,12 @@ func appendText(texts []string, e ast.Expr) []string {
 	return append(texts, text)
 }
 
-// constants returns the string constants of package schema whose names match a pattern.
+// constants returns the string constants of package api whose names match a pattern.
 func constants(t *testing.T, pattern string) []string {
 	t.Helper()
 
 	var values []string
-	inspect(t, "agent/api/schema", func(node ast.Node) {
+	inspect(t, "agent/api", func(node ast.Node) {
 		spec, ok := node.(*ast.ValueSpec)
 		if !ok || len(spec.Values) != 1 {
 			return
@@ -119,7 +119,7 @@ func constants(t *testing.T, pattern string) []string {
 	})
 
 	if len(values) == 0 {
-		t.Fatalf("package schema has no constant %s", pattern)
+		t.Fatalf("package api has no constant %s", pattern)
 	}
 	return values
 }

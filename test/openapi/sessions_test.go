@@ -8,20 +8,20 @@ import (
 	"net/http"
 	"net/http/httptest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 )
 
 // sessions uses the routes that switch protocols. A recorder cannot do that, so the client sends the requests that succeed.
 func (r *tour) sessions() {
-	id := ask[schema.Submitted](r, "POST /v1/tasks", `{"task":`+napFor(30)+`}`).Run
+	id := ask[api.Submitted](r, "POST /v1/tasks", `{"task":`+napFor(30)+`}`).Run
 	path := "/v1/tasks/" + id.String()
 
 	cl := client.ForHandler(http.HandlerFunc(r.serveSession))
 	defer cl.Close()
 
-	execution, err := cl.Exec(r.t.Context(), id, schema.ExecRequest{Argv: []string{"true"}, Terminal: &tasks.Terminal{Rows: 24, Columns: 80}})
+	execution, err := cl.Exec(r.t.Context(), id, api.ExecRequest{Argv: []string{"true"}, Terminal: &tasks.Terminal{Rows: 24, Columns: 80}})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // base is the default server of the document.
@@ -98,7 +98,7 @@ func (v validator) validateAnswer(in *openapi3filter.RequestValidationInput, ans
 
 // validateStatus returns an error if the description of the code of an error does not begin with its status.
 func (v validator) validateStatus(answer *httptest.ResponseRecorder) error {
-	var body schema.ErrorBody
+	var body api.ErrorBody
 	if err := json.Unmarshal(answer.Body.Bytes(), &body); err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func valuesOf(mediaType string, body []byte) [][]byte {
 	var values [][]byte
 	for line := range bytes.Lines(body) {
 		value, isData := bytes.CutPrefix(bytes.TrimSpace(line), []byte("data: "))
-		if isData || mediaType == schema.NDJSON && len(value) > 0 {
+		if isData || mediaType == api.NDJSON && len(value) > 0 {
 			values = append(values, value)
 		}
 	}
@@ -168,7 +168,7 @@ func TestDocumentRejectsWrongAnswers(t *testing.T) {
 		{"other media type", "/v1/members", 200, "text/plain", `[]`},
 		{"unknown code", "/v1/info", 400, "application/json", `{"error":{"code":"oops","message":""}}`},
 		{"other status", "/v1/info", 409, "application/json", `{"error":{"code":"bad_id","message":""}}`},
-		{"later line", "/v1/runs/abcd/events", 200, schema.NDJSON, `{"type":"notice","index":0}` + "\n" + `{"type":"oops","index":0}`},
+		{"later line", "/v1/runs/abcd/events", 200, api.NDJSON, `{"type":"notice","index":0}` + "\n" + `{"type":"oops","index":0}`},
 		{"data of an event", "/v1/events", 200, "text/event-stream", "id: 1\ndata: {}\n\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/test/memnet"
+	"github.com/scagent/scagent/agent/port/memnet"
 )
 
 // Sizes of the headers on Ethernet with IPv4.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
@@ -20,12 +20,12 @@ type Extensions interface {
 // Parts of Extensions.
 type (
 	lender interface {
-		TasksHere(ctx context.Context) ([]schema.HostTask, error)
-		ChangeAvailability(r schema.AvailableRequest) (schema.Availability, error)
+		TasksHere(ctx context.Context) ([]api.HostTask, error)
+		ChangeAvailability(r api.AvailableRequest) (api.Availability, error)
 	}
 	invitationLister interface {
-		Invitations() ([]schema.OpenInvitation, error)
-		WithdrawInvitation(id string) (schema.OpenInvitation, error)
+		Invitations() ([]api.OpenInvitation, error)
+		WithdrawInvitation(id string) (api.OpenInvitation, error)
 	}
 )
 
@@ -46,32 +46,32 @@ func adaptBackend(b Backend) fullBackend {
 	return full
 }
 
-func (b fullBackend) tasksHere(r *http.Request) ([]schema.HostTask, error) {
+func (b fullBackend) tasksHere(r *http.Request) ([]api.HostTask, error) {
 	if b.lender == nil {
 		return nil, notFound(r)
 	}
 	return b.lender.TasksHere(r.Context())
 }
 
-func (b fullBackend) changeAvailability(req schema.AvailableRequest) (none schema.Availability, _ error) {
+func (b fullBackend) changeAvailability(req api.AvailableRequest) (none api.Availability, _ error) {
 	if b.lender != nil {
 		return b.lender.ChangeAvailability(req)
 	}
 
 	if req.Now || req.ForSeconds != 0 {
-		return none, schema.BadRequest("this agent doesn't support now or for_seconds; hint: send only available")
+		return none, api.BadRequest("this agent doesn't support now or for_seconds; hint: send only available")
 	}
-	return schema.Availability{Available: *req.Available}, b.SetAvailable(*req.Available)
+	return api.Availability{Available: *req.Available}, b.SetAvailable(*req.Available)
 }
 
-func (b fullBackend) invitations(r *http.Request) ([]schema.OpenInvitation, error) {
+func (b fullBackend) invitations(r *http.Request) ([]api.OpenInvitation, error) {
 	if b.inviter == nil {
 		return nil, notFound(r)
 	}
 	return b.inviter.Invitations()
 }
 
-func (b fullBackend) withdrawInvitation(r *http.Request, id string) (none schema.OpenInvitation, _ error) {
+func (b fullBackend) withdrawInvitation(r *http.Request, id string) (none api.OpenInvitation, _ error) {
 	if b.inviter == nil {
 		return none, notFound(r)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -29,7 +29,7 @@ func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
 	if h.o.AwaitFigures != nil {
 		h.o.AwaitFigures(r.Context())
 	}
-	return answer(w, append([]schema.Member{}, h.b.APIMembers()...), nil) // never null
+	return answer(w, append([]api.Member{}, h.b.APIMembers()...), nil) // never null
 }
 
 func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
@@ -37,7 +37,7 @@ func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	err := h.decode(w, r, maxDataBody, &data, "")
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		return &schema.Error{Code: schema.CodeDataTooLarge, Message: "the data is larger than 1 MiB; hint: include only what queries need to select workers", Status: http.StatusRequestEntityTooLarge}
+		return &api.Error{Code: api.CodeDataTooLarge, Message: "the data is larger than 1 MiB; hint: include only what queries need to select workers", Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
 		return err
@@ -54,24 +54,24 @@ func (h *handler) drain(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, struct{}{}, h.b.Drain(r.Context()))
 }
 
-func (h *handler) join(r *http.Request, req schema.JoinRequest) (any, error) {
+func (h *handler) join(r *http.Request, req api.JoinRequest) (any, error) {
 	if req.Code != "" {
 		if len(req.Addrs) > 0 && !strings.Contains(req.Code, "@") { // a long invitation has its own
 			req.Code += "@" + strings.Join(req.Addrs, ",")
 		}
 
 		pool, err := h.b.JoinInvited(req.Code, req.Now)
-		return schema.Joined{Joined: 1, Pool: pool}, err
+		return api.Joined{Joined: 1, Pool: pool}, err
 	}
 
 	if len(req.Addrs) == 0 {
-		return nil, schema.BadRequest("addrs is missing: expected a list of addresses such as 10.0.0.7:44201")
+		return nil, api.BadRequest("addrs is missing: expected a list of addresses such as 10.0.0.7:44201")
 	}
 	n, err := h.b.Join(r.Context(), req.Addrs...)
-	return schema.Joined{Joined: n}, err
+	return api.Joined{Joined: n}, err
 }
 
-func (h *handler) invite(_ *http.Request, req schema.InviteRequest) (any, error) {
+func (h *handler) invite(_ *http.Request, req api.InviteRequest) (any, error) {
 	return h.b.Invite(req)
 }
 
@@ -83,16 +83,16 @@ func (h *handler) leave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
-	if r.Header.Get(schema.CacheHeader) == "1" {
+	if r.Header.Get(api.CacheHeader) == "1" {
 		return receiveBlob(w, r, h.jobs.PutCachedBlob)
 	}
 
-	if name := r.Header.Get(schema.LinkHeader); name != "" {
+	if name := r.Header.Get(api.LinkHeader); name != "" {
 		hash, size, err := h.jobs.PutLinkedBlob(r.Context(), name)
-		return answer(w, schema.Blob{Blob: hash, Size: size}, err)
+		return answer(w, api.Blob{Blob: hash, Size: size}, err)
 	}
 
-	if r.Header.Get(schema.BlockHeader) == "1" {
+	if r.Header.Get(api.BlockHeader) == "1" {
 		r = r.WithContext(content.AsBlock(r.Context()))
 	}
 	return receiveBlob(w, r, h.b.PutBlob)
@@ -104,15 +104,15 @@ func (h *handler) putBlobAgain(w http.ResponseWriter, r *http.Request) error {
 
 // receiveBlob stores the body of a request with put.
 func receiveBlob(w http.ResponseWriter, r *http.Request, put func(context.Context, io.Reader) (string, int64, error)) error {
-	announced, _ := strconv.ParseInt(r.Header.Get(schema.SizeHeader), 10, 64) // 0 means that it is unknown
+	announced, _ := strconv.ParseInt(r.Header.Get(api.SizeHeader), 10, 64) // 0 means that it is unknown
 	ctx := blob.WithSize(r.Context(), max(announced, r.ContentLength))
 
 	body := &bodyReader{r: r.Body}
 	hash, size, err := put(ctx, body)
 	if body.err != nil {
-		return schema.BadRequest("the upload is incomplete: %v", body.err)
+		return api.BadRequest("the upload is incomplete: %v", body.err)
 	}
-	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
+	return answer(w, api.Blob{Blob: hash, Size: size}, err)
 }
 
 // bodyReader records an error from reading the request body, so that it can be told apart from an
@@ -142,7 +142,7 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	if file, isFile := f.(*os.File); isFile && r.Method == http.MethodHead {
-		w.Header().Set(schema.FileHeader, file.Name())
+		w.Header().Set(api.FileHeader, file.Name())
 	}
 	serveBlob(w, r, hash, f)
 	return nil

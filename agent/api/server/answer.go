@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
 func writeError(w http.ResponseWriter, err error) {
-	e := schema.ErrorOf(err)
+	e := api.ErrorOf(err)
 	switch e.Status {
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
@@ -28,7 +28,7 @@ func writeError(w http.ResponseWriter, err error) {
 	if errors.As(err, &ofKeepers) {
 		body.Write(ofKeepers.JSON)
 	} else {
-		encoder(&body).Encode(schema.ErrorBody{Error: e}) // can't fail for these fields
+		encoder(&body).Encode(api.ErrorBody{Error: e}) // can't fail for these fields
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
 

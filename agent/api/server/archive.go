@@ -3,14 +3,14 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 // putTree stores a directory that the client uploads as a tar archive.
 func (h *handler) putTree(w http.ResponseWriter, r *http.Request) error {
 	hash, size, err := h.jobs.PutTree(r.Context(), r.Body)
-	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
+	return answer(w, api.Blob{Blob: hash, Size: size}, err)
 }
 
 // archive answers with the output files of a task as a tar archive.

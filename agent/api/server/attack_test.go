@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -336,7 +336,7 @@ func TestGetChangesNothing(t *testing.T) {
 	b := apitest.New(t, run)
 	figures := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "a 1") })
 	h := server.NewHandler(b, server.Options{Token: ownToken, Hosts: ownHosts, Metrics: figures})
-	var s schema.Submitted
+	var s api.Submitted
 	ask(t, server.NewHandler(b, server.Options{}), "POST", "/v1/tasks", `{"task":{"kind":"command","argv":["hold"]}}`).into(&s)
 	hash, _, err := b.PutBlob(t.Context(), strings.NewReader("content"))
 	if err != nil {
@@ -378,7 +378,7 @@ func TestRawRequests(t *testing.T) {
 	b := apitest.New(t, run)
 	l := listenTCP(t, "127.0.0.1:0")
 	addr := l.Addr().String()
-	srv := schema.NewServer(server.NewHandler(b, server.Options{Token: ownToken, Hosts: server.Hosts(netip.MustParseAddrPort(addr))}))
+	srv := api.NewServer(server.NewHandler(b, server.Options{Token: ownToken, Hosts: server.Hosts(netip.MustParseAddrPort(addr))}))
 	go srv.Serve(l)
 	defer srv.Close()
 	auth := "Authorization: Bearer " + ownToken + "\r\n"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -31,7 +31,7 @@ func TestOutputOfOneAttempt(t *testing.T) {
 		ended(t, b, s.Run)
 		task := "/v1/tasks/" + s.Tasks[0].ID.String()
 
-		var status schema.TaskStatus
+		var status api.TaskStatus
 		ask(t, h, "GET", task, "").into(&status)
 		for i, want := range []int64{9, 0, 0} {
 			if got := status.Attempts[i].OutputBytes; got != want {

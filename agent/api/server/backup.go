@@ -4,15 +4,15 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // backupPatience is how long a client may stall while reading a backup. There is a limit because a
 // backup in progress keeps deleted files on the agent's disk.
 const backupPatience = 5 * time.Minute
 
-var errOwnerOnly = &schema.Error{
-	Code:    schema.CodeOwnerOnly,
+var errOwnerOnly = &api.Error{
+	Code:    api.CodeOwnerOnly,
 	Message: "only the agent's user or root can make a backup, because it contains the agent's keys; hint: connect to the agent's Unix socket as one of them",
 	Status:  http.StatusForbidden,
 }
@@ -22,7 +22,7 @@ func (h *handler) backup(w http.ResponseWriter, r *http.Request) error {
 	if h.o.Backup == nil {
 		return notFound(r)
 	}
-	if !schema.IsFromOwner(r.Context()) {
+	if !api.IsFromOwner(r.Context()) {
 		return errOwnerOnly
 	}
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -134,7 +134,7 @@ func (s *batchStream) run(b *jobs.Batch) bool {
 			}
 		case !s.errorSent && s.failed.Err() != nil && s.ctx.Err() == nil:
 			s.errorSent = true
-			out = schema.StreamEvent{Type: schema.StreamError, Index: b.RejectedIndex(), Error: schema.ErrorOf(context.Cause(s.failed))}
+			out = api.StreamEvent{Type: api.StreamError, Index: b.RejectedIndex(), Error: api.ErrorOf(context.Cause(s.failed))}
 		case nextErr == io.EOF:
 			return s.flush() == nil
 		default:

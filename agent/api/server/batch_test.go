@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -25,19 +25,19 @@ func TestBadBatches(t *testing.T) {
 		{"two on a line", "{}{}\n", "extra data after"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ask(t, h, "POST", "/v1/batches", c.body).refused(http.StatusBadRequest, schema.CodeBadRequest, c.words)
+			ask(t, h, "POST", "/v1/batches", c.body).refused(http.StatusBadRequest, api.CodeBadRequest, c.words)
 		})
 	}
-	ask(t, h, "POST", "/v1/batches", "{}\n", "Content-Type", "application/json").refused(http.StatusUnsupportedMediaType, schema.CodeBadType, schema.NDJSON)
+	ask(t, h, "POST", "/v1/batches", "{}\n", "Content-Type", "application/json").refused(http.StatusUnsupportedMediaType, api.CodeBadType, api.NDJSON)
 	h = server.NewHandler(apitest.New(t, run), server.Options{Hosts: []string{"scagent"}})
-	ask(t, h, "POST", "/v1/batches", "{}\n", "Content-Type", "application/x-www-form-urlencoded").refused(http.StatusUnsupportedMediaType, schema.CodeBadType, schema.NDJSON)
+	ask(t, h, "POST", "/v1/batches", "{}\n", "Content-Type", "application/x-www-form-urlencoded").refused(http.StatusUnsupportedMediaType, api.CodeBadType, api.NDJSON)
 }
 
 func TestCancelQueuedRejectsReason(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
 	s := submitted(t, h, `{"task":{"kind":"command","argv":["echo"]}}`)
-	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/cancel", `{"queued":true,"reason":"kill"}`).refused(http.StatusBadRequest, schema.CodeBadRequest, "can't be used together")
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/cancel", `{"queued":true,"reason":"kill"}`).refused(http.StatusBadRequest, api.CodeBadRequest, "can't be used together")
 }
 
 func TestBatchAsOneJSONValue(t *testing.T) {
@@ -58,7 +58,7 @@ func TestBatchAsOneJSONValue(t *testing.T) {
 			t.Errorf("the output is %q, want that of both tasks", out)
 		}
 
-		var s schema.Submitted
+		var s api.Submitted
 		post(`{"detached": true, ` + list + `}`).into(&s)
 		time.Sleep(time.Second)
 		if got, _, err := b.Overview(s.Run); got.Done != 2 {
@@ -71,9 +71,9 @@ func TestBatchAsOneJSONValue(t *testing.T) {
 			t.Errorf("without a type the output is %q, want that of both tasks", out)
 		}
 
-		post(`{"tasks": {}}`).refused(400, schema.CodeBadRequest, "tasks")
-		post(`{"detached": true, "tasks": [{"kind": "command"}]}`).refused(400, schema.CodeBadTask)
-		post(`{"detached": true, "tasks": [{"Kind": "command"}]}`).refused(400, schema.CodeBadRequest, "lower case")
-		post(strings.Repeat(" ", 16<<20+1)).refused(413, schema.CodeTooLarge, schema.NDJSON)
+		post(`{"tasks": {}}`).refused(400, api.CodeBadRequest, "tasks")
+		post(`{"detached": true, "tasks": [{"kind": "command"}]}`).refused(400, api.CodeBadTask)
+		post(`{"detached": true, "tasks": [{"Kind": "command"}]}`).refused(400, api.CodeBadRequest, "lower case")
+		post(strings.Repeat(" ", 16<<20+1)).refused(413, api.CodeTooLarge, api.NDJSON)
 	})
 }

@@ -12,14 +12,14 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
 // batchHead is the first line of a batch, or a whole batch as one JSON value.
 type batchHead struct {
-	schema.BatchRequest
+	api.BatchRequest
 	Tasks []json.RawMessage `json:"tasks"`
 }
 
@@ -29,13 +29,13 @@ func batchType(r *http.Request) string {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "application/json" {
 		return kind
 	}
-	return schema.NDJSON
+	return api.NDJSON
 }
 
 // readBatch decodes the head of a batch, and returns a reader of its tasks, one per line.
 func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.BatchRequest, lines io.Reader, err error) {
 	var head batchHead
-	if batchType(r) == schema.NDJSON {
+	if batchType(r) == api.NDJSON {
 		lines, err = decodeFirstLine(r.Body, &head)
 	} else {
 		lines, err = http.NoBody, h.decodeWholeBatch(w, r, &head)
@@ -46,10 +46,10 @@ func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.Ba
 
 	req.BatchRequest = head.BatchRequest
 	req.Provenance = provenanceOf(r)
-	req.Notices = r.Header.Get(schema.NoticesHeader) != ""
-	req.ClientHalt = r.Header.Get(schema.ClientHaltHeader)
-	if req.Command, err = url.PathUnescape(r.Header.Get(schema.CommandHeader)); err != nil {
-		return req, nil, schema.BadRequest("invalid %s header: %v; hint: write %% as %%25", schema.CommandHeader, err)
+	req.Notices = r.Header.Get(api.NoticesHeader) != ""
+	req.ClientHalt = r.Header.Get(api.ClientHaltHeader)
+	if req.Command, err = url.PathUnescape(r.Header.Get(api.CommandHeader)); err != nil {
+		return req, nil, api.BadRequest("invalid %s header: %v; hint: write %% as %%25", api.CommandHeader, err)
 	}
 
 	var listed bytes.Buffer
@@ -75,18 +75,18 @@ func decodeFirstLine(body io.Reader, head *batchHead) (rest io.Reader, err error
 	}
 
 	limited.N = math.MaxInt64 // the service limits each further line
-	return buffered, schema.Unmarshal(bytes.TrimRight(line, "\r\n"), head, "need", "tasks")
+	return buffered, api.Unmarshal(bytes.TrimRight(line, "\r\n"), head, "need", "tasks")
 }
 
 // decodeWholeBatch decodes a batch that is one JSON value.
 func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head *batchHead) error {
-	const remedy = "send one task per line with Content-Type: " + schema.NDJSON
+	const remedy = "send one task per line with Content-Type: " + api.NDJSON
 
 	body, err := h.readJSON(w, r, maxTaskBody)
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
 		message := fmt.Sprintf("the batch is larger than %d bytes; hint: %s", large.Limit, remedy)
-		return &schema.Error{Code: schema.CodeTooLarge, Message: message, Status: http.StatusRequestEntityTooLarge}
+		return &api.Error{Code: api.CodeTooLarge, Message: message, Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
 		return err
@@ -97,9 +97,9 @@ func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head 
 	var first struct{ Tasks json.RawMessage }
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&first); err == nil && first.Tasks == nil {
 		message := "an application/json batch needs the field tasks; hint: add it, or " + remedy
-		return &schema.Error{Code: schema.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
+		return &api.Error{Code: api.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
 	}
-	return schema.Unmarshal(body, head, "need", "tasks")
+	return api.Unmarshal(body, head, "need", "tasks")
 }
 
 func (h *handler) setList(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
@@ -108,8 +108,8 @@ func (h *handler) setList(w http.ResponseWriter, r *http.Request, id tasks.ID) e
 		return err
 	}
 
-	var req schema.ListRequest
-	if err := schema.Unmarshal(body, &req, "common"); err != nil {
+	var req api.ListRequest
+	if err := api.Unmarshal(body, &req, "common"); err != nil {
 		return err
 	}
 	return answer(w, struct{}{}, h.jobs.SetList(r.Context(), id, req))

@@ -4,25 +4,25 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // bench streams benchmark results as they are measured. It stops if the client goes away.
 func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
-	var req schema.BenchRequest
+	var req api.BenchRequest
 	if err := h.decode(w, r, maxSmallBody, &req); err != nil {
 		return err
 	}
 
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // a measurement can take a long time
-	w.Header().Set("Content-Type", schema.NDJSON)
+	w.Header().Set("Content-Type", api.NDJSON)
 
 	e := encoder(w)
 	begun := false
-	err := h.b.Bench(r.Context(), req, func(f schema.Figure) error {
+	err := h.b.Bench(r.Context(), req, func(f api.Figure) error {
 		begun = true
-		if err := e.Encode(schema.BenchLine{Figure: &f}); err != nil {
+		if err := e.Encode(api.BenchLine{Figure: &f}); err != nil {
 			return err
 		}
 		return rc.Flush()
@@ -33,7 +33,7 @@ func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
 
 	// The status was sent, so the error is the last line.
 	if r.Context().Err() == nil {
-		e.Encode(schema.BenchLine{Error: schema.ErrorOf(err)}) // an error means that the client is gone
+		e.Encode(api.BenchLine{Error: api.ErrorOf(err)}) // an error means that the client is gone
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -18,12 +18,12 @@ func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	query := r.URL.Query()
-	req := schema.CacheRequest{All: isOn(query, "all", false), Clear: clears}
+	req := api.CacheRequest{All: isOn(query, "all", false), Clear: clears}
 	if query.Has("on") {
 		req.On = tasks.SplitNames(query.Get("on"))
 	}
 	if req.All && req.On != nil {
-		return schema.BadRequest("on and all can't be used together")
+		return api.BadRequest("on and all can't be used together")
 	}
 
 	hosts, err := h.o.Caches(r.Context(), req)

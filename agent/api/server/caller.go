@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -21,7 +21,7 @@ func (h *handler) withLocalCaller(r *http.Request) *http.Request {
 		return r
 	}
 	return withCaller(r, func() jobs.Caller {
-		return jobs.Caller{Owner: h.o.OwnerName(schema.UserOf(r.Context())), FirstHost: h.o.FirstHost()}
+		return jobs.Caller{Owner: h.o.OwnerName(api.UserOf(r.Context())), FirstHost: h.o.FirstHost()}
 	})
 }
 

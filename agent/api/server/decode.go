@@ -7,7 +7,7 @@ import (
 	"mime"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
@@ -19,13 +19,13 @@ const (
 	maxSmallBody = 256 << 10
 )
 
-// decode reads a JSON body of at most limit bytes, and parses it with schema.Unmarshal.
+// decode reads a JSON body of at most limit bytes, and parses it with api.Unmarshal.
 func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v any, free ...string) error {
 	body, err := h.readJSON(w, r, limit)
 	if err != nil {
 		return err
 	}
-	return schema.Unmarshal(body, v, free...)
+	return api.Unmarshal(body, v, free...)
 }
 
 // decodeOptional parses a small JSON body into v. An empty body is allowed, and leaves v unchanged.
@@ -34,7 +34,7 @@ func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) 
 	if err != nil || len(body) == 0 {
 		return err
 	}
-	return schema.Unmarshal(body, v)
+	return api.Unmarshal(body, v)
 }
 
 // readJSON checks that the content type is JSON, and reads a body of at most limit bytes.
@@ -46,7 +46,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var large *http.MaxBytesError
 	if err != nil && !errors.As(err, &large) {
-		err = schema.BadRequest("the body is incomplete: %v", err)
+		err = api.BadRequest("the body is incomplete: %v", err)
 	}
 	return b, err
 }
@@ -57,7 +57,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 // submit forms.
 func (h *handler) checkType(r *http.Request, want string) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
-		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Encoding %q; hint: send the body unencoded", e), Status: http.StatusUnsupportedMediaType}
+		return &api.Error{Code: api.CodeBadType, Message: fmt.Sprintf("unsupported Content-Encoding %q; hint: send the body unencoded", e), Status: http.StatusUnsupportedMediaType}
 	}
 
 	t := r.Header.Get("Content-Type")
@@ -71,5 +71,5 @@ func (h *handler) checkType(r *http.Request, want string) error {
 	case err == nil && kind == "application/x-www-form-urlencoded" && curl:
 		return nil
 	}
-	return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("unsupported Content-Type %q: expected %s", t, want), Status: http.StatusUnsupportedMediaType}
+	return &api.Error{Code: api.CodeBadType, Message: fmt.Sprintf("unsupported Content-Type %q: expected %s", t, want), Status: http.StatusUnsupportedMediaType}
 }

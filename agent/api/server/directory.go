@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/tracker"
@@ -26,13 +26,13 @@ type Directory struct {
 }
 
 // Members returns the members of the pool.
-func (d *Directory) Members() []schema.Member {
-	return each(d.Pool.Members(), func(m membership.Member) schema.Member { return d.Member(&m) })
+func (d *Directory) Members() []api.Member {
+	return each(d.Pool.Members(), func(m membership.Member) api.Member { return d.Member(&m) })
 }
 
 // Member returns a member as the API shows it.
-func (d *Directory) Member(m *membership.Member) schema.Member {
-	out := schema.Member{
+func (d *Directory) Member(m *membership.Member) api.Member {
+	out := api.Member{
 		ID:        m.ID,
 		Name:      m.Name,
 		Addr:      m.AddrPort.Addr().String(),
@@ -121,14 +121,14 @@ func (d *Directory) Hosts() (hosts []tracker.Host) {
 // Externals returns the hosts that have announced themselves to this tracker or on this LAN, but speak
 // only sc-discovery, the discovery protocol of strongloop/supercluster. They are not members and get no
 // tasks.
-func (d *Directory) Externals() (list []schema.Member) {
+func (d *Directory) Externals() (list []api.Member) {
 	seen := map[string]bool{}
 	for _, m := range d.Pool.Members() {
 		seen[m.ID] = true
 		seen[m.AddrPort.String()] = true
 	}
 
-	add := func(m schema.Member, addr string) {
+	add := func(m api.Member, addr string) {
 		if seen[m.ID] || seen[addr] {
 			return
 		}
@@ -142,7 +142,7 @@ func (d *Directory) Externals() (list []schema.Member) {
 	if d.Tracker != nil {
 		for _, h := range d.Tracker.Announced() {
 			id := cmp.Or(h.ID, h.HostPort())
-			m := schema.Member{
+			m := api.Member{
 				ID:        id,
 				Name:      cmp.Or(h.Name, id),
 				Addr:      h.Addr,
@@ -158,7 +158,7 @@ func (d *Directory) Externals() (list []schema.Member) {
 
 	if d.Beacon != nil {
 		for _, e := range d.Beacon.Externals() {
-			m := schema.Member{
+			m := api.Member{
 				ID:        e.ID,
 				Name:      e.Name,
 				Addr:      e.Addr.Addr().String(),
@@ -174,7 +174,7 @@ func (d *Directory) Externals() (list []schema.Member) {
 		}
 	}
 
-	slices.SortFunc(list, func(x, y schema.Member) int { return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.ID, y.ID)) })
+	slices.SortFunc(list, func(x, y api.Member) int { return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.ID, y.ID)) })
 	return list
 }
 

@@ -3,7 +3,7 @@
 // compatible.
 //
 // NewHandler returns an http.Handler for a Backend, which is the agent. The table of routes is in
-// handler.go, and their JSON types are in package schema. The handlers for jobs decode the request,
+// handler.go, and their JSON types are in package api. The handlers for jobs decode the request,
 // call the service in package agent/internal/jobs, and encode the result.
 //
 // # Tasks of other agents
@@ -22,7 +22,7 @@
 // rejects requests that appear to come from a web page (Origin, Sec-Fetch-Site), in case a proxy
 // exposes the socket.
 //
-// The TCP port listens only on loopback (schema.ParseTCP), but every user of the host can connect
+// The TCP port listens only on loopback (api.ParseTCP), but every user of the host can connect
 // to it, and so can every page in a browser there. Options.Token and Options.Hosts protect it:
 //
 //   - Every request must send the token in an "Authorization: Bearer" header, never in the query or

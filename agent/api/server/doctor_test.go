@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -20,9 +20,9 @@ type examined struct {
 	addrs []string
 }
 
-func (e *examined) Diagnose(_ context.Context, addrs []string) (schema.Diagnosis, error) {
+func (e *examined) Diagnose(_ context.Context, addrs []string) (api.Diagnosis, error) {
 	e.addrs = addrs
-	return schema.Diagnosis{Findings: []schema.Finding{}, Checked: []string{}}, e.Fail
+	return api.Diagnosis{Findings: []api.Finding{}, Checked: []string{}}, e.Fail
 }
 
 func TestDoctorReadsAddressHeader(t *testing.T) {
@@ -42,7 +42,7 @@ func TestDoctorReadsAddressHeader(t *testing.T) {
 	} {
 		b.addrs, b.Fail = nil, c.fail
 		r := httptest.NewRequest(http.MethodGet, "/v1/doctor", nil)
-		r.Header.Set(schema.AddrsHeader, c.header)
+		r.Header.Set(api.AddrsHeader, c.header)
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
 		if w.Code != c.status || !slices.Equal(b.addrs, c.addrs) {

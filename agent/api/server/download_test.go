@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -31,7 +31,7 @@ const someTask = "aaaaaaaaaaaaaaaaaaaaaaaaba"
 // downloadCode returns a code for the download of a file.
 func downloadCode(t *testing.T, h http.Handler, hash string) string {
 	t.Helper()
-	var c schema.Code
+	var c api.Code
 	ask(t, h, "POST", "/v1/codes", `{"task":"`+someTask+`","blob":"`+hash+`"}`, "Authorization", "Bearer "+ownToken, "Content-Type", "application/json").into(&c)
 	return c.Code
 }

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
@@ -43,7 +43,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	after := feed.Last()
 	if last != "" {
 		if after, err = strconv.ParseUint(last, 10, 63); err != nil {
-			return schema.BadRequest("invalid last event ID %.80q: expected a number", last)
+			return api.BadRequest("invalid last event ID %.80q: expected a number", last)
 		}
 	}
 
@@ -51,7 +51,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	case h.watchers <- struct{}{}:
 		defer func() { <-h.watchers }()
 	default:
-		return &schema.Error{Code: schema.CodeTooMany, Message: fmt.Sprintf("%d clients are already reading events, which is the limit; hint: stop one of them", maxWatchers), Status: http.StatusServiceUnavailable}
+		return &api.Error{Code: api.CodeTooMany, Message: fmt.Sprintf("%d clients are already reading events, which is the limit; hint: stop one of them", maxWatchers), Status: http.StatusServiceUnavailable}
 	}
 
 	sub := feed.Subscribe(after, patterns...)
@@ -83,7 +83,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 		case err == nil:
 			data.Reset()
 			if err := encoder(&data).Encode(e); err != nil { // its data can't be encoded as JSON, such as a NaN
-				e = schema.Event{Seq: e.Seq, Time: e.Time, Event: schema.EventMissed, Missed: 1}
+				e = api.Event{Seq: e.Seq, Time: e.Time, Event: api.EventMissed, Missed: 1}
 				encoder(&data).Encode(e) // cannot fail for this event
 			}
 			ok = send("id: %d\nevent: %s\ndata: %s\n", e.Seq, tasks.Clean(e.Event), &data) // the data ends with a newline
@@ -98,26 +98,26 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 
 // wantsUpdates reports whether these patterns match the events that report a member's busy slots
 // and load.
-func wantsUpdates(patterns []bus.Pattern) bool {
-	matches := func(p bus.Pattern) bool { return p.Match(string(membership.MemberUpdate)) }
+func wantsUpdates(patterns []message.Pattern) bool {
+	matches := func(p message.Pattern) bool { return p.Match(string(membership.MemberUpdate)) }
 	return patterns == nil || slices.ContainsFunc(patterns, matches)
 }
 
 // parsePatterns returns the event patterns in the query, or nil if the client wants all events.
-func parsePatterns(q url.Values) ([]bus.Pattern, error) {
+func parsePatterns(q url.Values) ([]message.Pattern, error) {
 	if !q.Has("event") {
 		return nil, nil
 	}
 
 	words := strings.Split(q.Get("event"), ",")
 	if len(words) > maxPatterns {
-		return nil, schema.BadRequest("event has %d patterns, but the limit is %d", len(words), maxPatterns)
+		return nil, api.BadRequest("event has %d patterns, but the limit is %d", len(words), maxPatterns)
 	}
 
-	patterns := make([]bus.Pattern, len(words))
+	patterns := make([]message.Pattern, len(words))
 	for i, word := range words {
 		var err error
-		if patterns[i], err = bus.ParsePattern(word); err != nil {
+		if patterns[i], err = message.ParsePattern(word); err != nil {
 			return nil, err
 		}
 	}

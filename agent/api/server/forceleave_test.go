@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -19,8 +19,8 @@ type remover struct {
 	err error
 }
 
-func (r *remover) ForceLeave(node string) (schema.Member, error) {
-	return schema.Member{ID: "x1", Name: node, Status: "failed"}, r.err
+func (r *remover) ForceLeave(node string) (api.Member, error) {
+	return api.Member{ID: "x1", Name: node, Status: "failed"}, r.err
 }
 
 func TestForceLeaveAnswers(t *testing.T) {

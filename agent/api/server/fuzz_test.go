@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
@@ -31,12 +31,12 @@ func FuzzStatus(f *testing.F) {
 			Started: time.Unix(0, n), Finished: time.Unix(0, -n), User: time.Duration(n), MaxRSS: n,
 			Outputs: []tasks.OutputFile{{Name: text, Mode: uint32(n), Content: tasks.Content{Inline: b, Size: n}}},
 			Steps:   []tasks.Step{{Stage: text, Command: text, Exit: int(n), Signal: text}}}
-		for _, s := range []schema.TaskStatus{schema.StatusOf(&r), schema.BriefOf(&r)} {
+		for _, s := range []api.TaskStatus{api.StatusOf(&r), api.BriefOf(&r)} {
 			out, err := json.Marshal(s)
 			if err != nil || !utf8.Valid(out) {
 				t.Fatalf("%+v as JSON: %v", r, err)
 			}
-			var back schema.TaskStatus
+			var back api.TaskStatus
 			if err := json.Unmarshal(out, &back); err != nil {
 				t.Errorf("%s cannot be read: %v", out, err)
 			}

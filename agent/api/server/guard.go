@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // guard rejects requests without the token. It also rejects requests that a page of another site could
@@ -23,7 +23,7 @@ func (h *handler) guard(r *http.Request) (proven bool, err error) {
 	}
 
 	if !proven && !h.isOpen(r.URL.Path) {
-		return false, &schema.Error{Code: schema.CodeUnauthorized, Message: "the token is missing or wrong; hint: send this agent's token in a single header, Authorization: Bearer TOKEN", Status: http.StatusUnauthorized}
+		return false, &api.Error{Code: api.CodeUnauthorized, Message: "the token is missing or wrong; hint: send this agent's token in a single header, Authorization: Bearer TOKEN", Status: http.StatusUnauthorized}
 	}
 	return proven, nil
 }
@@ -33,10 +33,10 @@ func (h *handler) checkOrigin(r *http.Request) error {
 	// Accept only a path. A browser never sends this server an absolute URL, as it would to a
 	// proxy, or "*".
 	if r.RequestURI != "" && r.RequestURI[0] != '/' {
-		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid request target %.80q: expected a path, because the agent is not a proxy", r.RequestURI), Status: http.StatusMisdirectedRequest}
+		return &api.Error{Code: api.CodeBadHost, Message: fmt.Sprintf("invalid request target %.80q: expected a path, because the agent is not a proxy", r.RequestURI), Status: http.StatusMisdirectedRequest}
 	}
 	if len(h.o.Hosts) > 0 && !slices.Contains(h.o.Hosts, r.Host) {
-		return &schema.Error{Code: schema.CodeBadHost, Message: fmt.Sprintf("invalid Host %.80q: expected %s", r.Host, strings.Join(h.o.Hosts, " or ")), Status: http.StatusMisdirectedRequest}
+		return &api.Error{Code: api.CodeBadHost, Message: fmt.Sprintf("invalid Host %.80q: expected %s", r.Host, strings.Join(h.o.Hosts, " or ")), Status: http.StatusMisdirectedRequest}
 	}
 
 	// If Hosts is empty, the request came over the unix socket, which no browser uses, so any
@@ -61,7 +61,7 @@ func (h *handler) checkOrigin(r *http.Request) error {
 }
 
 func crossSite(whose string) error {
-	return &schema.Error{Code: schema.CodeBadOrigin, Message: "pages " + whose + " can't use the agent", Status: http.StatusForbidden}
+	return &api.Error{Code: api.CodeBadOrigin, Message: "pages " + whose + " can't use the agent", Status: http.StatusForbidden}
 }
 
 // hasToken reports whether the client has sent the token, once and in the Authorization header. Pages

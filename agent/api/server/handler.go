@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -42,16 +42,16 @@ type Options struct {
 	// Keeping serves /v1/keepers. Default: the route is not found.
 	Keeping Keeping
 	// Remove serves /v1/remove. Default: the route is not found.
-	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
+	Remove func(context.Context, api.RemoveRequest) (api.Removal, error)
 	// Caches serves /v1/cache. Default: the route is not found.
-	Caches func(context.Context, schema.CacheRequest) ([]schema.HostCache, error)
+	Caches func(context.Context, api.CacheRequest) ([]api.HostCache, error)
 	// ChangeData serves PATCH /v1/data. Default: the route is not found.
-	ChangeData func(schema.DataChange) error
+	ChangeData func(api.DataChange) error
 	// ChangeHosts serves /v1/hosts. Default: the route is not found.
-	ChangeHosts func(context.Context, schema.HostsRequest) ([]schema.HostOutcome, error)
+	ChangeHosts func(context.Context, api.HostsRequest) ([]api.HostOutcome, error)
 	// Session serves an exec or forward request, and returns when the session ends. If it returns
 	// an error, it must not have written anything. Default: the routes are not found.
-	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req schema.SessionRequest) error
+	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error
 	// Owners returns the Owners that forwards detached jobs to the keepers, or nil. Default: all
 	// jobs stay with this agent.
 	Owners func() *Owners
@@ -61,7 +61,7 @@ type Options struct {
 	// Temporary is set if the store from Layers won't be reopened after this agent stops.
 	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
-	ResolveImage schema.ImageResolver
+	ResolveImage api.ImageResolver
 	// AwaitFigures is called before /v1/members responds, to refresh the members' busy slots and
 	// load. It is optional.
 	AwaitFigures func(context.Context)
@@ -69,9 +69,9 @@ type Options struct {
 	// until stop is called. It is optional.
 	FollowFigures func() (stop func())
 	// Usage serves /v1/runs/{id}/usage. Default: the route is not found.
-	Usage func(context.Context, tasks.ID) ([]schema.TaskUsage, error)
+	Usage func(context.Context, tasks.ID) ([]api.TaskUsage, error)
 	// PoolJobs serves /v1/pool/jobs. Default: the route is not found.
-	PoolJobs func(context.Context) (schema.PoolJobs, error)
+	PoolJobs func(context.Context) (api.PoolJobs, error)
 	// Backup writes the archive of /v1/backup. Default: the route is not found.
 	Backup func(io.Writer) error
 	// Metrics serves /metrics. Default: no metrics.
@@ -178,16 +178,16 @@ func (h *handler) routes() []route {
 // too.
 func (h *handler) jobRoutes() []route {
 	return []route{
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
-		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", schema.JobParameter}},
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
+		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", api.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},
 		{"POST", "/v1/reusable", h.reusable, nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
+		{"GET", "/v1/runs", h.runs, []string{"limit", api.JobParameter, api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
-		{"GET", "/v1/names", h.named, []string{"name", schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
-		{"POST", "/v1/limits/change", withBody(h, h.changeLimit), []string{schema.OwnerParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}},
+		{"GET", "/v1/names", h.named, []string{"name", api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
+		{"POST", "/v1/limits/change", withBody(h, h.changeLimit), []string{api.OwnerParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}},
 		{"GET", "/v1/storage", h.storage, nil},
 	}
 }
@@ -207,23 +207,23 @@ func (h *handler) owned() []route {
 	}
 
 	return []route{
-		{"GET", "/v1/tasks/{id}", owner(h.task), []string{schema.JobParameter}},
-		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", schema.AttemptParameter, schema.JobParameter}},
-		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{schema.JobParameter}},
+		{"GET", "/v1/tasks/{id}", owner(h.task), []string{api.JobParameter}},
+		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", api.AttemptParameter, api.JobParameter}},
+		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{api.JobParameter}},
 		{"POST", "/v1/tasks/{id}/change", owner(h.change), nil},
 		{"POST", "/v1/tasks/{id}/forget", owner(h.forget), nil},
 		{"POST", "/v1/tasks/{id}/remake", owner(h.remake), nil},
 		{"POST", "/v1/tasks/{id}/temp", owner(h.tempTree), nil},
 		{"POST", "/v1/tasks/{id}/selection", owner(h.selection), nil},
-		{"POST", "/v1/tasks/{id}/receipt", owner(h.receipt), []string{schema.JobParameter}},
+		{"POST", "/v1/tasks/{id}/receipt", owner(h.receipt), []string{api.JobParameter}},
 		{"GET", "/v1/tasks/{id}/files/{hash}", h.keptResultOr(owner(h.file)), nil},
-		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{schema.JobParameter}},
-		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter, schema.FetchedParameter}},
-		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},
+		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{api.JobParameter}},
+		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{api.JobParameter, api.FetchedParameter}},
+		{"GET", "/v1/runs/{id}", owner(h.run), []string{api.JobParameter}},
 		{"GET", "/v1/runs/{id}/checkpoints", owner(h.checkpoints), nil},
 		{"GET", "/v1/runs/{id}/setups", owner(h.setupLogs), nil},
 		{"GET", "/v1/runs/{id}/report", owner(h.report), nil},
-		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", schema.AttemptParameter, schema.JobParameter}},
+		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", api.AttemptParameter, api.JobParameter}},
 	}
 }
 
@@ -309,8 +309,8 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route) error {
 	allowed := slices.Sorted(maps.Keys(methods))
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return &schema.Error{
-		Code:         schema.CodeBadMethod,
+	return &api.Error{
+		Code:         api.CodeBadMethod,
 		Message:      fmt.Sprintf("the method is %.80q, expected %s", r.Method, strings.Join(allowed, " or ")),
 		Status:       http.StatusMethodNotAllowed,
 		UnknownRoute: true,
@@ -318,8 +318,8 @@ func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route)
 }
 
 func notFound(r *http.Request) error {
-	return &schema.Error{
-		Code:         schema.CodeNotFound,
+	return &api.Error{
+		Code:         api.CodeNotFound,
 		Message:      "there is nothing at " + strconv.Quote(r.URL.Path) + "; hint: list the routes with GET /v1/openapi.json",
 		Status:       http.StatusNotFound,
 		UnknownRoute: true,
@@ -338,7 +338,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		// A client without the token must not keep a connection busy, neither with an
 		// endless body nor with many requests.
 		hd.Set("Connection", "close")
-		http.NewResponseController(w).SetReadDeadline(time.Now().Add(schema.HeaderTimeout)) // best effort
+		http.NewResponseController(w).SetReadDeadline(time.Now().Add(api.HeaderTimeout)) // best effort
 	}
 	if err != nil {
 		h.o.Refused()
@@ -358,21 +358,21 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func checkQuery(r *http.Request, names []string) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return schema.BadRequest("invalid query string: %v", err)
+		return api.BadRequest("invalid query string: %v", err)
 	}
 
 	for name, values := range q {
 		if !slices.Contains(names, name) {
 			if len(names) == 0 {
-				return schema.RejectParameter(name, "note: this route has no parameters")
+				return api.RejectParameter(name, "note: this route has no parameters")
 			}
-			return schema.RejectParameter(name, "hint: use "+strings.Join(names, ", "))
+			return api.RejectParameter(name, "hint: use "+strings.Join(names, ", "))
 		}
 		if len(values) > 1 {
-			return schema.BadRequest("the parameter %s is given %d times, expected once", name, len(values))
+			return api.BadRequest("the parameter %s is given %d times, expected once", name, len(values))
 		}
 		if slices.Contains(switches, name) && !slices.Contains([]string{"", "0", "1", "false", "true"}, values[0]) {
-			return schema.BadRequest("invalid %s %.80q: expected 1 or 0", name, values[0])
+			return api.BadRequest("invalid %s %.80q: expected 1 or 0", name, values[0])
 		}
 	}
 	return nil
@@ -380,7 +380,7 @@ func checkQuery(r *http.Request, names []string) error {
 
 // switches lists the boolean query parameters. checkQuery accepts only 1, 0, true, false or an
 // empty value for them.
-var switches = []string{"follow", "output", "dry_run", "newest", "inputs", "all", schema.JobParameter}
+var switches = []string{"follow", "output", "dry_run", "newest", "inputs", "all", api.JobParameter}
 
 // isOn returns the value of a boolean query parameter, or def if it is missing.
 func isOn(q url.Values, name string, def bool) bool {
@@ -406,7 +406,7 @@ func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
 	return h.healthz(w, r)
 }
 
-var errNotUp = &schema.Error{Code: schema.CodeStarting, Message: "the agent is starting or shutting down", Status: http.StatusServiceUnavailable}
+var errNotUp = &api.Error{Code: api.CodeStarting, Message: "the agent is starting or shutting down", Status: http.StatusServiceUnavailable}
 
 func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -432,7 +432,7 @@ func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Fu
 func noBody(r *http.Request) error {
 	var b [1]byte
 	if n, _ := r.Body.Read(b[:]); n > 0 {
-		return schema.BadRequest("there is a body; want none")
+		return api.BadRequest("there is a body; want none")
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -80,7 +80,7 @@ func (a answer) into(v any) {
 // message is one line with all the words.
 func (a answer) refused(status int, code string, words ...string) {
 	a.t.Helper()
-	var e schema.ErrorBody
+	var e api.ErrorBody
 	if err := json.Unmarshal(a.Body.Bytes(), &e); err != nil || e.Error == nil {
 		a.t.Fatalf("answer is %d %s; want an error", a.Code, a.Body)
 	}
@@ -98,9 +98,9 @@ func (a answer) refused(status int, code string, words ...string) {
 }
 
 // submitted posts a task and returns the answer.
-func submitted(t *testing.T, h http.Handler, body string) schema.Submitted {
+func submitted(t *testing.T, h http.Handler, body string) api.Submitted {
 	t.Helper()
-	var s schema.Submitted
+	var s api.Submitted
 	ask(t, h, "POST", "/v1/tasks", body).into(&s)
 	return s
 }
@@ -133,13 +133,13 @@ func TestSubmitAndGetTask(t *testing.T) {
 	if !strings.Contains(a.Body.String(), `"stdout":"<hello>\n"`) || !strings.Contains(a.Body.String(), `"result":null`) {
 		t.Errorf("task is %s", a.Body)
 	}
-	var st schema.TaskStatus
+	var st api.TaskStatus
 	a.into(&st)
 	if st.ID != s.Tasks[0].ID || st.Run != s.Run || st.State != tasks.StateDone || st.Kind != tasks.Command || st.Attempt != 1 ||
 		st.Worker == "" || st.QueuedAt == nil || st.StartedAt == nil || st.FinishedAt == nil || st.Stderr == nil || *st.Stderr != "" {
 		t.Errorf("task is %s", a.Body)
 	}
-	var rs schema.RunStatus
+	var rs api.RunStatus
 	ask(t, h, "GET", "/v1/tasks/"+s.Run.String(), "").into(&rs)
 	if rs.Run != s.Run || rs.Several || len(rs.Tasks) != 1 || rs.Tasks[0].ID != st.ID || *rs.Tasks[0].Stdout != "<hello>\n" {
 		t.Errorf("run is %+v", rs)
@@ -150,7 +150,7 @@ func TestOriginalTaskObjects(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
 	post := func(body string) answer { return ask(t, h, "POST", "/v1/tasks?dry_run=1", body) }
-	var dry schema.DryRun
+	var dry api.DryRun
 	post(`{"task":{"type":"function","func":"function(a,b){return a+b}","args":[1,{"any":"field"}]},"options":{"wait_workers_seconds":0}}`).into(&dry)
 	if len(dry.Workers) != 2 || dry.Error == nil || dry.Error.Code != "no_match" || !strings.Contains(dry.Workers[0].Why, "js tasks") {
 		t.Errorf("a function = %+v, want that it is a task of kind js, which no worker here runs", dry)
@@ -168,7 +168,7 @@ func TestRunOfSeveralTasks(t *testing.T) {
 		t.Fatalf("submitted = %+v; want one task for each of w1 and w2", s)
 	}
 	ended(t, b, s.Run)
-	var rs schema.RunStatus
+	var rs api.RunStatus
 	ask(t, h, "GET", "/v1/tasks/"+s.Run.String(), "").into(&rs)
 	if !rs.Several || len(rs.Tasks) != 2 {
 		t.Fatalf("run is %+v", rs)
@@ -208,7 +208,7 @@ func TestFunctionReturnsJSON(t *testing.T) {
 	h := server.NewHandler(b, server.Options{})
 	s := submitted(t, h, `{"task":{"kind":"function","name":"f","args":[{"A":9007199254740993,"a":1}]}}`)
 	ended(t, b, s.Run)
-	var st schema.TaskStatus
+	var st api.TaskStatus
 	ask(t, h, "GET", "/v1/tasks/"+s.Tasks[0].ID.String(), "").into(&st)
 	if string(st.Result) != `{"args":{"A":9007199254740993,"a":1}}` {
 		t.Errorf("result is %s; want the argument, digit for digit", st.Result)
@@ -234,7 +234,7 @@ func TestCancel(t *testing.T) {
 			}
 		}
 		f.Close()
-		var out schema.Stopped
+		var out api.Stopped
 		ask(t, h, "POST", "/v1/tasks/"+s.Tasks[0].ID.String()+"/cancel", body).into(&out)
 		if out.Stopped != 1 {
 			t.Errorf("cancel of a task stopped %d, want 1", out.Stopped)
@@ -286,7 +286,7 @@ func TestKeptOutputOfRunningTask(t *testing.T) {
 			t.Errorf("%s of the running task is %d %q; want %q", stream, a.Code, a.Body, want)
 		}
 	}
-	var st schema.TaskStatus
+	var st api.TaskStatus
 	ask(t, h, "GET", "/v1/tasks/"+id, "").into(&st)
 	if st.State != tasks.StateRunning || st.FinishedAt != nil {
 		t.Errorf("task is %+v; want it running", st)
@@ -321,7 +321,7 @@ func TestList(t *testing.T) {
 		"?state=done&after=" + ids[0].String(): {ids[2]},
 		"?state=queued":                        {},
 	} {
-		var got []schema.TaskStatus
+		var got []api.TaskStatus
 		ask(t, h, "GET", "/v1/tasks"+query, "").into(&got)
 		var is []tasks.ID
 		for _, st := range got {
@@ -360,7 +360,7 @@ func TestUnknownIDs(t *testing.T) {
 func TestDryRun(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
-	var d schema.DryRun
+	var d api.DryRun
 	ask(t, h, "POST", "/v1/tasks?dry_run=1", `{"task":{"kind":"command","argv":["x"]},"target":{"on":["w2"]}}`).into(&d)
 	if len(d.Workers) != 2 || d.Workers[0].Takes || !d.Workers[1].Takes || d.Workers[1].Name != "w2" || d.Workers[0].Why == "" || d.Error != nil {
 		t.Errorf("dry run = %+v; want only w2 to accept it", d)
@@ -381,7 +381,7 @@ func TestContents(t *testing.T) {
 	content := make([]byte, tasks.MaxInlineBytes+1)
 	rand.NewChaCha8([32]byte{}).Read(content)
 	put := ask(t, h, "PUT", "/v1/blobs", string(content))
-	var blob schema.Blob
+	var blob api.Blob
 	put.into(&blob)
 	if blob.Size != int64(len(content)) || len(blob.Blob) != 64 {
 		t.Fatalf("blob = %+v", blob)
@@ -419,7 +419,7 @@ func TestContents(t *testing.T) {
 		return in
 	}
 	before := b.Store.Stats().Blobs
-	var s schema.Submitted
+	var s api.Submitted
 	submit(map[string]any{"inputs": small(4)}).into(&s)
 	if n := b.Store.Stats().Blobs; n != before {
 		t.Errorf("4 small inputs made %d blobs, want none", n-before)
@@ -458,11 +458,11 @@ func TestErrorsOfTheMaster(t *testing.T) {
 func TestAgentRoutes(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
-	var info schema.Info
+	var info api.Info
 	if ask(t, h, "GET", "/v1/info", "").into(&info); info.Name != "m" {
 		t.Errorf("info = %+v", info)
 	}
-	var ms []schema.Member
+	var ms []api.Member
 	if ask(t, h, "GET", "/v1/members", "").into(&ms); len(ms) != 1 || !ms[0].Self {
 		t.Errorf("members = %+v", ms)
 	}
@@ -475,7 +475,7 @@ func TestAgentRoutes(t *testing.T) {
 		t.Error("the worker is still available")
 	}
 	ask(t, h, "PUT", "/v1/available", `{}`).refused(400, "bad_request", "available")
-	var j schema.Joined
+	var j api.Joined
 	if ask(t, h, "POST", "/v1/join", `{"addrs":["a","b"]}`).into(&j); j.Joined != 2 || fmt.Sprint(b.State().Joined) != "[a b]" {
 		t.Errorf("joined %+v at %v", j, b.State().Joined)
 	}
@@ -500,7 +500,7 @@ func TestAgentRoutes(t *testing.T) {
 	ask(t, h, "PUT", "/v1/data", `1`).refused(413, "data_too_large", "300000")
 	b.Fail = errors.New("some\nfault\x1b[2J")
 	ask(t, h, "PUT", "/v1/data", `1`).refused(500, "internal", "some fault")
-	b.Fail = &schema.Error{Code: "not_master", Message: "has not the role", Status: 409}
+	b.Fail = &api.Error{Code: "not_master", Message: "has not the role", Status: 409}
 	ask(t, h, "POST", "/v1/leave", "").refused(409, "not_master", "role")
 }
 
@@ -566,7 +566,7 @@ func TestOwnPageMaySubmit(t *testing.T) {
 	}
 	a := answer{t, httptest.NewRecorder()}
 	h.ServeHTTP(a.ResponseRecorder, r)
-	var s schema.Submitted
+	var s api.Submitted
 	a.into(&s)
 	ended(t, b, s.Run)
 }

@@ -4,12 +4,12 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // changeData merges a change into the data of this node.
 func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
-	var change schema.DataChange
+	var change api.DataChange
 	if err := h.decode(w, r, maxDataBody, &change, "set"); err != nil {
 		return err
 	}
@@ -21,12 +21,12 @@ func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
 
 // changeHosts applies one operation to several hosts, and answers when all of them have finished.
 func (h *handler) changeHosts(w http.ResponseWriter, r *http.Request) error {
-	var req schema.HostsRequest
+	var req api.HostsRequest
 	if err := h.decode(w, r, maxDataBody, &req, "set"); err != nil {
 		return err
 	}
 	if len(req.On) == 0 {
-		return schema.BadRequest("on is missing: expected a list of host names")
+		return api.BadRequest("on is missing: expected a list of host names")
 	}
 	if err := req.Change.Check(); err != nil {
 		return err

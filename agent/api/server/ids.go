@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -21,19 +21,19 @@ func (h *handler) withID(f func(w http.ResponseWriter, r *http.Request, id tasks
 }
 
 func (h *handler) findID(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	return answer(w, schema.FoundID{ID: id}, nil)
+	return answer(w, api.FoundID{ID: id}, nil)
 }
 
 // wantsJob reports whether the request has job=1, which asks about whole jobs rather than single
 // runs.
-func wantsJob(r *http.Request) bool { return isOn(r.URL.Query(), schema.JobParameter, false) }
+func wantsJob(r *http.Request) bool { return isOn(r.URL.Query(), api.JobParameter, false) }
 
 // refOf returns a reference to id, which includes the job's retries if the request has job=1.
 func refOf(r *http.Request, id tasks.ID) jobs.Ref { return jobs.Ref{ID: id, Rounds: wantsJob(r)} }
 
 func (h *handler) named(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	owner, err := schema.ParseOwnerQuery(q)
+	owner, err := api.ParseOwnerQuery(q)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -132,7 +132,7 @@ func TestGoodBodies(t *testing.T) {
 		" {\n\"task\" : {\"kind\":\"command\",\"argv\":[\"x\"]} } \n",
 		`{"task":{"kind":"git","url":"u/r","ref":"v1","pre":[["npm","install"]],"argv":["./x"],"post":[]}}`,
 	} {
-		var s schema.Submitted
+		var s api.Submitted
 		ask(t, h, "POST", "/v1/tasks", body).into(&s)
 		ended(t, b, s.Run)
 	}
@@ -151,7 +151,7 @@ func TestInvalidTimes(t *testing.T) {
 	r := tasks.Result{State: tasks.StateDone, QueuedAt: time.Now()}
 	r.Started = time.Unix(1<<40, 0)
 	r.Finished = time.Unix(-1<<40, 0)
-	s := schema.StatusOf(&r)
+	s := api.StatusOf(&r)
 	if s.StartedAt != nil || s.FinishedAt != nil || s.QueuedAt == nil {
 		t.Errorf("times are %v %v %v; want null where RFC 3339 cannot write them", s.QueuedAt, s.StartedAt, s.FinishedAt)
 	}
@@ -160,22 +160,22 @@ func TestInvalidTimes(t *testing.T) {
 func TestInvalidJSONResult(t *testing.T) {
 	r := tasks.Result{State: tasks.StateDone}
 	r.Value, r.Encoding = []byte(`{"a":`), tasks.JSON
-	if s := schema.StatusOf(&r); s.Result != nil || !strings.Contains(s.Error, "can't show the result") {
+	if s := api.StatusOf(&r); s.Result != nil || !strings.Contains(s.Error, "can't show the result") {
 		t.Errorf("status = %+v; want no result, and an error that says why", s)
 	}
 	r.Value, r.Encoding = []byte{0xc1}, tasks.Msgpack
-	if s := schema.StatusOf(&r); s.Result != nil || s.Error == "" {
+	if s := api.StatusOf(&r); s.Result != nil || s.Error == "" {
 		t.Errorf("status = %+v; want no result, and an error that says why", s)
 	}
 }
 
 func TestTimeHasNineDigits(t *testing.T) {
-	at := schema.Time{Time: time.Date(2025, 1, 2, 3, 4, 5, 0, time.FixedZone("", 3600))}
+	at := api.Time{Time: time.Date(2025, 1, 2, 3, 4, 5, 0, time.FixedZone("", 3600))}
 	b, err := at.MarshalJSON()
 	if err != nil || string(b) != `"2025-01-02T02:04:05.000000000Z"` {
 		t.Errorf("MarshalJSON = %s, %v", b, err)
 	}
-	var back schema.Time
+	var back api.Time
 	if err := back.UnmarshalJSON(b); err != nil || !back.Equal(at.Time) {
 		t.Errorf("UnmarshalJSON(%s) = %v, %v", b, back, err)
 	}
@@ -183,7 +183,7 @@ func TestTimeHasNineDigits(t *testing.T) {
 
 func TestErrorsSurviveTheWire(t *testing.T) {
 	for _, err := range []error{tasks.ErrBadTask, tasks.ErrBadTarget, tasks.ErrBadOptions, tasks.ErrNoMatch, tasks.ErrFull, tasks.ErrDraining, tasks.ErrUnknown} {
-		e := schema.ErrorOf(fmt.Errorf("context: %w: more", err))
+		e := api.ErrorOf(fmt.Errorf("context: %w: more", err))
 		if e.Unwrap() != err || e.Status < 400 || e.Error() != "context: "+err.Error()+": more" {
 			t.Errorf("ErrorOf(%v) = %+v, which means %v", err, e, e.Unwrap())
 		}
@@ -208,7 +208,7 @@ func FuzzAPIHandler(f *testing.F) {
 		{"POST", "/v1/tasks?follow=1", `{"task":{"kind":"command","argv":["echo"]}}`, ""},
 		{"POST", "/v1/tasks", `{"task":{"kind":"js","source":"x"},"options":{"wait_workers_seconds":9}}`, ""},
 		{"GET", "/v1/../%2e%2e//x", "\xff\x00", "x/y;;"},
-		{"POST", "/v1/batches", "{}\n" + `{"index":3,"kind":"command","argv":["echo"]}` + "\n", schema.NDJSON},
+		{"POST", "/v1/batches", "{}\n" + `{"index":3,"kind":"command","argv":["echo"]}` + "\n", api.NDJSON},
 		{"POST", "/v1/tasks?dry_run=1", `{"task":{"kind":"command","argv":["echo"],"setup":"make","image":{"name":"x"}}}`, ""},
 		{"POST", "/v1/tasks/aaaaaaaaaaaaaaaaaaaaaaaaaa/retry", `{"files":{"inputs":[{"name":"a"}]}}`, ""},
 		{"GET", "/v1/tasks?owner=a@b&newest=1&before=aaaaaaaaaaaaaaaaaaaaaaaaaa", "", ""},
@@ -245,7 +245,7 @@ func FuzzAPIHandler(f *testing.F) {
 		if w.Code < 400 {
 			return
 		}
-		var e schema.ErrorBody
+		var e api.ErrorBody
 		if err := json.Unmarshal(w.Body.Bytes(), &e); err != nil || e.Error == nil || e.Error.Code == "" || e.Error.Message == "" || strings.ContainsAny(e.Error.Message, "\n\x1b\x00") {
 			t.Errorf("%s %s %q: %d %s; want an error in one plain line", method, target, body, w.Code, w.Body)
 		}

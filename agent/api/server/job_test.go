@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -25,7 +25,7 @@ func TestPagesOfJobsHaveNewestResultsAtFirstIDs(t *testing.T) {
 		})
 		h := server.NewHandler(b, server.Options{})
 
-		var jobs []schema.Submitted
+		var jobs []api.Submitted
 		for _, program := range []string{"exit", "exit", "echo"} {
 			s := submitted(t, h, `{"task":{"kind":"command","argv":["`+program+`"]}}`)
 			ended(t, b, s.Run)
@@ -34,7 +34,7 @@ func TestPagesOfJobsHaveNewestResultsAtFirstIDs(t *testing.T) {
 		retried, failed, done := jobs[0].Tasks[0].ID, jobs[1].Tasks[0].ID, jobs[2].Tasks[0].ID
 
 		mended.Store(true)
-		var round schema.Submitted
+		var round api.Submitted
 		ask(t, h, "POST", "/v1/tasks/"+retried.String()+"/retry", "").into(&round)
 		ended(t, b, round.Run)
 
@@ -49,7 +49,7 @@ func TestPagesOfJobsHaveNewestResultsAtFirstIDs(t *testing.T) {
 			fmt.Sprint("limit=2&newest=1&before=", round.Run):   {failed, done},
 			fmt.Sprint("state=failed&newest=1&before=", failed): nil,
 		} {
-			var list []schema.TaskStatus
+			var list []api.TaskStatus
 			ask(t, h, "GET", "/v1/tasks?job=1&"+query, "").into(&list)
 
 			var got []tasks.ID

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
@@ -20,13 +20,13 @@ func (h *handler) keepers(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, h.o.Keeping.Keepers(r.Context()), nil)
 }
 
-func (h *handler) keep(r *http.Request, req schema.KeepRequest) (any, error) {
+func (h *handler) keep(r *http.Request, req api.KeepRequest) (any, error) {
 	hosts := len(req.Hosts) > 0
 	switch {
 	case h.o.Keeping == nil:
 		return nil, notFound(r)
 	case req.None && req.Recover, hosts == (req.None || req.Recover):
-		return nil, schema.BadRequest("expected exactly one of hosts, none and recover")
+		return nil, api.BadRequest("expected exactly one of hosts, none and recover")
 	}
 
 	if err := h.o.Keeping.Keep(r.Context(), req); err != nil {

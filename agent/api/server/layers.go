@@ -4,12 +4,12 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
-func (h *handler) platforms(r *http.Request, req schema.PlatformsRequest) (any, error) {
+func (h *handler) platforms(r *http.Request, req api.PlatformsRequest) (any, error) {
 	return h.jobs.Platforms(r.Context(), req.Target)
 }
 
@@ -23,7 +23,7 @@ func (h *handler) renewLayer(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) keepPack(w http.ResponseWriter, r *http.Request) error {
 	return renewBlob(w, r, func(_ context.Context, hash string) (int64, error) {
-		return h.jobs.KeepPack(hash, r.Header.Get(schema.LinkHeader))
+		return h.jobs.KeepPack(hash, r.Header.Get(api.LinkHeader))
 	})
 }
 
@@ -39,5 +39,5 @@ func renewBlob(w http.ResponseWriter, r *http.Request, renew func(context.Contex
 	}
 
 	size, err := renew(r.Context(), hash)
-	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
+	return answer(w, api.Blob{Blob: hash, Size: size}, err)
 }

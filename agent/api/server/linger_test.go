@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
@@ -45,7 +45,7 @@ func (*oneConnection) Close() error   { return nil }
 // slowClientOf returns a client for one request to h, which reads slowly.
 func slowClientOf(t *testing.T, h http.Handler) *client.Client {
 	near, far := net.Pipe()
-	go schema.NewServer(h).Serve(&oneConnection{far})
+	go api.NewServer(h).Serve(&oneConnection{far})
 
 	c := client.NewDial("pipe", func(context.Context) (net.Conn, error) { return slowReader{near}, nil })
 	t.Cleanup(func() {
@@ -58,21 +58,21 @@ func slowClientOf(t *testing.T, h http.Handler) *client.Client {
 func TestRefusalReachesClientThatStillSends(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		options schema.OptionsSpec
+		options api.OptionsSpec
 		kind    tasks.Kind
 		want    string
 	}{
-		{"an option", schema.OptionsSpec{Halt: "nonsense"}, tasks.Command, "halt"},
-		{"a task", schema.OptionsSpec{}, "nonsense", "nonsense"},
+		{"an option", api.OptionsSpec{Halt: "nonsense"}, tasks.Command, "halt"},
+		{"a task", api.OptionsSpec{}, "nonsense", "nonsense"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cl := slowClientOf(t, server.NewHandler(apitest.NewDurable(t, failsTwice), server.Options{}))
-				task := &schema.BatchTask{TaskSpec: schema.TaskSpec{Kind: c.kind, Argv: []string{strings.Repeat("x", 10_000)}}}
+				task := &api.BatchTask{TaskSpec: api.TaskSpec{Kind: c.kind, Argv: []string{strings.Repeat("x", 10_000)}}}
 
 				// The list comes from a slow program that never ends.
 				began := time.Now()
-				_, err := cl.HandOver(t.Context(), schema.BatchRequest{Options: c.options}, func(send func(any) error) (err error) {
+				_, err := cl.HandOver(t.Context(), api.BatchRequest{Options: c.options}, func(send func(any) error) (err error) {
 					for ; err == nil; time.Sleep(10 * time.Millisecond) {
 						err = send(task)
 					}

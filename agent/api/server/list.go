@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -36,7 +36,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 // jobs are missing.
 func answerList[T any](w http.ResponseWriter, list jobs.List[T], err error) error {
 	if err == nil && list.Incomplete {
-		w.Header().Set(schema.IncompleteHeader, "keepers")
+		w.Header().Set(api.IncompleteHeader, "keepers")
 	}
 	return answer(w, list.Items, err)
 }
@@ -46,15 +46,15 @@ func readFilter(q url.Values) (f jobs.Filter, err error) {
 	if v := q.Get("limit"); v != "" {
 		f.Limit, err = strconv.Atoi(v)
 		if err != nil || f.Limit < 1 || f.Limit > jobs.MaxListed {
-			return f, schema.BadRequest("invalid limit %.80q: expected 1 to %d", v, jobs.MaxListed)
+			return f, api.BadRequest("invalid limit %.80q: expected 1 to %d", v, jobs.MaxListed)
 		}
 	}
 
-	if f.Owner, err = schema.ParseOwnerQuery(q); err != nil {
+	if f.Owner, err = api.ParseOwnerQuery(q); err != nil {
 		return f, err
 	}
 
-	f.Rounds = isOn(q, schema.JobParameter, false)
+	f.Rounds = isOn(q, api.JobParameter, false)
 	return f, nil
 }
 
@@ -65,7 +65,7 @@ func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error)
 		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 		for word := range strings.SplitSeq(v, ",") {
 			if !slices.Contains(known, tasks.State(word)) {
-				return f, schema.BadRequest("invalid state %.80q: expected any of queued, running, done, failed, cancelled, lost", word)
+				return f, api.BadRequest("invalid state %.80q: expected any of queued, running, done, failed, cancelled, lost", word)
 			}
 			f.States = append(f.States, tasks.State(word))
 		}
@@ -83,7 +83,7 @@ func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error)
 	}
 	if v := q.Get("before"); v != "" {
 		if !f.Newest || q.Has("after") {
-			return f, schema.BadRequest("before requires newest=1, and can't be used with after")
+			return f, api.BadRequest("before requires newest=1, and can't be used with after")
 		}
 		f.Before, err = h.jobs.FindID(r.Context(), v)
 	}

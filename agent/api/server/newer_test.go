@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -45,7 +46,7 @@ func TestAnswersOfNewerKeepersKeepUnknownFields(t *testing.T) {
 			MayAsk:    func() error { return nil },
 			Keeping:   keepers,
 			Transport: keepers,
-			Pool:      server.Peers{Transport: keepers},
+			Pool:      jobs.Peers{Transport: keepers},
 			WhilePresent: func(ctx context.Context, _ string) (context.Context, context.CancelFunc) {
 				return context.WithCancel(ctx)
 			},

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -66,7 +66,7 @@ func readOutputOptions(q url.Values) (o jobs.OutputOptions, err error) {
 	case "stderr":
 		o.Stderr = true
 	default:
-		return o, schema.BadRequest("invalid stream %.80q: expected stdout or stderr", v)
+		return o, api.BadRequest("invalid stream %.80q: expected stdout or stderr", v)
 	}
 
 	o.Follow = isOn(q, "follow", false)
@@ -76,19 +76,19 @@ func readOutputOptions(q url.Values) (o jobs.OutputOptions, err error) {
 
 // readAttempt returns the attempt that a request asks for, or 0.
 func readAttempt(q url.Values) (uint32, error) {
-	if !q.Has(schema.AttemptParameter) {
+	if !q.Has(api.AttemptParameter) {
 		return 0, nil
 	}
 
-	text := q.Get(schema.AttemptParameter)
+	text := q.Get(api.AttemptParameter)
 	n, err := strconv.ParseUint(text, 10, 32)
 	switch {
 	case err != nil || n == 0:
-		return 0, schema.BadRequest("invalid attempt %.80q: expected a number, starting at 1", text)
+		return 0, api.BadRequest("invalid attempt %.80q: expected a number, starting at 1", text)
 	case isOn(q, "follow", false):
-		return 0, schema.BadRequest("attempt and follow can't be used together; note: attempt returns the output so far")
+		return 0, api.BadRequest("attempt and follow can't be used together; note: attempt returns the output so far")
 	case !isOn(q, "output", true):
-		return 0, schema.BadRequest("attempt and output=0 can't be used together; note: attempt returns only output")
+		return 0, api.BadRequest("attempt and output=0 can't be used together; note: attempt returns only output")
 	}
 	return uint32(n), nil
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -21,7 +21,7 @@ func events(t *testing.T, a answer) (types, out string) {
 		t.Fatalf("answer is %d %s", a.Code, a.Body)
 	}
 	for line := range strings.Lines(a.Body.String()) {
-		var e schema.StreamEvent
+		var e api.StreamEvent
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -36,15 +36,15 @@ type Codes struct {
 
 // offer has the conditions under which a code is valid.
 type offer struct {
-	schema.CodeRequest
+	api.CodeRequest
 	until time.Time
 }
 
 // New returns a code that only the user with this numeric ID may exchange for the token. If user is
 // nil, anyone may.
-func (c *Codes) New(user *int) string { return c.add(schema.CodeRequest{User: user}) }
+func (c *Codes) New(user *int) string { return c.add(api.CodeRequest{User: user}) }
 
-func (c *Codes) add(req schema.CodeRequest) string {
+func (c *Codes) add(req api.CodeRequest) string {
 	code := rand.Text()
 	now := time.Now()
 
@@ -75,14 +75,14 @@ func (c *Codes) take(r *http.Request, code string, download bool) (offer, error)
 		if download {
 			remedy = "choose the file on the page again"
 		}
-		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code is unknown, already used or more than a minute old; hint: " + remedy, Status: http.StatusUnauthorized}
+		return o, &api.Error{Code: api.CodeUnauthorized, Message: "the code is unknown, already used or more than a minute old; hint: " + remedy, Status: http.StatusUnauthorized}
 	}
 
 	if o.User == nil {
 		return o, nil
 	}
 	if u, err := peerUser(r); err != nil || u != *o.User {
-		return o, &schema.Error{Code: schema.CodeUnauthorized, Message: "the code belongs to another user; hint: run scagent ui, and open the address that it prints", Status: http.StatusUnauthorized}
+		return o, &api.Error{Code: api.CodeUnauthorized, Message: "the code belongs to another user; hint: run scagent ui, and open the address that it prints", Status: http.StatusUnauthorized}
 	}
 	return o, nil
 }
@@ -112,14 +112,14 @@ func (h *handler) isOpen(p string) bool {
 }
 
 func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
-	var req schema.CodeRequest
+	var req api.CodeRequest
 	if err := h.decodeOptional(w, r, &req); err != nil {
 		return err
 	}
 	if (req.Blob != "" || !req.Task.IsZero()) && !tasks.IsHash(req.Blob) {
 		return jobs.BadHash(req.Blob)
 	}
-	return answer(w, schema.Code{Code: h.o.Codes.add(req)}, nil)
+	return answer(w, api.Code{Code: h.o.Codes.add(req)}, nil)
 }
 
 // download sends the file that a valid code refers to. The file is sent as an attachment, so that a
@@ -142,12 +142,12 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 }
 
 // exchange answers a valid code with the token.
-func (h *handler) exchange(r *http.Request, req schema.Code) (any, error) {
+func (h *handler) exchange(r *http.Request, req api.Code) (any, error) {
 	if _, err := h.o.Codes.take(r, req.Code, false); err != nil {
 		h.o.Refused()
 		return nil, err
 	}
-	return schema.Token{Token: h.o.Token}, nil
+	return api.Token{Token: h.o.Token}, nil
 }
 
 // NewGate returns a handler that serves the page, and passes requests to next if they would

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 )
 
@@ -30,7 +30,7 @@ func TestCodeIsValidOnce(t *testing.T) {
 		refused := 0
 		h := server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Refused: func() { refused++ }})
 		code := func() string {
-			var c schema.Code
+			var c api.Code
 			ask(t, h, "POST", "/v1/codes", "", "Authorization", "Bearer "+ownToken).into(&c)
 			return c.Code
 		}
@@ -38,7 +38,7 @@ func TestCodeIsValidOnce(t *testing.T) {
 		if first == second || len(first) < 20 {
 			t.Errorf("codes are %q and %q; want long ones that differ", first, second)
 		}
-		var got schema.Token
+		var got api.Token
 		if exchange(t, h, first).into(&got); got.Token != ownToken {
 			t.Errorf("the token is %q, want the agent's", got.Token)
 		}
@@ -66,7 +66,7 @@ func TestCodesAreLimited(t *testing.T) {
 		c.New(nil)
 	}
 	exchange(t, h, first).refused(401, "unauthorized")
-	var got schema.Token
+	var got api.Token
 	exchange(t, h, c.New(nil)).into(&got)
 }
 
@@ -79,7 +79,7 @@ func TestCodeForOneUser(t *testing.T) {
 			t.Logf("%s: %v", addr, err) // the host may have no IPv6
 			continue
 		}
-		srv := schema.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Codes: &codes}))
+		srv := api.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Codes: &codes}))
 		go srv.Serve(l)
 		defer srv.Close()
 		try := func(user int) (int, string) {

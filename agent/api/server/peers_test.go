@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -30,7 +31,7 @@ func TestPeersReturnErrorsOfOtherNodes(t *testing.T) {
 		{"plain text", http.NotFoundHandler(), "404 page not found", nil},
 		{"no body", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGone) }), "410 Gone", nil},
 	} {
-		err := Peers{Transport: served{c.handler}}.Call(t.Context(), http.MethodGet, "node", "/", nil, func(io.Reader) error {
+		err := jobs.Peers{Transport: served{c.handler}}.Call(t.Context(), http.MethodGet, "node", "/", nil, func(io.Reader) error {
 			t.Errorf("%s: the error was read as an answer", c.name)
 			return nil
 		})

@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 // remake serves POST /v1/tasks/{id}/remake.
 func (h *handler) remake(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var req schema.RemakeRequest
+	var req api.RemakeRequest
 	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
 		return err
 	}
@@ -22,7 +22,7 @@ func (h *handler) remake(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 
 // tempTree serves POST /v1/tasks/{id}/temp.
 func (h *handler) tempTree(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var req schema.TempTreeRequest
+	var req api.TempTreeRequest
 	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (h *handler) tempTree(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 
 // selection sends a packed output with the contents of only the files that the client asked for.
 func (h *handler) selection(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var req schema.SelectionRequest
+	var req api.SelectionRequest
 	if err := h.decode(w, r, maxTaskBody, &req); err != nil {
 		return err
 	}

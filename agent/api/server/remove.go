@@ -3,16 +3,16 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // remove shuts hosts out of the pool.
-func (h *handler) remove(r *http.Request, req schema.RemoveRequest) (any, error) {
+func (h *handler) remove(r *http.Request, req api.RemoveRequest) (any, error) {
 	if h.o.Remove == nil {
 		return nil, notFound(r)
 	}
 	if len(req.Hosts) == 0 {
-		return nil, schema.BadRequest("hosts is missing: expected the names or IDs of the members to remove")
+		return nil, api.BadRequest("hosts is missing: expected the names or IDs of the members to remove")
 	}
 	return h.o.Remove(r.Context(), req)
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -31,7 +31,7 @@ func TestRetry(t *testing.T) {
 	r.s = tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{"echo", "again"}}, Target: tasks.On("w2"), Options: tasks.DefaultOptions()}
 	path := "/v1/tasks/" + first.Run.String() + "/retry"
 
-	var dry schema.DryRun
+	var dry api.DryRun
 	ask(t, h, "POST", path+"?dry_run=1", "").into(&dry)
 	takes := ""
 	for _, w := range dry.Workers {
@@ -42,7 +42,7 @@ func TestRetry(t *testing.T) {
 	if takes != "w2" || len(r.Backend.Runs(10)) != 1 {
 		t.Errorf("a dry run says that %q take it, and there are %d runs; want w2, and nothing new", takes, len(r.Backend.Runs(10)))
 	}
-	var s schema.Submitted
+	var s api.Submitted
 	ask(t, h, "POST", path, "").into(&s)
 	if rs := ended(t, r.Backend, s.Run); s.Run == first.Run || len(rs) != 1 || string(rs[0].Stdout) != "again\n" || rs[0].Worker != "w2" {
 		t.Errorf("the new run is %v with %+v; want one task on w2", s, rs)
@@ -66,7 +66,7 @@ func TestListBefore(t *testing.T) {
 		ended(t, b, s.Run)
 		ids = append(ids, s.Tasks[0].ID)
 	}
-	var page []schema.TaskStatus
+	var page []api.TaskStatus
 	ask(t, h, "GET", "/v1/tasks?newest=1&limit=2&before="+ids[3].String(), "").into(&page)
 	if len(page) != 2 || page[0].ID != ids[1] || page[1].ID != ids[2] {
 		t.Errorf("the 2 before the fourth are %+v, want the second and the third", page)

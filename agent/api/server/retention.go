@@ -3,12 +3,12 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 func (h *handler) forget(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var req schema.ForgetRequest
+	var req api.ForgetRequest
 	if err := h.decode(w, r, maxSmallBody, &req); err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -31,7 +31,7 @@ func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (jobs.Retry,
 	if err != nil || len(body) == 0 {
 		return req, err
 	}
-	err = schema.Unmarshal(body, &req.RetryRequest, "need", "task_files", "drafts", "env", "secret_env")
+	err = api.Unmarshal(body, &req.RetryRequest, "need", "task_files", "drafts", "env", "secret_env")
 	return req, err
 }
 

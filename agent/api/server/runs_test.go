@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -21,7 +21,7 @@ func TestRunsHaveTotals(t *testing.T) {
 	ended(t, b, one.Run)
 
 	a := ask(t, h, "GET", "/v1/runs", "")
-	var list []schema.RunSummary
+	var list []api.RunSummary
 	a.into(&list)
 	if strings.Contains(a.Body.String(), "secret") {
 		t.Errorf("the list has secrets: %s", a.Body)
@@ -37,9 +37,9 @@ func TestRunsHaveTotals(t *testing.T) {
 	if len(list) != 1 || list[0].Run != one.Run {
 		t.Errorf("with limit 1: %+v, want the last", list)
 	}
-	ask(t, h, "GET", "/v1/runs?limit=0", "").refused(http.StatusBadRequest, schema.CodeBadRequest, "limit")
+	ask(t, h, "GET", "/v1/runs?limit=0", "").refused(http.StatusBadRequest, api.CodeBadRequest, "limit")
 
-	var r schema.RunOverview
+	var r api.RunOverview
 	ask(t, h, "GET", "/v1/runs/"+all.Run.String(), "").into(&r)
 	if r.Run != all.Run || r.Count != 2 || len(r.Tasks) != 2 || r.Tasks[1].ExitCode != 3 || r.Tasks[1].Stdout != nil {
 		t.Errorf("the overview is %+v", r)
@@ -48,7 +48,7 @@ func TestRunsHaveTotals(t *testing.T) {
 	if r.Run != all.Run || r.Count != 1 || len(r.Tasks) != 1 || r.Tasks[0].ID != all.Tasks[1].ID {
 		t.Errorf("the overview of a task is %+v, want only that task", r)
 	}
-	ask(t, h, "GET", "/v1/runs/"+tasks.ID{1}.String(), "").refused(http.StatusNotFound, schema.CodeUnknownTask)
+	ask(t, h, "GET", "/v1/runs/"+tasks.ID{1}.String(), "").refused(http.StatusNotFound, api.CodeUnknownTask)
 }
 
 func TestShortID(t *testing.T) {
@@ -58,7 +58,7 @@ func TestShortID(t *testing.T) {
 	ended(t, b, s.Run)
 	id := s.Tasks[0].ID
 	for _, ending := range []string{id.Short(), strings.ToUpper(id.Short()), id.String()[1:], id.String()} {
-		var found schema.FoundID
+		var found api.FoundID
 		if ask(t, h, "GET", "/v1/ids/"+ending, "").into(&found); found.ID != id {
 			t.Errorf("/v1/ids/%s = %s, want %s", ending, found.ID, id)
 		}
@@ -71,9 +71,9 @@ func TestShortID(t *testing.T) {
 			t.Errorf("cancel %s: %s", ending, a.Body)
 		}
 	}
-	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask, `no job matches "aaaa"`)
-	ask(t, h, "GET", "/v1/tasks/aaa", "").refused(http.StatusBadRequest, schema.CodeBadID, "its last 4")
-	ask(t, h, "GET", "/v1/tasks?after=aaaa", "").refused(http.StatusNotFound, schema.CodeUnknownTask)
+	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusNotFound, api.CodeUnknownTask, `no job matches "aaaa"`)
+	ask(t, h, "GET", "/v1/tasks/aaa", "").refused(http.StatusBadRequest, api.CodeBadID, "its last 4")
+	ask(t, h, "GET", "/v1/tasks?after=aaaa", "").refused(http.StatusNotFound, api.CodeUnknownTask)
 }
 
 // twins is a Backend with two ids that have the same ending.
@@ -85,21 +85,21 @@ func (twins) FindID(tasks.Ending) ([]tasks.ID, error) {
 
 func TestAmbiguousShortID(t *testing.T) {
 	h := server.NewHandler(twins{apitest.New(t, run)}, server.Options{})
-	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusConflict, schema.CodeSeveralIDs, tasks.ID{1, 15: 8}.String(), tasks.ID{2, 15: 8}.String(), "use one of")
+	ask(t, h, "GET", "/v1/tasks/aaaa", "").refused(http.StatusConflict, api.CodeSeveralIDs, tasks.ID{1, 15: 8}.String(), tasks.ID{2, 15: 8}.String(), "use one of")
 }
 
 func TestErrorNamesOwner(t *testing.T) {
 	b := apitest.New(t, run)
 	id := tasks.ID{1, 2, 3}
-	b.Pool = append(b.Pool, schema.Member{ID: id.String(), Name: "n7"})
-	ask(t, server.NewHandler(b, server.Options{}), "GET", "/v1/tasks/"+id.String(), "").refused(http.StatusNotFound, schema.CodeUnknownTask, "no job on n7 matches")
+	b.Pool = append(b.Pool, api.Member{ID: id.String(), Name: "n7"})
+	ask(t, server.NewHandler(b, server.Options{}), "GET", "/v1/tasks/"+id.String(), "").refused(http.StatusNotFound, api.CodeUnknownTask, "no job on n7 matches")
 }
 
 func TestOpenTaskHasItsTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := server.NewHandler(apitest.New(t, run), server.Options{})
 		s := submitted(t, h, `{"task":{"kind":"command","argv":["hold"]},"options":{"timeout_seconds":90}}`)
-		var got schema.TaskStatus
+		var got api.TaskStatus
 		if ask(t, h, "GET", "/v1/tasks/"+s.Tasks[0].ID.String(), "").into(&got); got.TimeoutSeconds != 90 {
 			t.Errorf("timeout_seconds is %v, want 90", got.TimeoutSeconds)
 		}

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
 )
@@ -15,12 +15,12 @@ import (
 // sendEvent sends an event on the bus. If the event asks for replies, it streams them as the
 // response.
 func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
-	var req schema.SendRequest
+	var req api.SendRequest
 	err := h.decode(w, r, maxEventBody, &req, "data")
 	var large *http.MaxBytesError
-	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > schema.MaxEventDataBytes)
+	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > api.MaxEventDataBytes)
 	if tooLarge {
-		return &schema.Error{Code: schema.CodeTooLarge, Message: "the event's data is larger than 1 MiB; hint: upload large files as task inputs instead", Status: http.StatusRequestEntityTooLarge}
+		return &api.Error{Code: api.CodeTooLarge, Message: "the event's data is larger than 1 MiB; hint: upload large files as task inputs instead", Status: http.StatusRequestEntityTooLarge}
 	}
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 }
 
 // checkSendRequest returns an error for an invalid request, and sets the defaults.
-func checkSendRequest(r *schema.SendRequest) error {
+func checkSendRequest(r *api.SendRequest) error {
 	t := cmp.Or(r.Target, &tasks.Target{})
 	t.All = t.All || len(t.On) == 0 && t.Where == ""
 	r.Target = t
@@ -48,30 +48,30 @@ func checkSendRequest(r *schema.SendRequest) error {
 
 	switch s := r.TimeoutSeconds; {
 	case s != 0 && !r.Request:
-		return schema.BadRequest("timeout_seconds %v requires request, because only a request waits for replies", s)
-	case s < 0 || s > schema.MaxReplySeconds:
-		return schema.BadRequest("invalid timeout_seconds %v: expected at most %d, or 0 for %d", s, schema.MaxReplySeconds, schema.DefaultReplySeconds)
+		return api.BadRequest("timeout_seconds %v requires request, because only a request waits for replies", s)
+	case s < 0 || s > api.MaxReplySeconds:
+		return api.BadRequest("invalid timeout_seconds %v: expected at most %d, or 0 for %d", s, api.MaxReplySeconds, api.DefaultReplySeconds)
 	case s == 0 && r.Request:
-		r.TimeoutSeconds = schema.DefaultReplySeconds
+		r.TimeoutSeconds = api.DefaultReplySeconds
 	}
 	return nil
 }
 
 // requestEvent writes each reply as a line as soon as it arrives. It ends when the client is gone.
-func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req schema.SendRequest) error {
+func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req api.SendRequest) error {
 	rc := http.NewResponseController(w)
 	e := encoder(w)
 	begun := false
-	w.Header().Set("Content-Type", schema.NDJSON)
+	w.Header().Set("Content-Type", api.NDJSON)
 
-	err := h.b.RequestEvent(r.Context(), req, func(reply schema.Reply) error {
+	err := h.b.RequestEvent(r.Context(), req, func(reply api.Reply) error {
 		begun = true
 		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
 		err := e.Encode(reply)
 		var invalid *json.MarshalerError
 		if errors.As(err, &invalid) {
 			// A reply that JSON cannot express, such as a NaN from a Go program, fails only its own line.
-			err = e.Encode(schema.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + tasks.Clean(invalid.Err.Error())})
+			err = e.Encode(api.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply can't be encoded as JSON: " + tasks.Clean(invalid.Err.Error())})
 		}
 		if err != nil {
 			return err

@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -35,7 +35,7 @@ func asJSON(t *testing.T, v any) string {
 func TestSendEvents(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
-	big := `"` + strings.Repeat("x", schema.MaxEventDataBytes-2) + `"`
+	big := `"` + strings.Repeat("x", api.MaxEventDataBytes-2) + `"`
 	for _, c := range []struct{ name, body, want string }{
 		{"to all by default", `{"event":"build.done"}`, `{"event":"build.done","target":{"all":true}}`},
 		{"to all", `{"event":"a","target":{"all":true}}`, `{"event":"a","target":{"all":true}}`},
@@ -46,13 +46,13 @@ func TestSendEvents(t *testing.T) {
 		{"with data", `{"event":"a","data": {"Any":[1, null, "x"], "UPPER case": 2}}`, `{"event":"a","data":{"Any":[1,null,"x"],"UPPER case":2},"target":{"all":true}}`},
 		{"with no data", `{"event":"a","data":null}`, `{"event":"a","target":{"all":true}}`},
 		{"with as much data as there may be", `{"event":"a","data":` + big + `}`, `{"event":"a","data":` + big + `,"target":{"all":true}}`},
-		{"with data that is smaller than it looks", `{"event":"a","data":[1` + strings.Repeat(" ", schema.MaxEventDataBytes) + `]}`, `{"event":"a","data":[1],"target":{"all":true}}`},
+		{"with data that is smaller than it looks", `{"event":"a","data":[1` + strings.Repeat(" ", api.MaxEventDataBytes) + `]}`, `{"event":"a","data":[1],"target":{"all":true}}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := "nothing"
-			b.OnSend = func(_ context.Context, r schema.SendRequest) (schema.Sent, error) {
+			b.OnSend = func(_ context.Context, r api.SendRequest) (api.Sent, error) {
 				got = asJSON(t, r)
-				return schema.Sent{Sent: 2, Failed: []schema.Reply{{ID: "i", Name: "n3", Error: "it is gone"}}}, nil
+				return api.Sent{Sent: 2, Failed: []api.Reply{{ID: "i", Name: "n3", Error: "it is gone"}}}, nil
 			}
 			a := ask(t, h, "POST", "/v1/events", c.body)
 			if want := `{"sent":2,"failed":[{"id":"i","name":"n3","error":"it is gone"}]}` + "\n"; a.Code != 200 || a.Body.String() != want {
@@ -67,11 +67,11 @@ func TestSendEvents(t *testing.T) {
 
 func TestInvalidEvents(t *testing.T) {
 	b := apitest.New(t, run)
-	b.OnSend = func(context.Context, schema.SendRequest) (schema.Sent, error) {
+	b.OnSend = func(context.Context, api.SendRequest) (api.Sent, error) {
 		t.Error("it was sent")
-		return schema.Sent{}, nil
+		return api.Sent{}, nil
 	}
-	b.OnRequest = func(context.Context, schema.SendRequest, func(schema.Reply) error) error {
+	b.OnRequest = func(context.Context, api.SendRequest, func(api.Reply) error) error {
 		t.Error("it was asked")
 		return nil
 	}
@@ -105,7 +105,7 @@ func TestInvalidEvents(t *testing.T) {
 		{`{"event":"a","request":true,"timeout_seconds":-1}`, 400, bad, []string{"invalid timeout_seconds -1: expected at most 3600"}},
 		{`{"event":"a","request":true,"timeout_seconds":3601}`, 400, bad, []string{"invalid timeout_seconds 3601"}},
 		{`{"event":"a","request":1}`, 400, bad, []string{"request is a number, expected true or false"}},
-		{`{"event":"a","data":"` + strings.Repeat("x", schema.MaxEventDataBytes) + `"}`, 413, "too_large", []string{"1 MiB"}},
+		{`{"event":"a","data":"` + strings.Repeat("x", api.MaxEventDataBytes) + `"}`, 413, "too_large", []string{"1 MiB"}},
 		{`{"event":"a","data":"` + strings.Repeat("x", 2<<20) + `"}`, 413, "too_large", []string{"1 MiB"}},
 	} {
 		t.Run(fmt.Sprintf("%.60s", c.body), func(t *testing.T) {
@@ -120,8 +120,8 @@ func TestSendErrors(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
 	fails := fmt.Errorf("%w: nobody\nthere", tasks.ErrNoMatch)
-	b.OnSend = func(context.Context, schema.SendRequest) (schema.Sent, error) { return schema.Sent{}, fails }
-	b.OnRequest = func(context.Context, schema.SendRequest, func(schema.Reply) error) error { return fails }
+	b.OnSend = func(context.Context, api.SendRequest) (api.Sent, error) { return api.Sent{}, fails }
+	b.OnRequest = func(context.Context, api.SendRequest, func(api.Reply) error) error { return fails }
 	for _, body := range []string{`{"event":"a"}`, `{"event":"a","request":true}`} {
 		ask(t, h, "POST", "/v1/events", body).refused(409, "no_match", "nobody there")
 	}
@@ -130,8 +130,8 @@ func TestSendErrors(t *testing.T) {
 func TestRepliesAreLines(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(b, server.Options{})
-	text := func(v any) bus.Data {
-		d, err := bus.Pack(v)
+	text := func(v any) message.Data {
+		d, err := message.Pack(v)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,17 +139,17 @@ func TestRepliesAreLines(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		replies []schema.Reply
+		replies []api.Reply
 		want    string
 	}{
-		{"from all", []schema.Reply{{ID: "1", Name: "n1", Data: text(map[string]int{"load": 3})}, {ID: "2", Name: "n2", Error: "it does not answer"}, {ID: "3", Name: "n3"}},
+		{"from all", []api.Reply{{ID: "1", Name: "n1", Data: text(map[string]int{"load": 3})}, {ID: "2", Name: "n2", Error: "it does not answer"}, {ID: "3", Name: "n3"}},
 			`{"id":"1","name":"n1","data":{"load":3}}` + "\n" + `{"id":"2","name":"n2","error":"it does not answer"}` + "\n" + `{"id":"3","name":"n3"}` + "\n"},
 		{"from nobody", nil, ""},
-		{"that JSON cannot say", []schema.Reply{{ID: "1", Name: "n1", Data: text(math.NaN())}, {ID: "2", Name: "n2", Data: text("ok")}},
+		{"that JSON cannot say", []api.Reply{{ID: "1", Name: "n1", Data: text(math.NaN())}, {ID: "2", Name: "n2", Data: text("ok")}},
 			`{"id":"1","name":"n1","error":"its reply can't be encoded as JSON: json: unsupported value: NaN"}` + "\n" + `{"id":"2","name":"n2","data":"ok"}` + "\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b.OnRequest = func(_ context.Context, r schema.SendRequest, reply func(schema.Reply) error) error {
+			b.OnRequest = func(_ context.Context, r api.SendRequest, reply func(api.Reply) error) error {
 				if got, want := asJSON(t, r), `{"event":"load","target":{"all":true},"request":true,"timeout_seconds":10}`; got != want {
 					t.Errorf("the agent was given %s, want %s", got, want)
 				}
@@ -161,7 +161,7 @@ func TestRepliesAreLines(t *testing.T) {
 				return nil
 			}
 			a := ask(t, h, "POST", "/v1/events", `{"event":"load","request":true}`)
-			if kind := a.Header().Get("Content-Type"); a.Code != 200 || kind != schema.NDJSON || a.Body.String() != c.want {
+			if kind := a.Header().Get("Content-Type"); a.Code != 200 || kind != api.NDJSON || a.Body.String() != c.want {
 				t.Errorf("the answer is %d %s:\n%s\nwant:\n%s", a.Code, kind, a.Body, c.want)
 			}
 		})
@@ -173,9 +173,9 @@ func TestRepliesAreLines(t *testing.T) {
 func TestRepliesAreFlushed(t *testing.T) {
 	b := apitest.New(t, run)
 	next, ended := make(chan struct{}), make(chan error, 1)
-	b.OnRequest = func(ctx context.Context, r schema.SendRequest, reply func(schema.Reply) error) error {
+	b.OnRequest = func(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error {
 		for i := range 3 {
-			if err := reply(schema.Reply{Name: fmt.Sprint("n", i)}); err != nil {
+			if err := reply(api.Reply{Name: fmt.Sprint("n", i)}); err != nil {
 				return err
 			}
 			select {
@@ -212,8 +212,8 @@ func TestRepliesAreFlushed(t *testing.T) {
 // clients do not take it for all replies.
 func TestFailedRequestAborts(t *testing.T) {
 	b := apitest.New(t, run)
-	b.OnRequest = func(_ context.Context, r schema.SendRequest, reply func(schema.Reply) error) error {
-		reply(schema.Reply{Name: "n1"})
+	b.OnRequest = func(_ context.Context, r api.SendRequest, reply func(api.Reply) error) error {
+		reply(api.Reply{Name: "n1"})
 		return errors.New("the agent ends")
 	}
 	srv := httptest.NewServer(server.NewHandler(b, server.Options{}))
@@ -268,18 +268,18 @@ func TestEventFilter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := apitest.New(t, run)
 		h := server.NewHandler(b, server.Options{})
-		data, err := bus.FromJSON([]byte(`{"text": "<hi>"}`))
+		data, err := message.FromJSON([]byte(`{"text": "<hi>"}`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		odd, err := bus.Pack(math.Inf(1))
+		odd, err := message.Pack(math.Inf(1))
 		if err != nil {
 			t.Fatal(err)
 		}
 		first := b.Feed().Last() + 1
-		at := asJSON(t, schema.Time{Time: time.Now()})
+		at := asJSON(t, api.Time{Time: time.Now()})
 		got := watch(t, h, "/v1/events?event=chat.*,build.**", 3, func() {
-			for _, e := range []schema.Event{{Event: "chat"}, {Event: "task"}, {Event: "chat.hi", From: "n1", FromID: "i1", Lamport: 7, Data: &data}, {Event: "chat.odd", Data: &odd}, {Event: "build.a.b", Request: true}} {
+			for _, e := range []api.Event{{Event: "chat"}, {Event: "task"}, {Event: "chat.hi", From: "n1", FromID: "i1", Lamport: 7, Data: &data}, {Event: "chat.odd", Data: &odd}, {Event: "build.a.b", Request: true}} {
 				b.Feed().Append(e)
 			}
 		})
@@ -311,7 +311,7 @@ func TestInvalidPatterns(t *testing.T) {
 // when the agent ends before the first reply.
 func TestRequestWithoutClientAborts(t *testing.T) {
 	b := apitest.New(t, run)
-	b.OnRequest = func(ctx context.Context, _ schema.SendRequest, _ func(schema.Reply) error) error {
+	b.OnRequest = func(ctx context.Context, _ api.SendRequest, _ func(api.Reply) error) error {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}

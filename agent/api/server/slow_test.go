@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/test/harness/apitest"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // TestSlowClientsWithoutToken checks that clients without the token keep a connection for
@@ -47,7 +47,7 @@ func TestSlowClientsWithoutToken(t *testing.T) {
 				}
 				p.Close()
 				b := apitest.New(t, run)
-				srv := schema.NewServer(server.NewHandler(b, server.Options{Token: ownToken, Hosts: ownHosts}))
+				srv := api.NewServer(server.NewHandler(b, server.Options{Token: ownToken, Hosts: ownHosts}))
 				go srv.Serve(l)
 				defer srv.Close()
 				conn, err := network.Host("10.0.0.2").Dial(t.Context(), "10.0.0.1:1")
@@ -84,7 +84,7 @@ func TestSlowClientsWithoutToken(t *testing.T) {
 // served too.
 func TestConnectionsAreLimited(t *testing.T) {
 	l := &counting{Listener: listenTCP(t, "127.0.0.1:0"), full: make(chan struct{})}
-	srv := schema.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Hosts: []string{"agent"}}))
+	srv := api.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Hosts: []string{"agent"}}))
 	srv.ReadHeaderTimeout = time.Hour // otherwise a busy machine closes the first ones before it has opened the others
 	go srv.Serve(l)
 	defer srv.Close()

@@ -12,7 +12,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -27,7 +27,7 @@ const (
 // handOver submits a detached batch of n tasks, waits for its end, and returns its id.
 func handOver(t *testing.T, b *apitest.Backend, h http.Handler, n int) string {
 	t.Helper()
-	ask(t, h, "POST", "/v1/batches", detachedHead+strings.Repeat(echoLine, n), "Content-Type", schema.NDJSON)
+	ask(t, h, "POST", "/v1/batches", detachedHead+strings.Repeat(echoLine, n), "Content-Type", api.NDJSON)
 	id := b.Runs(1)[0].Run.String()
 	ask(t, h, "GET", "/v1/runs/"+id+"/events?output=0", "")
 	return id
@@ -61,7 +61,7 @@ func TestStoredEventsAreNotCollectedInMemory(t *testing.T) {
 func TestOutputOfEmptyRunIsRefused(t *testing.T) {
 	b := apitest.NewDurable(t, run)
 	h := server.NewHandler(b, server.Options{})
-	ask(t, h, "GET", "/v1/tasks/"+handOver(t, b, h, 0)+"/output", "").refused(http.StatusBadRequest, schema.CodeBadRequest, "is a job, not a task")
+	ask(t, h, "GET", "/v1/tasks/"+handOver(t, b, h, 0)+"/output", "").refused(http.StatusBadRequest, api.CodeBadRequest, "is a job, not a task")
 }
 
 // lostClient is the rest of a body whose connection breaks. A server then ends the context of the request.
@@ -74,7 +74,7 @@ func (c lostClient) Read([]byte) (int, error) {
 
 func TestBatchWithRejectedTaskEndsAsInterrupted(t *testing.T) {
 	b := apitest.NewDurable(t, run)
-	ask(t, server.NewHandler(b, server.Options{}), "POST", "/v1/batches", "{}\n"+echoLine+`{"kind":"command"}`+"\n", "Content-Type", schema.NDJSON)
+	ask(t, server.NewHandler(b, server.Options{}), "POST", "/v1/batches", "{}\n"+echoLine+`{"kind":"command"}`+"\n", "Content-Type", api.NDJSON)
 	if s := b.Runs(1)[0]; !s.Interrupted || s.Done != 1 {
 		t.Errorf("the run is %+v, want that it was interrupted after one task", s)
 	}
@@ -85,7 +85,7 @@ func TestBatchWhoseBodyBreaksEndsAsInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	body := io.MultiReader(strings.NewReader("{}\n"), lostClient{cancel}, iotest.ErrReader(errors.New("reset")))
 	r := httptest.NewRequestWithContext(ctx, "POST", "/v1/batches", body)
-	r.Header.Set("Content-Type", schema.NDJSON)
+	r.Header.Set("Content-Type", api.NDJSON)
 	server.NewHandler(b, server.Options{}).ServeHTTP(httptest.NewRecorder(), r)
 	for len(b.Runs(1)) == 0 { // until the journal has the run
 		time.Sleep(time.Millisecond)
@@ -95,18 +95,18 @@ func TestBatchWhoseBodyBreaksEndsAsInterrupted(t *testing.T) {
 	}
 }
 
-// releasedBatches is a Backend whose batches have only the methods of schema.Batch.
+// releasedBatches is a Backend whose batches have only the methods of api.Batch.
 type releasedBatches struct{ *apitest.Backend }
 
-func (b releasedBatches) APIBatch(target tasks.Target, o tasks.Options, limit int) (schema.Batch, *master.Follower, error) {
+func (b releasedBatches) APIBatch(target tasks.Target, o tasks.Options, limit int) (api.Batch, *master.Follower, error) {
 	batch, f, err := b.Backend.APIBatch(target, o, limit)
-	return struct{ schema.Batch }{batch}, f, err
+	return struct{ api.Batch }{batch}, f, err
 }
 
 func TestBatchWithOnlyReleasedMethodsEnds(t *testing.T) {
 	b := apitest.New(t, run)
 	h := server.NewHandler(releasedBatches{b}, server.Options{})
-	a := ask(t, h, "POST", "/v1/batches", "{}\n"+`{"kind":"command"}`+"\n", "Content-Type", schema.NDJSON)
+	a := ask(t, h, "POST", "/v1/batches", "{}\n"+`{"kind":"command"}`+"\n", "Content-Type", api.NDJSON)
 	if !strings.Contains(a.Body.String(), `"type":"error"`) {
 		t.Errorf("the answer to a bad task is %s, want an error event", a.Body)
 	}
@@ -114,7 +114,7 @@ func TestBatchWithOnlyReleasedMethodsEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	body := io.MultiReader(strings.NewReader("{}\n"+`{"kind":"command","argv":["hold"]}`+"\n"), lostClient{cancel})
 	r := httptest.NewRequestWithContext(ctx, "POST", "/v1/batches", body)
-	r.Header.Set("Content-Type", schema.NDJSON)
+	r.Header.Set("Content-Type", api.NDJSON)
 	h.ServeHTTP(httptest.NewRecorder(), r)
 	if types, _ := events(t, ask(t, h, "GET", "/v1/runs/"+b.Runs(1)[0].Run.String()+"/events?output=0", "")); b.Runs(1)[0].Cancelled != 1 {
 		t.Errorf("the run of a client that is gone has the events %s, and was not cancelled", types)

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -23,7 +23,7 @@ const noBeat = 100 * 365 * 24 * time.Hour
 // available, and flushes before it waits for more.
 type eventStream struct {
 	events        *jobs.Events
-	isRaw         bool          // send output in the format of schema.RawEvents
+	isRaw         bool          // send output in the format of api.RawEvents
 	beat          time.Duration // the time without events after which an empty line is written
 	pause         time.Duration // a one-time delay in next, to let events accumulate
 	rc            *http.ResponseController
@@ -32,10 +32,10 @@ type eventStream struct {
 }
 
 func newEventStream(w http.ResponseWriter, r *http.Request, events *jobs.Events, beat time.Duration) *eventStream {
-	isRaw := r.Header.Get("Accept") == schema.RawEvents
-	w.Header().Set("Content-Type", schema.NDJSON)
+	isRaw := r.Header.Get("Accept") == api.RawEvents
+	w.Header().Set("Content-Type", api.NDJSON)
 	if isRaw {
-		w.Header().Set("Content-Type", schema.RawEvents)
+		w.Header().Set("Content-Type", api.RawEvents)
 	}
 
 	rc := http.NewResponseController(w)
@@ -46,12 +46,12 @@ func newEventStream(w http.ResponseWriter, r *http.Request, events *jobs.Events,
 
 // begin writes the first event.
 func (s *eventStream) begin() error {
-	return s.Encode(schema.StreamEvent{Type: schema.StreamSubmitted, Submitted: &s.events.Submitted})
+	return s.Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &s.events.Submitted})
 }
 
-func (s *eventStream) write(ev schema.StreamEvent) error {
+func (s *eventStream) write(ev api.StreamEvent) error {
 	if s.isRaw && len(ev.DataBase64) > 0 {
-		fmt.Fprintf(s.out, "%c%d\n", schema.RawMark, len(ev.DataBase64)) // Encode returns the error
+		fmt.Fprintf(s.out, "%c%d\n", api.RawMark, len(ev.DataBase64)) // Encode returns the error
 		s.out.Write(ev.DataBase64)
 		ev.DataBase64 = nil
 	}
@@ -60,7 +60,7 @@ func (s *eventStream) write(ev schema.StreamEvent) error {
 
 // end writes an error as the last event. If that fails, the client is gone.
 func (s *eventStream) end(err error) {
-	s.Encode(schema.StreamEvent{Type: schema.StreamError, Error: schema.ErrorOf(err)})
+	s.Encode(api.StreamEvent{Type: api.StreamError, Error: api.ErrorOf(err)})
 	s.flush()
 }
 
@@ -72,7 +72,7 @@ func (s *eventStream) flush() error {
 }
 
 // next returns the next event. It flushes the output before it waits.
-func (s *eventStream) next(ctx context.Context) (schema.StreamEvent, error) {
+func (s *eventStream) next(ctx context.Context) (api.StreamEvent, error) {
 	ev, err := s.events.Next(jobs.NoWait)
 	if err == nil || err == io.EOF {
 		return ev, err
@@ -130,7 +130,7 @@ func answerEvents(w http.ResponseWriter, r *http.Request, events *jobs.Events, e
 	defer events.Close()
 
 	if lines := events.Received(); lines != nil {
-		w.Header().Set("Content-Type", schema.NDJSON)
+		w.Header().Set("Content-Type", api.NDJSON)
 		content.Copy(w, lines)
 		return nil
 	}
@@ -147,7 +147,7 @@ func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID)
 	}
 
 	o := jobs.FollowOptions{Past: !isOn(q, "follow", true), Muted: !isOn(q, "output", true), Attempt: attempt}
-	o.View = r.Header.Get(schema.ViewHeader)
+	o.View = r.Header.Get(api.ViewHeader)
 	events, err := h.jobs.Follow(r.Context(), refOf(r, id), o)
 	return answerEvents(w, r, events, err)
 }

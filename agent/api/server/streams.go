@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -11,7 +11,7 @@ import (
 func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	if !tasks.IsHash(name) {
-		return schema.BadRequest("invalid stream name %.80q: expected 64 random hexadecimal digits", name)
+		return api.BadRequest("invalid stream name %.80q: expected 64 random hexadecimal digits", name)
 	}
 
 	rc := http.NewResponseController(w)
@@ -21,7 +21,7 @@ func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	body := &bodyReader{r: r.Body}
 	err := h.b.PutStream(r.Context(), name, body)
 	if body.err != nil {
-		return schema.BadRequest("the stream is incomplete: %v", body.err)
+		return api.BadRequest("the stream is incomplete: %v", body.err)
 	}
 	return answer(w, struct{}{}, err)
 }

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
@@ -13,7 +13,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	follow := isOn(q, "follow", false)
 	dry := isOn(q, "dry_run", false)
 	if follow && dry {
-		return schema.BadRequest("follow and dry_run can't be used together, because a dry run starts nothing")
+		return api.BadRequest("follow and dry_run can't be used together, because a dry run starts nothing")
 	}
 
 	s, err := h.readSubmission(w, r)
@@ -43,23 +43,23 @@ func (h *handler) readSubmission(w http.ResponseWriter, r *http.Request) (s jobs
 		return s, err
 	}
 
-	if v := r.Header.Get(schema.WaitHeader); v != "" {
+	if v := r.Header.Get(api.WaitHeader); v != "" {
 		if s.Wait, err = time.ParseDuration(v); err != nil || s.Wait <= 0 {
-			return s, schema.BadRequest("invalid %s header %.80q: expected a positive duration such as 500ms", schema.WaitHeader, v)
+			return s, api.BadRequest("invalid %s header %.80q: expected a positive duration such as 500ms", api.WaitHeader, v)
 		}
 	}
 
-	s.Unmatched = r.Header.Get(schema.UnmatchedHeader) != ""
-	s.Notices = r.Header.Get(schema.NoticesHeader) != ""
+	s.Unmatched = r.Header.Get(api.UnmatchedHeader) != ""
+	s.Notices = r.Header.Get(api.NoticesHeader) != ""
 	s.Provenance = provenanceOf(r)
 	return s, nil
 }
 
 func provenanceOf(r *http.Request) jobs.Provenance {
 	return jobs.Provenance{
-		Sources: r.Header.Get(schema.SourcesHeader),
-		Packing: r.Header.Get(schema.PackingHeader),
-		Syntax:  r.Header.Get(schema.SyntaxHeader),
+		Sources: r.Header.Get(api.SourcesHeader),
+		Packing: r.Header.Get(api.PackingHeader),
+		Syntax:  r.Header.Get(api.SyntaxHeader),
 	}
 }
 
@@ -69,8 +69,8 @@ func (h *handler) reusable(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	var req schema.ReusableRequest
-	if err := schema.Unmarshal(body, &req, "need", "tasks"); err != nil {
+	var req api.ReusableRequest
+	if err := api.Unmarshal(body, &req, "need", "tasks"); err != nil {
 		return err
 	}
 

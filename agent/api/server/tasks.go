@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
@@ -36,7 +36,7 @@ func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 // writeRun answers with a RunStatus. It writes one task at a time, because the kept output
 // of many tasks is large.
 func writeRun(w http.ResponseWriter, results jobs.Results) {
-	head, _ := json.Marshal(schema.RunStatus{Run: results.Run, Several: results.Several, Tasks: []schema.TaskStatus{}}) // cannot fail for these fields
+	head, _ := json.Marshal(api.RunStatus{Run: results.Run, Several: results.Several, Tasks: []api.TaskStatus{}}) // cannot fail for these fields
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusOK)
 
@@ -66,14 +66,14 @@ func (h *handler) setupLogs(w http.ResponseWriter, r *http.Request, id tasks.ID)
 }
 
 func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var req schema.CancelRequest
+	var req api.CancelRequest
 	if err := h.decodeOptional(w, r, &req); err != nil {
 		return err
 	}
 
 	if req.Queued {
 		if req.Reason != "" {
-			return schema.BadRequest("reason and queued can't be used together, because queued doesn't stop running tasks")
+			return api.BadRequest("reason and queued can't be used together, because queued doesn't stop running tasks")
 		}
 		dropped, err := h.jobs.Drop(r.Context(), refOf(r, id))
 		return answer(w, dropped, err)
@@ -82,7 +82,7 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	reasons := []tasks.StopReason{tasks.StopCancel, tasks.StopInterrupt, tasks.StopKill}
 	i := slices.IndexFunc(reasons, func(s tasks.StopReason) bool { return s.String() == cmp.Or(req.Reason, "cancel") })
 	if i < 0 {
-		return schema.BadRequest("invalid reason %.80q: expected cancel, interrupt or kill", req.Reason)
+		return api.BadRequest("invalid reason %.80q: expected cancel, interrupt or kill", req.Reason)
 	}
 
 	cancel := h.jobs.Cancel
@@ -108,8 +108,8 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	return answer(w, summary, err)
 }
 
-func (h *handler) changeLimit(r *http.Request, req schema.LimitChange) (any, error) {
-	owner, err := schema.ParseOwnerQuery(r.URL.Query())
+func (h *handler) changeLimit(r *http.Request, req api.LimitChange) (any, error) {
+	owner, err := api.ParseOwnerQuery(r.URL.Query())
 	if err != nil {
 		return nil, err
 	}
@@ -127,11 +127,11 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 }
 
 // keptResultOr returns a Func that speeds up the download of a project's results from the keepers.
-// If the request has schema.ProjectFileHeader, this agent serves the result itself, and fetches
+// If the request has api.ProjectFileHeader, this agent serves the result itself, and fetches
 // only the files that it doesn't already have. If it can't, the Func calls next.
 func (h *handler) keptResultOr(next Func) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		name, nameErr := url.PathUnescape(r.Header.Get(schema.ProjectFileHeader))
+		name, nameErr := url.PathUnescape(r.Header.Get(api.ProjectFileHeader))
 		id, idErr := tasks.ParseID(r.PathValue("id"))
 		if name == "" || nameErr != nil || idErr != nil {
 			return next(w, r)
@@ -152,7 +152,7 @@ func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID)
 		return err
 	}
 
-	if isOn(r.URL.Query(), schema.FetchedParameter, false) {
+	if isOn(r.URL.Query(), api.FetchedParameter, false) {
 		kept, err := h.jobs.DropFetched(r.Context(), refOf(r, id))
 		return answer(w, kept, err)
 	}
@@ -160,7 +160,7 @@ func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID)
 }
 
 func (h *handler) receipt(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	var receipt schema.Receipt
+	var receipt api.Receipt
 	if err := h.decode(w, r, maxTaskBody, &receipt); err != nil {
 		return err
 	}

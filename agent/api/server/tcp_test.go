@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 )
 
@@ -17,18 +17,18 @@ func TestParseTCP(t *testing.T) {
 		"127.0.0.1:8080": "127.0.0.1:8080", "127.0.0.1:0": "127.0.0.1:0", "localhost:1": "127.0.0.1:1", "LocalHost:1": "127.0.0.1:1",
 		"[::1]:65535": "[::1]:65535", "127.1.2.3:1": "127.1.2.3:1", "[::ffff:127.0.0.1]:1": "127.0.0.1:1",
 	} {
-		if got, err := schema.ParseTCP(addr); err != nil || got.String() != want {
+		if got, err := api.ParseTCP(addr); err != nil || got.String() != want {
 			t.Errorf("ParseTCP(%q) = %v, %v; want %s", addr, got, err, want)
 		}
 	}
 	for _, addr := range []string{"0.0.0.0:80", ":80", "[::]:80", "10.0.0.1:80", "[fe80::1]:80", "example.com:80", "localhost.:80", "localhost.example:80", "127.1:80", "0x7f.0.0.1:80",
 		"2130706433:80", "[::1%lo]:80", "[::ffff:10.0.0.1]:80", "128.0.0.1:80", "127.0.0.1.:80", "127.0.0.01:80", " 127.0.0.1:80", "unix:80", "*:80"} {
-		if got, err := schema.ParseTCP(addr); !errors.Is(err, schema.ErrNotLoopback) {
+		if got, err := api.ParseTCP(addr); !errors.Is(err, api.ErrNotLoopback) {
 			t.Errorf("ParseTCP(%q) = %v, %v; want ErrNotLoopback", addr, got, err)
 		}
 	}
 	for _, addr := range []string{"", "8080", "127.0.0.1", "::1:80", "[::1]", "127.0.0.1:", "127.0.0.1:-1", "127.0.0.1:65536", "127.0.0.1:http", "127.0.0.1:80:80", "http://127.0.0.1:80", "127.0.0.1:80/", "localhost"} {
-		if got, err := schema.ParseTCP(addr); err == nil || errors.Is(err, schema.ErrNotLoopback) || !strings.Contains(err.Error(), "127.0.0.1:PORT") {
+		if got, err := api.ParseTCP(addr); err == nil || errors.Is(err, api.ErrNotLoopback) || !strings.Contains(err.Error(), "127.0.0.1:PORT") {
 			t.Errorf("ParseTCP(%q) = %v, %v; want what an address looks like", addr, got, err)
 		}
 	}

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -15,7 +15,7 @@ func (h *handler) usage(w http.ResponseWriter, r *http.Request, id tasks.ID) err
 	}
 
 	list, err := h.o.Usage(r.Context(), id)
-	return answer(w, append([]schema.TaskUsage{}, list...), err) // never null
+	return answer(w, append([]api.TaskUsage{}, list...), err) // never null
 }
 
 // report serves the time and memory statistics of a job's ended tasks.

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	api "github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // Stream is a source of a job's events, such as a client.Stream.

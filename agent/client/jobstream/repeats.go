@@ -3,7 +3,7 @@ package jobstream
 import (
 	"slices"
 
-	api "github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 

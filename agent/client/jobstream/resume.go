@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/resume"
@@ -29,9 +29,9 @@ var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Secon
 
 // Restarting reports whether err could be caused by an agent restarting.
 func Restarting(err error) bool {
-	var rejected *schema.Error
+	var rejected *api.Error
 	if errors.As(err, &rejected) {
-		return slices.Contains([]string{schema.CodeClosing, schema.CodeStarting, schema.CodeOwnerAway}, rejected.Code)
+		return slices.Contains([]string{api.CodeClosing, api.CodeStarting, api.CodeOwnerAway}, rejected.Code)
 	}
 	return !errors.As(err, new(*home.NoAccessError))
 }
@@ -43,7 +43,7 @@ func IsAgentAway(err error) bool {
 	if errors.As(err, new(*fs.PathError)) && !errors.As(err, new(*client.NoAnswerError)) { // a file of the request cannot be read
 		return false
 	}
-	return (isOfConnection || errors.As(err, new(*schema.Error))) && Restarting(err)
+	return (isOfConnection || errors.As(err, new(*api.Error))) && Restarting(err)
 }
 
 // Resumer retries a client's requests while the agent that manages the job is unavailable, for

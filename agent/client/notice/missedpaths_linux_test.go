@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/tasks"
 )
@@ -18,7 +18,7 @@ func TestJobEndsWithTheMissedPathsOfAllTasks(t *testing.T) {
 	}}
 
 	for _, name := range []string{"sh", "ls", "cat", "sh"} {
-		p.Show(&schema.TaskStatus{State: tasks.StateDone, Cause: &tasks.Cause{MissedPaths: "digest\n/bin/\t" + name}}, notice.Context{})
+		p.Show(&api.TaskStatus{State: tasks.StateDone, Cause: &tasks.Cause{MissedPaths: "digest\n/bin/\t" + name}}, notice.Context{})
 	}
 	p.Finish()
 	p.Finish()

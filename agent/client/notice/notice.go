@@ -12,7 +12,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -92,7 +92,7 @@ type Context struct {
 }
 
 // Of returns the notices of a task that has ended.
-func Of(t *schema.TaskStatus, c Context) []Notice {
+func Of(t *api.TaskStatus, c Context) []Notice {
 	if t.Cause == nil && t.Notice == "" && t.State == tasks.StateDone {
 		return nil
 	}
@@ -116,14 +116,14 @@ func Of(t *schema.TaskStatus, c Context) []Notice {
 }
 
 // IsDoubtful reports whether a task has succeeded, although there is evidence that it has not done all its work.
-func IsDoubtful(t *schema.TaskStatus) bool {
+func IsDoubtful(t *api.TaskStatus) bool {
 	c := t.Cause.OrZero()
 	return t.State == tasks.StateDone && cmp.Or(c.MissingProgram, c.NotFound, c.BashSyntax, c.UnfinishedFile, c.SetupWarning, c.DoubtfulInput) != ""
 }
 
 // SourceOfDoubt returns the ID of the task whose warning casts doubt on t's output files. That is
 // either t itself or a task whose file t used. It returns "" if there is none.
-func SourceOfDoubt(t *schema.TaskStatus) string {
+func SourceOfDoubt(t *api.TaskStatus) string {
 	switch source := t.Cause.OrZero().DoubtfulInput; {
 	case source != "":
 		return source
@@ -135,6 +135,6 @@ func SourceOfDoubt(t *schema.TaskStatus) string {
 
 // ExplainsDoubt reports whether Of returns a notice that explains why t is doubtful. It may not:
 // there is no notice for a missing program that this host lacks too.
-func ExplainsDoubt(t *schema.TaskStatus) bool {
+func ExplainsDoubt(t *api.TaskStatus) bool {
 	return slices.ContainsFunc(Of(t, Context{}), func(n Notice) bool { return n.Code.explainsDoubt() })
 }

@@ -1,7 +1,7 @@
 package notice
 
 import (
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine/missed"
 )
 
@@ -24,7 +24,7 @@ type Printer struct {
 }
 
 // Show writes the notices of a task.
-func (p *Printer) Show(t *schema.TaskStatus, c Context) {
+func (p *Printer) Show(t *api.TaskStatus, c Context) {
 	for _, n := range Of(t, c) {
 		isDue := true
 		if n.Code == MissedPaths {

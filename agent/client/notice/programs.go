@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -147,7 +147,7 @@ func (r *reading) causeOfFailure() string {
 
 // hasFailedAsNotFound reports whether a task failed because a program, its interpreter or a library
 // is missing.
-func hasFailedAsNotFound(t *schema.TaskStatus) bool {
+func hasFailedAsNotFound(t *api.TaskStatus) bool {
 	const statusNotFound = 127
 
 	if t.Reason == tasks.NotFound || t.Cause.Is(tasks.CauseNoInterpreter) {
@@ -168,7 +168,7 @@ func isProgramHere(name string) bool {
 }
 
 // UnstartedProgram returns the program that the worker or the shell of a failed task could not start, or "".
-func UnstartedProgram(t *schema.TaskStatus) string {
+func UnstartedProgram(t *api.TaskStatus) string {
 	if t.Cause.Is(tasks.CauseNoInterpreter) {
 		return t.Cause.Program
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -16,7 +16,7 @@ func TestMissingProgramFromOwnPathAdvisesPathFirst(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "cargo"), nil, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	task := &schema.TaskStatus{Worker: "n1", Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "cargo"}}
+	task := &api.TaskStatus{Worker: "n1", Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "cargo"}}
 
 	for hasPath, advice := range map[bool]string{false: AdviceOnPath + AdviceOnPrograms(), true: AdviceOnPrograms()} {
 		got := Of(task, Context{HasPath: hasPath})
@@ -32,7 +32,7 @@ func TestTaskWithGPUIsNotAdvisedAnImage(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "python"), nil, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	task := &schema.TaskStatus{Worker: "n1", Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "python"}}
+	task := &api.TaskStatus{Worker: "n1", Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "python"}}
 
 	got := Of(task, Context{NeedsGPU: true})
 	if len(got) != 1 || !strings.HasSuffix(got[0].Text, "on n1"+AdviceOnPath+AdviceOnSetup) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
@@ -12,7 +12,7 @@ import (
 // reading collects the notices of one task.
 type reading struct {
 	Context
-	task  *schema.TaskStatus
+	task  *api.TaskStatus
 	cause tasks.Cause
 
 	notices []Notice

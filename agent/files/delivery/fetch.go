@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
@@ -15,10 +15,10 @@ import (
 // FetchAgent is the part of the agent's API that a Fetch uses. Both client.Client and the job
 // service implement it.
 type FetchAgent interface {
-	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error)
+	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (api.Remaking, error)
 	// Checkpoints returns the tasks of job id that have a checkpoint. id may also identify a single
 	// task.
-	Checkpoints(ctx context.Context, id tasks.ID) ([]schema.TaskStatus, error)
+	Checkpoints(ctx context.Context, id tasks.ID) ([]api.TaskStatus, error)
 }
 
 // Fetch downloads the files that a job has produced so far, for scagent fetch and for the Go API.
@@ -31,7 +31,7 @@ type Fetch struct {
 	Receiver *Receiver
 
 	// Write writes the files of one result with Receiver, and reports their notes.
-	Write func(context.Context, *schema.StreamEvent) error
+	Write func(context.Context, *api.StreamEvent) error
 	// Waiting is called while the fetch waits for lost temporary files, once for each distinct
 	// reason.
 	Waiting func(why string)
@@ -42,7 +42,7 @@ type Fetch struct {
 // WriteResults writes the files of each result. If temporary files were lost, it asks the agent to
 // make them again and waits for them. After each event, it calls report with any error from writing
 // that event's files. It closes Results, and returns an error if the stream breaks.
-func (f *Fetch) WriteResults(ctx context.Context, report func(*schema.StreamEvent, error)) error {
+func (f *Fetch) WriteResults(ctx context.Context, report func(*api.StreamEvent, error)) error {
 	defer f.Results.Close()
 
 	for {
@@ -69,7 +69,7 @@ func (f *Fetch) WriteResults(ctx context.Context, report func(*schema.StreamEven
 
 // FetchedCheckpoint is the outcome of writing the checkpoint of one task.
 type FetchedCheckpoint struct {
-	Task   *schema.TaskStatus
+	Task   *api.TaskStatus
 	IsOnly bool // no other task of the fetch has a checkpoint
 	Moved  int  // number of files that were written
 	Notes  []note.Note
@@ -83,7 +83,7 @@ func (f *Fetch) WriteCheckpoints(ctx context.Context, report func(FetchedCheckpo
 	if err != nil {
 		return err
 	}
-	saved = slices.DeleteFunc(saved, func(t schema.TaskStatus) bool { return !HasCheckpoint(t) })
+	saved = slices.DeleteFunc(saved, func(t api.TaskStatus) bool { return !HasCheckpoint(t) })
 
 	for _, t := range saved {
 		before := f.Receiver.tally.Written

@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/backoff"
 )
@@ -25,7 +25,7 @@ var remakePauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 2 * time.S
 // recoverTemp handles failure, the error from writing the files of t. If a temporary file was lost
 // or unreachable, it waits until all the temporary files that the fetch still needs are available,
 // and returns nil. Results will then yield the task again. Any other failure is returned unchanged.
-func (f *Fetch) recoverTemp(ctx context.Context, t *schema.TaskStatus, failure error) error {
+func (f *Fetch) recoverTemp(ctx context.Context, t *api.TaskStatus, failure error) error {
 	if !missesTemp(failure) || f.recoveries >= maxRecoveries {
 		return failure
 	}
@@ -47,17 +47,17 @@ func (f *Fetch) recoverTemp(ctx context.Context, t *schema.TaskStatus, failure e
 }
 
 func missesTemp(err error) bool {
-	var rejected *schema.Error
+	var rejected *api.Error
 	if !errors.As(err, &rejected) {
 		return false
 	}
-	return rejected.Code == schema.CodeTempLost || rejected.Code == schema.CodeTempUnreachable
+	return rejected.Code == api.CodeTempLost || rejected.Code == api.CodeTempUnreachable
 }
 
 // neededBlobs returns the hashes of the selected temporary files of t and of the tasks that the
 // fetch hasn't reached yet. Asking for them together lets a single retry round remake all the lost
 // ones.
-func (f *Fetch) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs []string, _ error) {
+func (f *Fetch) neededBlobs(ctx context.Context, t *api.TaskStatus) (blobs []string, _ error) {
 	rest := f.Results.Rest()
 	defer rest.Close()
 

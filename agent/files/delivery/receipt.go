@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks"
@@ -17,7 +16,7 @@ import (
 
 // receiptTaker is a Source that takes receipts.
 type receiptTaker interface {
-	SendReceipt(ctx context.Context, id tasks.ID, r schema.Receipt, orDrop bool) (keptFor tasks.ID, err error)
+	SendReceipt(ctx context.Context, id tasks.ID, r api.Receipt, orDrop bool) (keptFor tasks.ID, err error)
 }
 
 // receiptTimeout limits how long sending the receipt for one task may take.
@@ -47,7 +46,7 @@ func (r *Receiver) queueTaskReceipt(ctx context.Context, task tasks.ID) {
 	r.ledger.Record(ledger.Delivery{Then: func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), receiptTimeout)
 		defer cancel()
-		agent.SendReceipt(ctx, task, schema.Receipt{}, true)
+		agent.SendReceipt(ctx, task, api.Receipt{}, true)
 	}})
 }
 
@@ -65,6 +64,6 @@ func (r *Receiver) sendRunReceipt(ctx context.Context, run *api.RunSummary) {
 	case r.tally.LeftTemp: // a later job that uses the -out-temp files needs the others too
 	default:
 		succeeded := run.Found || run.Done == run.Count
-		agent.SendReceipt(ctx, job.Run, schema.Receipt{OtherUser: r.isOthers}, succeeded)
+		agent.SendReceipt(ctx, job.Run, api.Receipt{OtherUser: r.isOthers}, succeeded)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -13,7 +13,7 @@ import (
 
 // selectingSource is a Source that leaves the unwanted contents out of a tree.
 type selectingSource interface {
-	GetSelection(ctx context.Context, task tasks.ID, r schema.SelectionRequest) (io.ReadCloser, error)
+	GetSelection(ctx context.Context, task tasks.ID, r api.SelectionRequest) (io.ReadCloser, error)
 }
 
 // projectSource is a Source that can download a project's results by transferring only the new
@@ -24,14 +24,14 @@ type projectSource interface {
 
 // openTree opens a tree that contains at least the wanted files. Older agents can't filter a tree,
 // and send all of it.
-func (r *Receiver) openTree(ctx context.Context, task *schema.TaskStatus, packed *schema.OutputStatus) (io.ReadCloser, error) {
+func (r *Receiver) openTree(ctx context.Context, task *api.TaskStatus, packed *api.OutputStatus) (io.ReadCloser, error) {
 	source, selects := r.cfg.Agent.(selectingSource)
 	if !selects || len(r.cfg.Only) == 0 || packed.Blob == "" {
 		return r.openContent(ctx, task, packed)
 	}
 
 	open := func(offset int64) (io.ReadCloser, error) {
-		return source.GetSelection(ctx, task.ID, schema.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(r.cfg.Only), Offset: offset})
+		return source.GetSelection(ctx, task.ID, api.SelectionRequest{Blob: packed.Blob, Patterns: rawtext.EscapeAll(r.cfg.Only), Offset: offset})
 	}
 
 	body, err := open(0)
@@ -45,7 +45,7 @@ func (r *Receiver) openTree(ctx context.Context, task *schema.TaskStatus, packed
 }
 
 // openContent returns the content of a file.
-func (r *Receiver) openContent(ctx context.Context, task *schema.TaskStatus, f *schema.OutputStatus) (io.ReadCloser, error) {
+func (r *Receiver) openContent(ctx context.Context, task *api.TaskStatus, f *api.OutputStatus) (io.ReadCloser, error) {
 	open := func(offset int64) (io.ReadCloser, error) {
 		if source, canCompare := r.cfg.Agent.(projectSource); canCompare && hasProject(task) && offset == 0 {
 			return source.GetProjectFile(ctx, task.ID, f.Blob, f.FullName())

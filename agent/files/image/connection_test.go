@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/image"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/test/harness/registrytest"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // serve makes every address lead to the registry, on a network in memory. A nil config means plain HTTP.

@@ -3,7 +3,7 @@
 //
 // Parse decides whether a name refers to a registry or a file. Source.Fetch then resolves the name
 // to a digest once, chooses the variants for the requested platforms, and streams each layer that
-// the agent lacks to a schema.LayerStore:
+// the agent lacks to a api.LayerStore:
 //
 //	source, err := image.Parse("python:3.12")
 //	if err != nil {

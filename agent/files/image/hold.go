@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // renewInterval is how often held layers are renewed. It is well below the 10 minutes for which an
@@ -16,13 +16,13 @@ const renewInterval = 2 * time.Minute
 // heldLayers wraps a LayerStore, and periodically renews every layer that it has found or stored so
 // that the agent doesn't delete it.
 type heldLayers struct {
-	store  schema.LayerStore
+	store  api.LayerStore
 	hashes sync.Map // the keys are strings
 }
 
 // holdLayers wraps store so that the layers found or stored through it are kept until release is
 // called, and for a few minutes afterwards.
-func holdLayers(ctx context.Context, store schema.LayerStore) (_ schema.LayerStore, release func()) {
+func holdLayers(ctx context.Context, store api.LayerStore) (_ api.LayerStore, release func()) {
 	h := &heldLayers{store: store}
 	ctx, cancel := context.WithCancel(ctx)
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -49,7 +49,7 @@ func (m *meter) add(layers int, bytes int64) {
 }
 
 // copyLayers copies the layers of image that the store doesn't have yet.
-func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.LayerStore, report func(Progress)) error {
+func copyLayers(ctx context.Context, image *tasks.Image, from origin, to api.LayerStore, report func(Progress)) error {
 	to, release := holdLayers(ctx, to)
 	defer release()
 
@@ -78,7 +78,7 @@ func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.
 }
 
 // missingLayers returns the layers of image that store lacks, without duplicates.
-func missingLayers(ctx context.Context, image *tasks.Image, store schema.LayerStore) (missing []tasks.Content, err error) {
+func missingLayers(ctx context.Context, image *tasks.Image, store api.LayerStore) (missing []tasks.Content, err error) {
 	for _, variant := range image.Variants {
 		for _, layer := range variant.Layers {
 			if slices.ContainsFunc(missing, func(c tasks.Content) bool { return c.Blob == layer.Blob }) {
@@ -97,7 +97,7 @@ func missingLayers(ctx context.Context, image *tasks.Image, store schema.LayerSt
 	return missing, nil
 }
 
-func copyLayer(ctx context.Context, layer tasks.Content, from origin, to schema.LayerStore, m *meter) error {
+func copyLayer(ctx context.Context, layer tasks.Content, from origin, to api.LayerStore, m *meter) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -114,7 +114,7 @@ func (s *selection) image(digest string) (*tasks.Image, error) {
 	case len(s.offered) == 0:
 		return nil, errors.New("it contains no image for any platform")
 	case len(s.found) == 0:
-		return nil, &schema.PlatformError{Offered: s.offered, Wanted: s.wanted}
+		return nil, &api.PlatformError{Offered: s.offered, Wanted: s.wanted}
 	}
 
 	image := &tasks.Image{Digest: digest}

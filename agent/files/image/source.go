@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/tasks"
 )
@@ -114,7 +114,7 @@ func isHere(text string) bool {
 // Fetch resolves the image, and returns it with a variant for each of the given platforms that it
 // supports. It copies the layers of those variants to the store. If the store is nil, no layers are
 // downloaded from a registry.
-func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+func (s *Source) Fetch(ctx context.Context, platforms []string, to api.LayerStore) (*tasks.Image, error) {
 	image, err := s.fetch(ctx, platforms, to)
 	switch {
 	case err == nil:
@@ -127,7 +127,7 @@ func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerS
 	return nil, fmt.Errorf("image %s: %w", s.name, err)
 }
 
-func (s *Source) fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+func (s *Source) fetch(ctx context.Context, platforms []string, to api.LayerStore) (*tasks.Image, error) {
 	if s.isMine { // platforms isn't needed, because the master skips workers of other platforms
 		return mine.Fetch(ctx, s.Mine, to)
 	}
@@ -157,8 +157,8 @@ func (s *Source) open(ctx context.Context) (origin, error) {
 	return openRegistry(ctx, s)
 }
 
-// Resolve is the schema.ImageResolver of agents. It uses no credentials and opens no image file.
-func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+// Resolve is the api.ImageResolver of agents. It uses no credentials and opens no image file.
+func Resolve(ctx context.Context, reference string, platforms []string, to api.LayerStore) (*tasks.Image, error) {
 	s, err := ParseReference(reference)
 	if err != nil {
 		return nil, err

@@ -26,7 +26,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine/internal/frozen"
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
 	"github.com/scagent/scagent/agent/files/mine/missed"
@@ -89,7 +89,7 @@ func checkSystem(goos string) error {
 // Fetch takes a snapshot of the user's programs, passes its packs to the store, and returns the
 // image. With a nil store it is a dry run that writes nothing, so the image's layers aren't
 // available.
-func Fetch(ctx context.Context, o Options, to schema.LayerStore) (*tasks.Image, error) {
+func Fetch(ctx context.Context, o Options, to api.LayerStore) (*tasks.Image, error) {
 	if err := CheckHost(); err != nil {
 		return nil, err
 	}
@@ -210,7 +210,7 @@ func remedyFor(found *survey.Survey) string {
 
 // freeze updates the cached snapshot and passes it to the agent. It holds the cache's lock until
 // the agent has the packs, because another command could replace them.
-func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to schema.LayerStore) (*tasks.Image, error) {
+func (o *Options) freeze(ctx context.Context, dir string, found *survey.Survey, to api.LayerStore) (*tasks.Image, error) {
 	store, err := frozen.Open(ctx, dir, o.Waiting)
 	if err != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w; hint: set XDG_CACHE_HOME to a directory that can store the snapshot", err)
@@ -272,7 +272,7 @@ func imageOf(snap *frozen.Snapshot, env []string) *tasks.Image {
 }
 
 // handOver passes the snapshot's packs and its listing to the store.
-func handOver(ctx context.Context, snap *frozen.Snapshot, to schema.LayerStore) error {
+func handOver(ctx context.Context, snap *frozen.Snapshot, to api.LayerStore) error {
 	for _, pack := range snap.Listing.Packs() {
 		if err := handOverPack(ctx, pack, snap.Files[pack.Blob], to); err != nil {
 			return err
@@ -284,9 +284,9 @@ func handOver(ctx context.Context, snap *frozen.Snapshot, to schema.LayerStore) 
 	return err
 }
 
-func handOverPack(ctx context.Context, pack tasks.Content, path string, to schema.LayerStore) error {
+func handOverPack(ctx context.Context, pack tasks.Content, path string, to api.LayerStore) error {
 	has := to.HasLayer
-	if sharing, ok := to.(schema.PackStore); ok {
+	if sharing, ok := to.(api.PackStore); ok {
 		has = func(ctx context.Context, hash string) (bool, error) { return sharing.KeepPack(ctx, hash, path) }
 	}
 	if isKept, err := has(ctx, pack.Blob); isKept || err != nil {
@@ -309,6 +309,6 @@ func handOverPack(ctx context.Context, pack tasks.Content, path string, to schem
 
 // isFull reports whether an agent lacks space.
 func isFull(err error) bool {
-	var refusal *schema.Error
+	var refusal *api.Error
 	return errors.Is(err, taskerr.ErrStoreFull) || errors.As(err, &refusal) && refusal.Status == http.StatusInsufficientStorage
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -52,7 +52,7 @@ func (p *KeptPool) awaitAnnounced(k api.Keepers) {
 	leader := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.State == api.KeeperLeader })
 
 	p.awaitViews(func(members []membership.Member) error {
-		pool, _ := api.PoolOf(members)
+		pool, _ := jobs.PoolOf(members)
 		for i, h := range k.Keepers {
 			at := slices.IndexFunc(members, func(m membership.Member) bool { return m.ID == h.ID })
 			switch {
@@ -103,7 +103,7 @@ func (p *KeptPool) AwaitOnlyKeepers(want ...string) {
 func (p *KeptPool) AwaitSets(n int) {
 	p.T.Helper()
 	p.awaitViews(func(members []membership.Member) error {
-		pools := server.PoolsOf(members)
+		pools := jobs.PoolsOf(members)
 		isAway := func(m membership.Member) bool { return m.Status != membership.Alive }
 		if len(pools) != n || slices.ContainsFunc(pools, isAway) {
 			return fmt.Errorf("the members pool are %+v, want %d that are alive", pools, n)

@@ -5,7 +5,6 @@ import (
 	"net/http/httptest"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/backup"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
@@ -22,7 +21,7 @@ func (u BackupCaller) OwnsAgent() bool { return bool(u) }
 // BackUp writes a backup of n1 to dir.
 func (p *KeptPool) BackUp(dir string) {
 	answer := httptest.NewRecorder()
-	request := httptest.NewRequestWithContext(schema.WithUser(p.T.Context(), BackupCaller(true)), "GET", "/v1/backup", nil)
+	request := httptest.NewRequestWithContext(api.WithUser(p.T.Context(), BackupCaller(true)), "GET", "/v1/backup", nil)
 	p.Agent(1).APIHandler().ServeHTTP(answer, request)
 
 	if err := backup.Unpack(answer.Body, dir); err != nil {
@@ -46,7 +45,7 @@ func (u socketUser) User() string { return string(u) }
 func (p *KeptPool) ClientOf(user string, i int) *client.Client {
 	h := p.Agent(i).APIHandler()
 	c := client.ForHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, r.WithContext(schema.WithUser(r.Context(), socketUser(user))))
+		h.ServeHTTP(w, r.WithContext(api.WithUser(r.Context(), socketUser(user))))
 	}))
 	p.T.Cleanup(c.Close)
 	return c

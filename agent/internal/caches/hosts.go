@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/fleet"
 	"github.com/scagent/scagent/agent/internal/membercall"
@@ -23,22 +23,22 @@ const (
 
 	// maxEntriesOfAllHosts limits the total number of entries returned for a large pool. Each host
 	// gets an equal share.
-	maxEntriesOfAllHosts = 20 * schema.MaxCacheEntries
+	maxEntriesOfAllHosts = 20 * api.MaxCacheEntries
 )
 
 // OfHosts returns the caches of the selected hosts, ordered by name.
-func (s *Service) OfHosts(ctx context.Context, r schema.CacheRequest) ([]schema.HostCache, error) {
+func (s *Service) OfHosts(ctx context.Context, r api.CacheRequest) ([]api.HostCache, error) {
 	hosts, err := s.selectHosts(r)
 	if err != nil {
 		return nil, err
 	}
 
-	hasOthers := slices.ContainsFunc(hosts, func(m schema.Member) bool { return !m.Self })
+	hasOthers := slices.ContainsFunc(hosts, func(m api.Member) bool { return !m.Self })
 	if hasOthers && !s.Submits {
-		return nil, schema.ErrWorkerToken
+		return nil, api.ErrWorkerToken
 	}
 
-	caches := make([]schema.HostCache, len(hosts))
+	caches := make([]api.HostCache, len(hosts))
 	var requests errgroup.Group
 	requests.SetLimit(hostsAtOnce)
 	for i, host := range hosts {
@@ -51,29 +51,29 @@ func (s *Service) OfHosts(ctx context.Context, r schema.CacheRequest) ([]schema.
 }
 
 // selectHosts returns the members that r selects.
-func (s *Service) selectHosts(r schema.CacheRequest) ([]schema.Member, error) {
+func (s *Service) selectHosts(r api.CacheRequest) ([]api.Member, error) {
 	hosts := fleet.Hosts(s.Conns.Pool, s.Members())
 	if len(r.On) > 0 {
 		return fleet.Named(hosts, r.On)
 	}
-	return slices.DeleteFunc(hosts, func(m schema.Member) bool { return !r.All && !m.Self }), nil
+	return slices.DeleteFunc(hosts, func(m api.Member) bool { return !r.All && !m.Self }), nil
 }
 
 // ofHost returns the cache of one host, with at most maxEntries entries. A failure is reported in
 // the result's Error field.
-func (s *Service) ofHost(ctx context.Context, host schema.Member, clears bool, maxEntries int) schema.HostCache {
+func (s *Service) ofHost(ctx context.Context, host api.Member, clears bool, maxEntries int) api.HostCache {
 	cache, err := s.request(ctx, host, clears)
 	if err != nil {
-		cache = schema.HostCache{Error: err.Error()}
+		cache = api.HostCache{Error: err.Error()}
 	}
 
 	cache.ID = host.ID
 	cache.Name = host.Name
-	cache.Entries = append([]schema.CacheEntry{}, cache.Entries[:min(len(cache.Entries), maxEntries)]...)
+	cache.Entries = append([]api.CacheEntry{}, cache.Entries[:min(len(cache.Entries), maxEntries)]...)
 	return cache
 }
 
-func (s *Service) request(ctx context.Context, host schema.Member, clears bool) (cache schema.HostCache, err error) {
+func (s *Service) request(ctx context.Context, host api.Member, clears bool) (cache api.HostCache, err error) {
 	if host.Self {
 		return s.local(clears), nil
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
@@ -25,7 +25,7 @@ const maxLabelLength = 200
 type Service struct {
 	Budget  *budget.Budget
 	Conns   *reach.Connector
-	Members func() []schema.Member
+	Members func() []api.Member
 	Submits bool // this node has the right to submit
 	Log     *slog.Logger
 }
@@ -49,8 +49,8 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // local describes this host's cache, after clearing it if clears is set. It leaves the host's id
 // and name empty.
-func (s *Service) local(clears bool) schema.HostCache {
-	var cache schema.HostCache
+func (s *Service) local(clears bool) api.HostCache {
+	var cache api.HostCache
 	if clears {
 		cache.Removed = sumOf(joinPrograms(s.Budget.Clear()))
 	}
@@ -62,12 +62,12 @@ func (s *Service) local(clears bool) schema.HostCache {
 	slices.SortFunc(kept, func(a, b budget.Entry) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), b.LastUse.Compare(a.LastUse))
 	})
-	for _, e := range kept[:min(len(kept), schema.MaxCacheEntries)] {
-		cache.Entries = append(cache.Entries, schema.CacheEntry{
+	for _, e := range kept[:min(len(kept), api.MaxCacheEntries)] {
+		cache.Entries = append(cache.Entries, api.CacheEntry{
 			Kind:    string(e.Kind),
 			Label:   tasks.Shorten(e.Label, maxLabelLength),
 			Bytes:   e.Bytes,
-			LastUse: schema.TimeOf(e.LastUse),
+			LastUse: api.TimeOf(e.LastUse),
 			InUse:   e.InUse,
 		})
 	}
@@ -101,8 +101,8 @@ func joinPrograms(entries []budget.Entry) (joined []budget.Entry) {
 	return append(joined, all)
 }
 
-func sumOf(entries []budget.Entry) schema.CacheSum {
-	sum := schema.CacheSum{Count: len(entries)}
+func sumOf(entries []budget.Entry) api.CacheSum {
+	sum := api.CacheSum{Count: len(entries)}
 	for _, e := range entries {
 		sum.Bytes += e.Bytes
 	}

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/hints"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // heldFile is a content of a master.

@@ -15,11 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // Speeds of links in bytes a second.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 )
 
@@ -26,23 +26,23 @@ var (
 
 // Change applies a valid change to the named hosts, and waits for all of them. They are asked at the same time,
 // because a drain must not wait for the tasks of another host.
-func (s *Service) Change(ctx context.Context, r schema.HostsRequest) ([]schema.HostOutcome, error) {
+func (s *Service) Change(ctx context.Context, r api.HostsRequest) ([]api.HostOutcome, error) {
 	all := Hosts(s.Conns.Pool, s.Members())
 	hosts, err := Named(withoutReplaced(all, r.On), r.On)
 	if err != nil {
 		return nil, err
 	}
 
-	if slices.ContainsFunc(hosts, func(m schema.Member) bool { return !m.Self }) {
+	if slices.ContainsFunc(hosts, func(m api.Member) bool { return !m.Self }) {
 		if !s.Conns.Secured() {
-			return nil, &schema.Error{Code: schema.CodeBadRequest, Status: http.StatusBadRequest, Message: errOpenPool.Error()}
+			return nil, &api.Error{Code: api.CodeBadRequest, Status: http.StatusBadRequest, Message: errOpenPool.Error()}
 		}
 		if !s.Submits {
-			return nil, schema.ErrWorkerToken
+			return nil, api.ErrWorkerToken
 		}
 	}
 
-	outcomes := make([]schema.HostOutcome, len(hosts))
+	outcomes := make([]api.HostOutcome, len(hosts))
 	var requests sync.WaitGroup
 	for i, host := range hosts {
 		requests.Go(func() {
@@ -63,17 +63,17 @@ func (s *Service) Change(ctx context.Context, r schema.HostsRequest) ([]schema.H
 
 // withoutReplaced drops each failed host that has the same name as a live one, as happens after a
 // reinstall. It keeps such a host if its id is in names.
-func withoutReplaced(hosts []schema.Member, names []string) []schema.Member {
+func withoutReplaced(hosts []api.Member, names []string) []api.Member {
 	isLive := map[string]bool{}
 	for _, m := range hosts {
 		isLive[m.Name] = isLive[m.Name] || m.Status != "failed"
 	}
-	return slices.DeleteFunc(hosts, func(m schema.Member) bool {
+	return slices.DeleteFunc(hosts, func(m api.Member) bool {
 		return m.Status == "failed" && isLive[m.Name] && !slices.Contains(names, m.ID)
 	})
 }
 
-func (s *Service) ask(ctx context.Context, host schema.Member, change schema.HostChange) (outcome schema.HostOutcome, err error) {
+func (s *Service) ask(ctx context.Context, host api.Member, change api.HostChange) (outcome api.HostOutcome, err error) {
 	if host.Self {
 		return s.changeHere(ctx, host.Name, change), nil
 	}
@@ -94,7 +94,7 @@ func (s *Service) ask(ctx context.Context, host schema.Member, change schema.Hos
 		return outcome, nil
 	case !errors.As(err, &rejected):
 		s.Log.Debug("agent: request to change a host failed", "id", host.ID, "err", err)
-		return schema.HostOutcome{}, ErrAbsent
+		return api.HostOutcome{}, ErrAbsent
 	case membercall.LacksRoute(err), rejected.Code == http.StatusBadRequest:
 		return outcome, ErrOld
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -18,12 +18,12 @@ const (
 
 // awaitGossip waits until this node's member list shows the change on each host that has made it. Otherwise a script
 // that labels hosts and then selects them by that label would miss some.
-func (s *Service) awaitGossip(ctx context.Context, change schema.HostChange, outcomes []schema.HostOutcome) {
+func (s *Service) awaitGossip(ctx context.Context, change api.HostChange, outcomes []api.HostOutcome) {
 	changed := map[string]bool{}
 	for _, o := range outcomes {
 		changed[o.ID] = o.Error == ""
 	}
-	isStale := func(m schema.Member) bool { return changed[m.ID] && m.Status != "failed" && !shows(m, change) }
+	isStale := func(m api.Member) bool { return changed[m.ID] && m.Status != "failed" && !shows(m, change) }
 
 	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
 	defer cancel()
@@ -32,11 +32,11 @@ func (s *Service) awaitGossip(ctx context.Context, change schema.HostChange, out
 }
 
 // shows reports whether the entry of a member reflects a change.
-func shows(m schema.Member, change schema.HostChange) bool {
+func shows(m api.Member, change api.HostChange) bool {
 	if change.Data != nil {
 		// Apply only fails if the data has been replaced since. Both results are then empty, which
 		// ends the wait.
-		known, _ := new(schema.DataChange).Apply(m.Data)
+		known, _ := new(api.DataChange).Apply(m.Data)
 		wanted, _ := change.Data.Apply(m.Data)
 		return bytes.Equal(known, wanted)
 	}

@@ -14,14 +14,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-// Path is the route on a node's port. A POST contains a schema.HostChange, and is answered with a schema.HostOutcome.
+// Path is the route on a node's port. A POST contains a api.HostChange, and is answered with a api.HostOutcome.
 const Path = "/scagent/v1/host"
 
 const maxRequestBytes = 1 << 20
@@ -32,13 +32,13 @@ var errOpenPool = errors.New("can't change another host in a pool without a secr
 // hosts. Its fields are constant.
 type Service struct {
 	Conns   *reach.Connector
-	Members func() []schema.Member
+	Members func() []api.Member
 	Submits bool  // this node has the right to submit
 	Refusal error // why this host accepts no changes from others; nil if it does
 	Log     *slog.Logger
 
 	// Apply makes a valid change on this host.
-	Apply func(context.Context, schema.HostChange) (*schema.Availability, error)
+	Apply func(context.Context, api.HostChange) (*api.Availability, error)
 }
 
 // ServeHTTP applies a change that another member requests. In a pool with a secret, the router has
@@ -49,7 +49,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	var change schema.HostChange
+	var change api.HostChange
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	decoder.DisallowUnknownFields() // so that a newer release doesn't think we applied a field we don't know
 	if err := cmp.Or(decoder.Decode(&change), change.Check()); err != nil {
@@ -68,23 +68,23 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // changeHere logs who asks for a change, and makes it unless this host refuses.
-func (s *Service) changeHere(ctx context.Context, asker string, change schema.HostChange) (outcome schema.HostOutcome) {
+func (s *Service) changeHere(ctx context.Context, asker string, change api.HostChange) (outcome api.HostOutcome) {
 	by, what := logs.Quoted("by", asker), logs.Quoted("change", describe(change))
 	if s.Refusal != nil {
 		s.Log.Info("agent: refused a remote change to this host", by, what)
-		return schema.HostOutcome{Error: s.Refusal.Error()}
+		return api.HostOutcome{Error: s.Refusal.Error()}
 	}
 
 	s.Log.Info("agent: remote change to this host", by, what)
 	availability, err := s.Apply(ctx, change)
 	if err != nil {
-		return schema.HostOutcome{Error: err.Error()}
+		return api.HostOutcome{Error: err.Error()}
 	}
-	return schema.HostOutcome{Availability: availability}
+	return api.HostOutcome{Availability: availability}
 }
 
 // describe returns a change for the log.
-func describe(c schema.HostChange) string {
+func describe(c api.HostChange) string {
 	switch {
 	case c.Drain:
 		return "drain"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -16,14 +16,14 @@ type Backend interface {
 	Pager
 	Repeater
 
-	Info() schema.Info
-	APIMembers() []schema.Member
+	Info() api.Info
+	APIMembers() []api.Member
 
 	Submit(ctx context.Context, s tasks.Submission) (*master.Run, error)
 	SubmitFollowed(ctx context.Context, s tasks.Submission) (*master.Run, *master.Follower, error)
 	// APIBatch starts a run to which tasks can be added, and returns it with a follower that
 	// receives the results. A detached run has no follower.
-	APIBatch(target tasks.Target, options tasks.Options, limit int) (schema.Batch, *master.Follower, error)
+	APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error)
 	DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice, error)
 	Task(id tasks.ID) (tasks.Result, error) // may return tasks.ErrUnknown
 	Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
@@ -41,7 +41,7 @@ type (
 		APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) // calls master.Master.FindReusable
 	}
 	rejoiningBackend interface {
-		APIBatchOf(*master.Batch) schema.Batch
+		APIBatchOf(*master.Batch) api.Batch
 	}
 	tempBackend interface {
 		// OpenTemp opens a temporary file on the worker that holds it. Any error is a
@@ -134,7 +134,7 @@ func (backendDefaults) ReleaseOf(tasks.ID) release.Number          { return 0 }
 // ownedBy returns a Lister that lists only the given owner's jobs.
 func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {
 	if b.shared == nil {
-		return nil, schema.RejectParameter(schema.OwnerParameter, "note: this agent doesn't record owners")
+		return nil, api.RejectParameter(api.OwnerParameter, "note: this agent doesn't record owners")
 	}
 	return b.shared.OwnedBy(owner), nil
 }
@@ -152,7 +152,7 @@ func (b *fullBackend) cancellerFor(ctx context.Context) Canceller {
 // backend lacks it.
 func (b *fullBackend) attempts() (attemptBackend, error) {
 	if b.attempt == nil {
-		return nil, schema.RejectParameter(schema.AttemptParameter, "note: this agent doesn't keep earlier attempts")
+		return nil, api.RejectParameter(api.AttemptParameter, "note: this agent doesn't keep earlier attempts")
 	}
 	return b.attempt, nil
 }
@@ -161,7 +161,7 @@ func (b *fullBackend) attempts() (attemptBackend, error) {
 // lacks it.
 func (b *fullBackend) earlierResults() (reusingBackend, error) {
 	if b.reusing == nil {
-		return nil, schema.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
+		return nil, api.BadRequest("this agent can't look up earlier results; hint: submit the tasks instead")
 	}
 	return b.reusing, nil
 }
@@ -170,7 +170,7 @@ func (b *fullBackend) earlierResults() (reusingBackend, error) {
 // the backend lacks it.
 func (b *fullBackend) limitChanger() (limitBackend, error) {
 	if b.limits == nil {
-		return nil, schema.BadRequest("this agent can't change a limit in all jobs at once; hint: change each job by its ID")
+		return nil, api.BadRequest("this agent can't change a limit in all jobs at once; hint: change each job by its ID")
 	}
 	return b.limits, nil
 }
@@ -182,7 +182,7 @@ func (b *fullBackend) canRejoin() bool { return b.rejoining != nil }
 // lacks it.
 func (b *fullBackend) rejoiner() (rejoiningBackend, error) {
 	if !b.canRejoin() {
-		return nil, schema.BadRequest("this agent doesn't support rejoin")
+		return nil, api.BadRequest("this agent doesn't support rejoin")
 	}
 	return b.rejoining, nil
 }

@@ -3,11 +3,11 @@ package jobs
 import (
 	"errors"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
-// These are the methods of master.Batch that the service uses in addition to schema.Batch. That
+// These are the methods of master.Batch that the service uses in addition to api.Batch. That
 // interface is released, so they can't be added to it.
 type (
 	durableBatch interface {
@@ -26,16 +26,16 @@ type (
 	}
 )
 
-// fullBatch wraps a schema.Batch, and supplies a default for each optional method that it lacks.
+// fullBatch wraps a api.Batch, and supplies a default for each optional method that it lacks.
 type fullBatch struct {
-	schema.Batch
+	api.Batch
 	durableBatch
 	rejoinableBatch
 	countingBatch
 	releaseBatch
 }
 
-func adaptBatch(b schema.Batch) *fullBatch {
+func adaptBatch(b api.Batch) *fullBatch {
 	full := &fullBatch{Batch: b}
 	defaults := batchDefaults{full}
 
@@ -58,7 +58,7 @@ func (batchDefaults) Commit() error {
 }
 
 func (batchDefaults) CountUnsent() error {
-	return schema.BadTask("this agent can't count unsent tasks; hint: omit that line")
+	return api.BadTask("this agent can't count unsent tasks; hint: omit that line")
 }
 
 func (d batchDefaults) Interrupt() {

@@ -10,17 +10,17 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/reuse"
 )
 
 // BatchRequest describes a batch, apart from its tasks. The tasks are passed separately as a
-// reader, with one schema.BatchTask in JSON per line, because there can be millions of them and
+// reader, with one api.BatchTask in JSON per line, because there can be millions of them and
 // most are forwarded to the keepers unchanged.
 type BatchRequest struct {
-	schema.BatchRequest
+	api.BatchRequest
 	Provenance
 	Notices bool // also send the follower notices meant for people
 }
@@ -43,7 +43,7 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 	if r.ClientHalt != "" {
 		halt, err := tasks.ParseHalt(r.ClientHalt)
 		if err != nil {
-			return options, schema.BadRequest("invalid %s header %.80q: %v", schema.ClientHaltHeader, r.ClientHalt, err)
+			return options, api.BadRequest("invalid %s header %.80q: %v", api.ClientHaltHeader, r.ClientHalt, err)
 		}
 		options.ClientHalt = &halt
 	}
@@ -64,7 +64,7 @@ func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
 // SubmitBatch submits a detached batch, whose tasks it reads from lines. The batch goes to the
 // keepers if the pool has any. Its tasks start only once all of them are stored, and none remain
 // after an error.
-func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.Reader) (none Answer[schema.Submitted], _ error) {
+func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.Reader) (none Answer[api.Submitted], _ error) {
 	req.Detached = true
 	if !req.HandsOver() {
 		return none, fmt.Errorf("%w: ephemeral can't be used with a detached batch", tasks.ErrBadOptions)
@@ -76,7 +76,7 @@ func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.
 	}
 
 	if res, err := svc.offerBatchToKeepers(ctx, &req, lines); res != nil || err != nil {
-		return decodeAnswer[schema.Submitted](res, err)
+		return decodeAnswer[api.Submitted](res, err)
 	}
 
 	b, err := svc.openBatch(&req, options)
@@ -164,14 +164,14 @@ func (svc *Service) newBatch(req *BatchRequest, run *fullBatch, f *master.Follow
 }
 
 // submittedBatch returns the description of a batch.
-func submittedBatch(b *fullBatch, o *tasks.Options) schema.Submitted {
-	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
+func submittedBatch(b *fullBatch, o *tasks.Options) api.Submitted {
+	return api.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []api.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
 }
 
 // commit starts the detached batch b, and returns first, which describes it. If an earlier job has
 // the same key, it returns that job's description instead. err is the error from adding the tasks.
 // If it isn't nil, commit cancels the batch.
-func commit(ctx context.Context, b *fullBatch, first schema.Submitted, err error) (schema.Submitted, error) {
+func commit(ctx context.Context, b *fullBatch, first api.Submitted, err error) (api.Submitted, error) {
 	if err == nil {
 		err = endUpload(ctx)
 	}
@@ -220,7 +220,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 	var held map[string]int64 // sizes of the blobs that the batch holds, by hash; nil before the first task
 	lackedFiles := false
 	for lines.Scan() {
-		parsed, err := schema.ParseBatchTask(lines.Bytes())
+		parsed, err := api.ParseBatchTask(lines.Bytes())
 		if parsed.Index != nil {
 			b.index = *parsed.Index
 		}
@@ -240,7 +240,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		if err := (&converter{ctx: ctx, b: b.svc.backend, held: held}).settle(&t); err != nil {
 			return err
 		}
-		t.By = schema.UserOf(ctx)
+		t.By = api.UserOf(ctx)
 		if err := b.signDraft(&t); err != nil {
 			return err
 		}
@@ -299,10 +299,10 @@ func LineError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, bufio.ErrTooLong):
-		return &schema.Error{Code: schema.CodeTooLarge, Message: fmt.Sprintf("a line is longer than %d bytes; hint: upload large files with PUT /v1/blobs", MaxTaskBytes),
+		return &api.Error{Code: api.CodeTooLarge, Message: fmt.Sprintf("a line is longer than %d bytes; hint: upload large files with PUT /v1/blobs", MaxTaskBytes),
 			Status: http.StatusRequestEntityTooLarge}
 	default:
-		return schema.BadRequest("the body is incomplete: %v", err)
+		return api.BadRequest("the body is incomplete: %v", err)
 	}
 }
 
@@ -311,13 +311,13 @@ type batchEvents struct {
 	*master.Follower
 	storeEnd sync.Once
 
-	kept   bool         // from schema.BatchRequest.Kept
-	starts bool         // from schema.BatchRequest.Starts
+	kept   bool         // from api.BatchRequest.Kept
+	starts bool         // from api.BatchRequest.Starts
 	open   atomic.Int64 // number of added tasks whose results Next hasn't returned yet
 	busy   bool
 }
 
-func (b *batchEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
+func (b *batchEvents) Next(ctx context.Context) (api.StreamEvent, error) {
 	b.busy = false
 	for {
 		ev, err := b.Follower.Next(ctx)
@@ -325,7 +325,7 @@ func (b *batchEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
 			b.storeEnd.Do(b.StoreEnd)
 		}
 		if err != nil {
-			return schema.StreamEvent{}, err
+			return api.StreamEvent{}, err
 		}
 
 		if !b.wants(ev.Type) {
@@ -356,7 +356,7 @@ func (b *batchEvents) wants(t master.EventType) bool {
 }
 
 // dropOutput removes the stored stdout and stderr from s.
-func dropOutput(s *schema.TaskStatus) {
+func dropOutput(s *api.TaskStatus) {
 	s.Stdout = nil
 	s.StdoutBase64 = nil
 	s.Stderr = nil

@@ -7,7 +7,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -19,22 +19,22 @@ const maxDrafts = 100_000
 
 // SetList stores the complete list of tasks for one of this agent's batches, so that a retry can
 // run the tasks that were never added.
-func (svc *Service) SetList(ctx context.Context, id tasks.ID, req schema.ListRequest) error {
+func (svc *Service) SetList(ctx context.Context, id tasks.ID, req api.ListRequest) error {
 	run, err := svc.backend.Run(id)
 	if err != nil {
 		return svc.unknown(id, err)
 	}
 	if req.Blob == "" || req.Count < 1 {
-		return schema.BadRequest("a list needs a blob and a count of at least 1")
+		return api.BadRequest("a list needs a blob and a count of at least 1")
 	}
 
-	common, err := schema.ParseBatchTask(req.Common)
+	common, err := api.ParseBatchTask(req.Common)
 	if err != nil {
 		return err
 	}
 
 	l := master.List{Count: req.Count, Lines: tasks.Content{Blob: req.Blob}, Common: common.Task}
-	l.Common.By = schema.UserOf(ctx)
+	l.Common.By = api.UserOf(ctx)
 
 	c := &converter{ctx: svc.withImages(ctx, tasks.Target{}, false), b: svc.backend}
 	if err := cmp.Or(c.content(&l.Lines, "blob", "blob"), c.settle(&l.Common)); err != nil {
@@ -51,7 +51,7 @@ func (b *Batch) signDraft(t *tasks.Task) error {
 		return nil
 	}
 	if b.handsOver {
-		return schema.BadTask("a detached batch can't contain a draft; hint: send the task with its files")
+		return api.BadTask("a detached batch can't contain a draft; hint: send the task with its files")
 	}
 
 	t.Draft.By = t.By
@@ -78,7 +78,7 @@ func (svc *Service) unfinished(id tasks.ID) (*master.Repetition, error) {
 		}
 
 		if err := svc.readList(again.Rest, again.Options.Round.FirstNew, yield); err != nil {
-			again.Err = schema.BadTask("can't read the stored list of job %s: %v; hint: submit the job again", id.Short(), err)
+			again.Err = api.BadTask("can't read the stored list of job %s: %v; hint: submit the job again", id.Short(), err)
 		}
 	}
 	return again, nil
@@ -107,12 +107,12 @@ func (svc *Service) readList(l *master.List, from int, yield func(uint32, tasks.
 			continue
 		}
 
-		line, err := schema.ParseBatchTask(lines.Bytes())
+		line, err := api.ParseBatchTask(lines.Bytes())
 		if err != nil {
 			return err
 		}
 
-		t := schema.WithCommon(&line.Task, &l.Common)
+		t := api.WithCommon(&line.Task, &l.Common)
 		if t.Draft != nil {
 			t.Draft.By = l.Common.By
 		}

@@ -4,28 +4,28 @@ import (
 	"context"
 	"errors"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 // Cancel stops a task, or all the tasks of a job or run, on behalf of the caller.
-func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
+func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason) (api.Stopped, error) {
 	cancel := func(c Canceller, id tasks.ID) (int, error) { return c.Cancel(id, reason) }
-	return svc.stop(ctx, ref, schema.CancelRequest{Reason: reason.String()}, cancel)
+	return svc.stop(ctx, ref, api.CancelRequest{Reason: reason.String()}, cancel)
 }
 
 // CancelUnlessDetached cancels one of this agent's jobs for the client that submitted it. It leaves
 // the job running if it has been detached since.
-func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
+func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason tasks.StopReason) (api.Stopped, error) {
 	if run, err := svc.runOf(ref.ID); err == nil && run.WasDetached() {
-		return schema.Stopped{Detached: true}, nil
+		return api.Stopped{Detached: true}, nil
 	}
 	return svc.Cancel(ctx, ref, reason)
 }
 
 // Drop cancels only the tasks that haven't started yet.
-func (svc *Service) Drop(ctx context.Context, ref Ref) (schema.Stopped, error) {
-	return svc.stop(ctx, ref, schema.CancelRequest{Queued: true}, Canceller.Drop)
+func (svc *Service) Drop(ctx context.Context, ref Ref) (api.Stopped, error) {
+	return svc.stop(ctx, ref, api.CancelRequest{Queued: true}, Canceller.Drop)
 }
 
 // stopper stops one run or task of this agent.
@@ -33,9 +33,9 @@ type stopper func(c Canceller, id tasks.ID) (stopped int, err error)
 
 // stop forwards req if another node owns the job. Otherwise, it calls the stopper for each of the
 // job's rounds.
-func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest, stop stopper) (schema.Stopped, error) {
+func (svc *Service) stop(ctx context.Context, ref Ref, req api.CancelRequest, stop stopper) (api.Stopped, error) {
 	c := call{route: "POST /v1/tasks/{id}/cancel", ref: ref, body: req}
-	return atOwner(ctx, svc, c, func() (total schema.Stopped, _ error) {
+	return atOwner(ctx, svc, c, func() (total api.Stopped, _ error) {
 		parts, err := svc.partsOf(ref)
 		if err != nil {
 			return total, err

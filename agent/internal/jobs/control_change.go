@@ -4,32 +4,32 @@ import (
 	"context"
 	"errors"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // Change applies change to a job, and returns the job's summary. If the job has only one task, id
 // may be that task's id.
-func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
+func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change) (api.RunSummary, error) {
 	c := call{route: "POST /v1/tasks/{id}/change", ref: Ref{ID: id}, body: change}
-	s, err := atOwner(ctx, svc, c, func() (schema.RunSummary, error) { return svc.change(ctx, id, change) })
+	s, err := atOwner(ctx, svc, c, func() (api.RunSummary, error) { return svc.change(ctx, id, change) })
 
-	var rejected *schema.Error
-	if errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound { // an older owner lacks the route
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeNotFound { // an older owner lacks the route
 		rejected.Message = "the agent that stores " + id.Short() + " is too old to change jobs; hint: restart it with this version of scagent"
 		return s, rejected
 	}
 	return s, err
 }
 
-func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (none schema.RunSummary, _ error) {
+func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (none api.RunSummary, _ error) {
 	run, err := svc.runOf(id)
 	if err != nil {
 		return none, svc.unknown(id, err)
 	}
 	if id != run.ID() && run.Several() {
-		return none, schema.BadRequest("%s is a single task, but only a whole job can be changed; hint: use the job's ID, %s", id.Short(), run.ID())
+		return none, api.BadRequest("%s is a single task, but only a whole job can be changed; hint: use the job's ID, %s", id.Short(), run.ID())
 	}
 
 	if err := run.Change(ctx, c); err != nil {
@@ -42,7 +42,7 @@ func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (no
 
 // summaryOfChanged returns the summary of the whole job if run is the first run of a retried job,
 // and the summary of run alone otherwise.
-func (svc *Service) summaryOfChanged(run *master.Run) (schema.RunSummary, error) {
+func (svc *Service) summaryOfChanged(run *master.Run) (api.RunSummary, error) {
 	if job := run.RetriedJob(); job != nil && job.First().ID() == run.ID() {
 		return svc.summaryOfJob(run.ID())
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/ownership"
 )
@@ -16,9 +16,9 @@ import (
 // ChangeLimit changes a limit in all of owner's jobs: on this agent, on the keepers, and on the
 // other copies of the same program. If owner is zero, it defaults to the caller. See
 // master.Master.ChangeLimit for details.
-func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (none schema.ChangedJobs, _ error) {
+func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (none api.ChangedJobs, _ error) {
 	if limit == (tasks.Limit{}) {
-		return none, schema.BadRequest("the limit is missing: expected NAME=N or NAME=N/DURATION")
+		return none, api.BadRequest("the limit is missing: expected NAME=N or NAME=N/DURATION")
 	}
 	if err := (tasks.Change{Limit: limit}).Validate(); err != nil {
 		return none, err
@@ -39,7 +39,7 @@ func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, l
 	}
 
 	here, err := own.ChangeLimit(ctx, owner, limit)
-	return schema.ChangedJobs{Changed: elsewhere + here}, err
+	return api.ChangedJobs{Changed: elsewhere + here}, err
 }
 
 // changeLimit sends the change to the keepers and to the other copies of a program, and returns
@@ -53,19 +53,19 @@ func (o *Owners) changeLimit(ctx context.Context, owner ownership.Identity, limi
 		o.AwaitSearch(ctx, deadlineOf(ctx))
 	}
 	if _, err := o.awaitPool(ctx); err != nil {
-		return 0, &schema.Error{Code: schema.CodeNoMajority, Message: fmt.Sprintf("the limit wasn't changed: %v", err), Status: http.StatusServiceUnavailable}
+		return 0, &api.Error{Code: api.CodeNoMajority, Message: fmt.Sprintf("the limit wasn't changed: %v", err), Status: http.StatusServiceUnavailable}
 	}
 
-	c := call{route: "POST /v1/limits/change", query: schema.OwnerQuery(owner), body: schema.LimitChange{Limit: limit}}
+	c := call{route: "POST /v1/limits/change", query: api.OwnerQuery(owner), body: api.LimitChange{Limit: limit}}
 	for _, node := range append(o.presentPools(), o.siblings()...) {
 		req := c.request()
 		res, err := o.ask(ctx, o.Pool.Transport, node, req, bytes.NewReader(req.Body))
 		if err != nil {
 			text := "an agent that stores your jobs stopped responding, so some may still have the old limit; hint: try again"
-			return 0, &schema.Error{Code: schema.CodeOwnerAway, Message: text, Status: http.StatusServiceUnavailable}
+			return 0, &api.Error{Code: api.CodeOwnerAway, Message: text, Status: http.StatusServiceUnavailable}
 		}
 
-		answer, err := decodeAnswer[schema.ChangedJobs](successOf(res, nil))
+		answer, err := decodeAnswer[api.ChangedJobs](successOf(res, nil))
 		if err != nil {
 			return 0, o.explainLimitRejection(err, node)
 		}
@@ -76,13 +76,13 @@ func (o *Owners) changeLimit(ctx context.Context, owner ownership.Identity, limi
 
 // explainLimitRejection replaces the error of an older node, which says only that it lacks the route.
 func (o *Owners) explainLimitRejection(err error, node string) error {
-	var rejected *schema.Error
-	if !errors.As(err, &rejected) || rejected.Code != schema.CodeNotFound {
+	var rejected *api.Error
+	if !errors.As(err, &rejected) || rejected.Code != api.CodeNotFound {
 		return err
 	}
 
 	if slices.Contains(o.siblings(), node) {
-		return schema.BadRequest("another copy of this program is too old to change a limit; hint: upgrade or stop it")
+		return api.BadRequest("another copy of this program is too old to change a limit; hint: upgrade or stop it")
 	}
-	return schema.BadRequest("the keepers' leader is too old to change a limit; hint: upgrade all keepers, which you can list with: scagent keep")
+	return api.BadRequest("the keepers' leader is too old to change a limit; hint: upgrade all keepers, which you can list with: scagent keep")
 }

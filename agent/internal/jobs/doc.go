@@ -3,7 +3,7 @@
 //
 // A Service submits, gets, lists, follows, cancels, retries and changes jobs, and opens their
 // output and files. Its arguments and results are types from the packages schema and tasks. Use
-// schema.ErrorOf to get the code of an error.
+// api.ErrorOf to get the code of an error.
 //
 // # Rounds
 //

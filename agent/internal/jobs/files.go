@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -38,7 +38,7 @@ func (svc *Service) OpenOwnFile(ctx context.Context, task tasks.ID, hash string)
 	case !tasks.IsHash(hash):
 		return nil, BadHash(hash)
 	case maker == nil:
-		return nil, &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + task.String() + " has no output with this hash", Status: http.StatusNotFound}
+		return nil, &api.Error{Code: api.CodeUnknownBlob, Message: "task " + task.String() + " has no output with this hash", Status: http.StatusNotFound}
 	case !hasReturned(maker, hash):
 		return svc.openTemp(ctx, maker, hash)
 	}
@@ -111,5 +111,5 @@ func (svc *Service) eachPart(ref Ref, do func(tasks.ID) error) error {
 
 // BadHash returns the error for a text that is not a hash.
 func BadHash(hash string) error {
-	return schema.BadRequest("invalid hash %.80q: expected 64 lower-case hexadecimal digits", hash)
+	return api.BadRequest("invalid hash %.80q: expected 64 lower-case hexadecimal digits", hash)
 }

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -28,7 +28,7 @@ func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string
 	from.Close()
 
 	if invalid := <-converted; invalid != nil && !errors.Is(invalid, io.ErrClosedPipe) {
-		return "", 0, schema.BadRequest("invalid archive: %v", invalid)
+		return "", 0, api.BadRequest("invalid archive: %v", invalid)
 	}
 	return hash, size, err
 }
@@ -53,7 +53,7 @@ func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 		return nil, svc.unknown(id, err)
 	}
 	if !t.State.Final() {
-		return nil, schema.BadRequest("task %s hasn't finished; hint: wait for it with GET /v1/runs/ID/events", id)
+		return nil, api.BadRequest("task %s hasn't finished; hint: wait for it with GET /v1/runs/ID/events", id)
 	}
 
 	a := &Archive{backend: svc.backend, ended: t.FinishedAt}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -23,9 +23,9 @@ func (svc *Service) AddConsumer(id, consumer tasks.ID) {
 
 // DropFetched removes the output files that a client has finished downloading. Unlike DropFiles, it
 // keeps them if an unsuccessful job may still need them.
-func (svc *Service) DropFetched(ctx context.Context, ref Ref) (schema.KeptFiles, error) {
-	c := call{route: "DELETE /v1/tasks/{id}/outputs", ref: ref, query: url.Values{schema.FetchedParameter: {"1"}}}
-	return atOwner(ctx, svc, c, func() (kept schema.KeptFiles, err error) {
+func (svc *Service) DropFetched(ctx context.Context, ref Ref) (api.KeptFiles, error) {
+	c := call{route: "DELETE /v1/tasks/{id}/outputs", ref: ref, query: url.Values{api.FetchedParameter: {"1"}}}
+	return atOwner(ctx, svc, c, func() (kept api.KeptFiles, err error) {
 		if run, unknown := svc.runOf(ref.ID); unknown == nil { // a task that isn't in the journal may be gone while its files remain
 			kept.For, err = run.KeepFetched(ctx, ref.ID)
 		}
@@ -39,9 +39,9 @@ func (svc *Service) DropFetched(ctx context.Context, ref Ref) (schema.KeptFiles,
 // Receipt records that a client has downloaded the output files, so that they can be removed once
 // their disk space is needed. Like DropFetched, it keeps files that an unsuccessful job may still
 // need.
-func (svc *Service) Receipt(ctx context.Context, ref Ref, receipt schema.Receipt) (schema.KeptFiles, error) {
+func (svc *Service) Receipt(ctx context.Context, ref Ref, receipt api.Receipt) (api.KeptFiles, error) {
 	c := call{route: "POST /v1/tasks/{id}/receipt", ref: ref, body: receipt}
-	return atOwner(ctx, svc, c, func() (kept schema.KeptFiles, err error) {
+	return atOwner(ctx, svc, c, func() (kept api.KeptFiles, err error) {
 		run, err := svc.runOf(ref.ID)
 		if errors.Is(err, tasks.ErrUnknown) { // a task that isn't in the journal may be gone while its files remain
 			return kept, svc.dropFiles(ref)

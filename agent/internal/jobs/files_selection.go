@@ -6,7 +6,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -14,7 +14,7 @@ import (
 
 // OpenSelection opens a tree that a task has produced. The result includes the contents of only the
 // files that match req.Patterns.
-func (svc *Service) OpenSelection(ctx context.Context, task tasks.ID, req schema.SelectionRequest) (io.ReadCloser, error) {
+func (svc *Service) OpenSelection(ctx context.Context, task tasks.ID, req api.SelectionRequest) (io.ReadCloser, error) {
 	owner, err := svc.cfg.Locate(ctx, task)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (svc *Service) OpenSelection(ctx context.Context, task tasks.ID, req schema
 	return res.Body, nil
 }
 
-func (svc *Service) openOwnSelection(ctx context.Context, task tasks.ID, req schema.SelectionRequest) (io.ReadCloser, error) {
+func (svc *Service) openOwnSelection(ctx context.Context, task tasks.ID, req api.SelectionRequest) (io.ReadCloser, error) {
 	whole, err := svc.OpenOwnFile(ctx, task, req.Blob)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (svc *Service) openOwnSelection(ctx context.Context, task tasks.ID, req sch
 
 	if _, err := io.CopyN(io.Discard, selected, req.Offset); err != nil {
 		selected.Close()
-		return nil, schema.BadRequest("the selection ends before the offset %d: %v", req.Offset, err)
+		return nil, api.BadRequest("the selection ends before the offset %d: %v", req.Offset, err)
 	}
 	return selected, nil
 }

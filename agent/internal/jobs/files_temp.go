@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -40,11 +40,11 @@ func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) 
 		return f, err
 	case missing.Lost:
 		text := fmt.Sprintf("%s no longer has this -out-temp file; hint: run the job that created it again", t.Worker)
-		return nil, &schema.Error{Code: schema.CodeTempLost, Message: text, Status: http.StatusGone}
+		return nil, &api.Error{Code: api.CodeTempLost, Message: text, Status: http.StatusGone}
 	}
 
 	text := fmt.Sprintf("this -out-temp file is on %s, which isn't responding; hint: try again when it is back", t.Worker)
-	return nil, &schema.Error{Code: schema.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
+	return nil, &api.Error{Code: api.CodeTempUnreachable, Message: text, Status: http.StatusBadGateway}
 }
 
 // OpenTempTree returns small temporary files, all from one result of a task, as a tree of blobs.
@@ -58,7 +58,7 @@ func (svc *Service) OpenTempTree(ctx context.Context, task tasks.ID, hashes []st
 		return svc.OpenOwnTempTree(ctx, task, hashes)
 	}
 
-	res, err := owner.do(ctx, call{route: "POST /v1/tasks/{id}/temp", ref: Ref{ID: task}, body: schema.TempTreeRequest{Blobs: hashes}})
+	res, err := owner.do(ctx, call{route: "POST /v1/tasks/{id}/temp", ref: Ref{ID: task}, body: api.TempTreeRequest{Blobs: hashes}})
 	if err != nil {
 		return nil, err
 	}

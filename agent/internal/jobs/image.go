@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -56,7 +56,7 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 		return nil, err
 	}
 
-	var layers schema.LayerStore = layerStore{ri.svc}
+	var layers api.LayerStore = layerStore{ri.svc}
 	if ri.dryRun {
 		layers = allLayers{layers}
 	}
@@ -79,11 +79,11 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 const maxImageErrorBytes = 1500
 
 func badImage(err error) error {
-	return &schema.Error{Code: schema.CodeImage, Message: tasks.OneLine(err.Error(), maxImageErrorBytes), Status: http.StatusBadRequest}
+	return &api.Error{Code: api.CodeImage, Message: tasks.OneLine(err.Error(), maxImageErrorBytes), Status: http.StatusBadRequest}
 }
 
 // allLayers claims to have each layer, so that a dry run fetches none.
-type allLayers struct{ schema.LayerStore }
+type allLayers struct{ api.LayerStore }
 
 func (allLayers) HasLayer(context.Context, string) (bool, error) { return true, nil }
 
@@ -104,7 +104,7 @@ func (c *converter) image(t *tasks.Task) (err error) {
 		}
 	}
 
-	t.Image = schema.ImageSpecOf(image).Image() // a copy, because other tasks may share the layers
+	t.Image = api.ImageSpecOf(image).Image() // a copy, because other tasks may share the layers
 	for i, variant := range t.Image.Variants {
 		check := c.blob
 		if variant.Snapshot {
@@ -151,7 +151,7 @@ func placeholderImage(platforms []string) *tasks.Image {
 
 // Platforms returns the platforms of the workers that match target and can run images. If there are
 // none, the task will wait for such a worker, so it returns the platforms of all members.
-func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (schema.Platforms, error) {
+func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (api.Platforms, error) {
 	s := tasks.Submission{Target: target, Options: tasks.DefaultOptions()}
 	s.Options.WaitWorkers = 0
 	s.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
@@ -164,7 +164,7 @@ func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (schema.
 		s.Task.Image = placeholderImage(known)
 		choices, err := svc.backend.DryRun(ctx, s)
 		if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
-			return schema.Platforms{}, err
+			return api.Platforms{}, err
 		}
 
 		matching = nil
@@ -177,9 +177,9 @@ func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (schema.
 	}
 
 	if len(matching) == 0 {
-		return schema.Platforms{Platforms: known, Unmatched: true}, nil
+		return api.Platforms{Platforms: known, Unmatched: true}, nil
 	}
-	return schema.Platforms{Platforms: matching}, nil
+	return api.Platforms{Platforms: matching}, nil
 }
 
 // memberPlatforms returns the platforms of images for the architectures of this host and of the members.

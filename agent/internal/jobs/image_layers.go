@@ -6,16 +6,16 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// layerStore is the schema.LayerStore of a Service.
+// layerStore is the api.LayerStore of a Service.
 type layerStore struct{ svc *Service }
 
 // Layers returns the store for the layers of an image that the caller fetches itself.
-func (svc *Service) Layers() schema.LayerStore { return layerStore{svc} }
+func (svc *Service) Layers() api.LayerStore { return layerStore{svc} }
 
 // put stores a layer in the layer cache, or as an ordinary blob if the agent has no such cache.
 func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
@@ -63,7 +63,7 @@ func (l layerStore) copyFromKeepers(ctx context.Context, hash string) bool {
 	return false
 }
 
-// HasLayer implements schema.LayerStore.
+// HasLayer implements api.LayerStore.
 func (l layerStore) HasLayer(ctx context.Context, hash string) (bool, error) {
 	_, err := l.renew(ctx, hash)
 	if errors.Is(err, blob.ErrNotFound) {
@@ -72,7 +72,7 @@ func (l layerStore) HasLayer(ctx context.Context, hash string) (bool, error) {
 	return err == nil, err
 }
 
-// PutLayer implements schema.LayerStore.
+// PutLayer implements api.LayerStore.
 func (l layerStore) PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error) {
 	hash, _, err = l.put(blob.WithSize(ctx, size), r)
 	return hash, err

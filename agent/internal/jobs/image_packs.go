@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/catalog"
@@ -24,7 +24,7 @@ type packBackend interface {
 func (backendDefaults) PackSize(string) int64 { return 0 }
 
 // KeepPack protects a pack (a layer of a snapshot) from eviction for the next few minutes, and
-// returns its size. link is the value of schema.LinkHeader, or empty.
+// returns its size. link is the value of api.LinkHeader, or empty.
 func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
 	store := svc.cfg.Layers()
 	switch {
@@ -32,13 +32,13 @@ func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
 		return 0, blob.ErrNotFound
 	case link == "":
 		return store.KeepUnchecked(hash)
-	case !strings.HasPrefix(link, schema.LinkPrefix) || filepath.Base(link) != link:
-		return 0, schema.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", schema.LinkHeader, link)
+	case !strings.HasPrefix(link, api.LinkPrefix) || filepath.Base(link) != link:
+		return 0, api.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", api.LinkHeader, link)
 	}
 	return store.AdoptLinked(hash, link, svc.cfg.Temporary)
 }
 
-// KeepPack implements schema.PackStore for a caller in this process.
+// KeepPack implements api.PackStore for a caller in this process.
 func (l layerStore) KeepPack(_ context.Context, hash, path string) (bool, error) {
 	_, err := l.svc.KeepPack(hash, "")
 	if store := l.svc.cfg.Layers(); errors.Is(err, blob.ErrNotFound) && store != nil && path != "" {

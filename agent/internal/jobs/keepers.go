@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -74,8 +74,8 @@ func (o *Owners) get(ctx context.Context, node, path string, timeout time.Durati
 // poolFor returns the id of the node that should store a new detached job, or "" for this node.
 // That is the keepers' node if there are keepers. Otherwise, Owners.KeyOwner decides for a job with
 // a key or a limit. o may be nil.
-func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (string, error) {
-	if o == nil || options.Keep == schema.KeepHere {
+func (o *Owners) poolFor(ctx context.Context, options *api.OptionsSpec) (string, error) {
+	if o == nil || options.Keep == api.KeepHere {
 		return "", nil
 	}
 
@@ -93,7 +93,7 @@ func (o *Owners) poolFor(ctx context.Context, options *schema.OptionsSpec) (stri
 		if !options.HasLimits() { // only the keepers can count a limit
 			text += "; hint: to store the job on this host instead, add -keep here"
 		}
-		return "", &schema.Error{Code: schema.CodeNoMajority, Message: text, Status: http.StatusServiceUnavailable}
+		return "", &api.Error{Code: api.CodeNoMajority, Message: text, Status: http.StatusServiceUnavailable}
 	}
 
 	switch {
@@ -123,7 +123,7 @@ func (o *Owners) siblings() []string {
 func (o *Owners) submitToPool(ctx context.Context, pool string, c call, body io.Reader) (*http.Response, error) {
 	res, err := o.ask(ctx, o.Pool.Transport, pool, c.request(), body)
 	if err != nil {
-		return nil, &schema.Error{Code: schema.CodeNoMajority, Message: "the keepers' leader stopped responding, but may have stored the job; hint: check with: scagent tasks", Status: http.StatusServiceUnavailable}
+		return nil, &api.Error{Code: api.CodeNoMajority, Message: "the keepers' leader stopped responding, but may have stored the job; hint: check with: scagent tasks", Status: http.StatusServiceUnavailable}
 	}
 	return successOf(res, nil)
 }
@@ -166,7 +166,7 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 
 	for _, pool := range append(pools, o.siblings()...) {
 		list, err := queryList[T](ctx, o, pool, path, query)
-		if schema.UnknownParameter(err) != "" {
+		if api.UnknownParameter(err) != "" {
 			return all, o.attribute(err, pool)
 		}
 
@@ -178,7 +178,7 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 
 // optionalParameters only refine a list, so they can be dropped for older keepers that reject them.
 // Such keepers list runs instead of jobs, and know an owner only by its current name.
-var optionalParameters = []string{schema.JobParameter, schema.OwnerHostsParameter, schema.OwnerNodeParameter}
+var optionalParameters = []string{api.JobParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}
 
 // queryList fetches a list from the node with the id pool. If that node rejects an optional
 // parameter, queryList retries without it.
@@ -187,7 +187,7 @@ func queryList[T any](ctx context.Context, o *Owners, pool, path string, query u
 	for {
 		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
 
-		rejected := schema.UnknownParameter(err)
+		rejected := api.UnknownParameter(err)
 		if !query.Has(rejected) || !slices.Contains(optionalParameters, rejected) {
 			return list, err
 		}

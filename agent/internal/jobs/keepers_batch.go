@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"sync/atomic"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -23,8 +23,8 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 	}
 
 	c := call{route: "POST /v1/batches", header: req.header()}
-	c.header.Set("Content-Type", schema.NDJSON)
-	c.header.Set(schema.CommandHeader, url.PathEscape(req.Command))
+	c.header.Set("Content-Type", api.NDJSON)
+	c.header.Set(api.CommandHeader, url.PathEscape(req.Command))
 
 	body := &batchBody{
 		converter: converter{ctx: svc.withImages(ctx, req.Target, false), b: svc.backend},
@@ -100,7 +100,7 @@ func (b *batchBody) resolve(line []byte) ([]byte, error) {
 		return line, nil
 	}
 
-	t, err := schema.ParseBatchTask(line)
+	t, err := api.ParseBatchTask(line)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
@@ -35,8 +35,8 @@ func (o *Owners) CheckAskKeepers() error {
 	if len(names) > 0 {
 		keepers += " (" + strings.Join(names, ", ") + ")"
 	}
-	return &schema.Error{
-		Code:    schema.CodeWorkerToken,
+	return &api.Error{
+		Code:    api.CodeWorkerToken,
 		Status:  http.StatusForbidden,
 		Message: "the pool has " + keepers + ", but this host can't query them with a worker token; hint: run this on a host with the full secret",
 	}
@@ -57,8 +57,8 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 	if pool, _ := PoolOf(o.Members()); pool.ID == "" { // without the node's id, we can't tell whether it owns the task
 		verb = "may be"
 	}
-	return &schema.Error{
-		Code:        schema.CodeOwnerAway,
+	return &api.Error{
+		Code:        api.CodeOwnerAway,
 		Message:     fmt.Sprintf("task %s %s with the keepers: %v", id, verb, err),
 		Status:      http.StatusServiceUnavailable,
 		WithKeepers: true,
@@ -68,7 +68,7 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 // explainLostLeader rewrites an error saying that the keepers' node is unavailable, so that it
 // speaks of the keepers' leader instead. Other errors are returned unchanged.
 func explainLostLeader(err error, method string, id tasks.ID) error {
-	var e *schema.Error
+	var e *api.Error
 	if !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {
 		return err
 	}
@@ -77,8 +77,8 @@ func explainLostLeader(err error, method string, id tasks.ID) error {
 	if method != http.MethodGet {
 		remedy = fmt.Sprintf("hint: check whether the request took effect with: scagent status %s", id)
 	}
-	return &schema.Error{
-		Code:        schema.CodeOwnerAway,
+	return &api.Error{
+		Code:        api.CodeOwnerAway,
 		Message:     fmt.Sprintf("task %s is with the keepers, whose leader stopped responding; %s", id, remedy),
 		Status:      e.Status,
 		WithKeepers: true,
@@ -103,8 +103,8 @@ func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, err
 			return ids, err
 		}
 	}
-	return nil, &schema.Error{
-		Code:        schema.CodeOwnerAway,
+	return nil, &api.Error{
+		Code:        api.CodeOwnerAway,
 		Message:     fmt.Sprintf("%s may be with the keepers: %v", ending, err),
 		Status:      http.StatusServiceUnavailable,
 		WithKeepers: true,
@@ -121,13 +121,13 @@ func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, e
 	silent := len(pools) == 0 && o.hasKeepers()
 
 	for _, pool := range pools {
-		found, err := queryPool[schema.FoundID](ctx, o, pool, "/v1/ids/"+ending)
-		var answered *schema.Error
+		found, err := queryPool[api.FoundID](ctx, o, pool, "/v1/ids/"+ending)
+		var answered *api.Error
 		switch {
 		case err == nil:
 			ids = append(ids, found.ID)
-		case errors.As(err, &answered) && answered.Code == schema.CodeUnknownTask:
-		case answered != nil && answered.Code == schema.CodeSeveralIDs:
+		case errors.As(err, &answered) && answered.Code == api.CodeUnknownTask:
+		case answered != nil && answered.Code == api.CodeSeveralIDs:
 			return nil, err
 		default:
 			silent = true

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -133,11 +133,11 @@ func (o *Owners) knowsRequests(pool string) bool {
 // mayBeStored reports whether err means that the leader was lost at a point where it may already
 // have accepted the job.
 func mayBeStored(err error) bool {
-	var e *schema.Error
+	var e *api.Error
 	if !errors.As(err, &e) || e.NotAccepted {
 		return false
 	}
-	return e.Code == schema.CodeNoMajority || e.Code == schema.CodeClosing
+	return e.Code == api.CodeNoMajority || e.Code == api.CodeClosing
 }
 
 // upload calls send to submit a job to the keepers. It calls send again if their leader is lost
@@ -170,8 +170,8 @@ func (o *Owners) uploadAs(ctx context.Context, request string, send sendFunc) (*
 const uploadBroken = "lost the connection to the keepers' leader during the upload; hint: submit the job again"
 
 func notAccepted(why string) error {
-	return &schema.Error{
-		Code:        schema.CodeNoMajority,
+	return &api.Error{
+		Code:        api.CodeNoMajority,
 		Message:     "the job was not accepted: " + why,
 		Status:      http.StatusServiceUnavailable,
 		NotAccepted: true,
@@ -180,7 +180,7 @@ func notAccepted(why string) error {
 
 // isLeaderLost reports whether a request has failed because the leader is gone, has resigned, or cannot reach this node.
 func isLeaderLost(err error) bool {
-	var e *schema.Error
+	var e *api.Error
 	return errors.As(err, &e) && e.Status == http.StatusServiceUnavailable
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/wire"
@@ -84,9 +84,9 @@ func (svc *Service) newestTask(ref Ref) (tasks.ID, error) {
 	if s, ts, err := svc.backend.Overview(id); err == nil {
 		switch {
 		case len(ts) == 0:
-			return id, schema.BadRequest("%s is a job, not a task; hint: use the ID of one of its tasks", id)
+			return id, api.BadRequest("%s is a job, not a task; hint: use the ID of one of its tasks", id)
 		case s.Tasks() > 1:
-			return id, schema.BadRequest("job %s has %d tasks; hint: use the ID of one of them, such as %s", id, s.Tasks(), ts[0].ID)
+			return id, api.BadRequest("job %s has %d tasks; hint: use the ID of one of them, such as %s", id, s.Tasks(), ts[0].ID)
 		}
 		id = ts[0].ID
 	}

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/wire"
@@ -23,13 +23,13 @@ func attemptQuery(n uint32) url.Values {
 	if n == 0 {
 		return url.Values{}
 	}
-	return url.Values{schema.AttemptParameter: {strconv.FormatUint(uint64(n), 10)}}
+	return url.Values{api.AttemptParameter: {strconv.FormatUint(uint64(n), 10)}}
 }
 
 // errNoAttempt is the error for a task or run without attempt n.
 func errNoAttempt(id tasks.ID, n uint32) error {
-	return &schema.Error{
-		Code:    schema.CodeUnknownAttempt,
+	return &api.Error{
+		Code:    api.CodeUnknownAttempt,
 		Message: fmt.Sprintf("%s has no attempt %d; hint: list a task's attempts with: scagent status %s", id.Short(), n, id.Short()),
 		Status:  http.StatusNotFound,
 	}
@@ -108,10 +108,10 @@ func (a *attemptEvents) load() {
 	a.err = io.EOF
 }
 
-func (a *attemptEvents) Next(context.Context) (schema.StreamEvent, error) {
+func (a *attemptEvents) Next(context.Context) (api.StreamEvent, error) {
 	for len(a.loaded) == 0 {
 		if a.err != nil {
-			return schema.StreamEvent{}, a.err
+			return api.StreamEvent{}, a.err
 		}
 		a.load()
 	}

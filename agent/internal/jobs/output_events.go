@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -16,20 +16,20 @@ import (
 // Events is a stream of the events of a job's tasks. The events of each task are in order. It isn't
 // safe for concurrent use, and the caller must close it.
 type Events struct {
-	Submitted schema.Submitted
+	Submitted api.Submitted
 	source    eventSource
 }
 
 // eventSource is the implementation behind Events, which depends on where the events come from.
 type eventSource interface {
-	Next(ctx context.Context) (schema.StreamEvent, error)
+	Next(ctx context.Context) (api.StreamEvent, error)
 	Close()
 }
 
 // Next waits for the next event, and returns io.EOF after the last one. If the events come from
 // another node, ctx is ignored, and only the context of the operation that returned e can interrupt
 // the wait.
-func (e *Events) Next(ctx context.Context) (schema.StreamEvent, error) { return e.source.Next(ctx) }
+func (e *Events) Next(ctx context.Context) (api.StreamEvent, error) { return e.source.Next(ctx) }
 
 // Close ends the events. The tasks continue.
 func (e *Events) Close() { e.source.Close() }
@@ -63,7 +63,7 @@ type ownEvents struct {
 	past bool // stop after the last stored event instead of waiting for more
 }
 
-func (o ownEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
+func (o ownEvents) Next(ctx context.Context) (api.StreamEvent, error) {
 	if o.past {
 		ctx = NoWait
 	}
@@ -73,19 +73,19 @@ func (o ownEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
 		err = io.EOF
 	}
 	if err != nil {
-		return schema.StreamEvent{}, err
+		return api.StreamEvent{}, err
 	}
 	return streamEvent(&ev), nil
 }
 
 var streamTypes = map[master.EventType]string{
-	master.EventStarted: schema.StreamStarted, master.EventOutput: schema.StreamOutput, master.EventAgain: schema.StreamAgain, master.EventResult: schema.StreamResult, master.EventNotice: schema.StreamNotice,
+	master.EventStarted: api.StreamStarted, master.EventOutput: api.StreamOutput, master.EventAgain: api.StreamAgain, master.EventResult: api.StreamResult, master.EventNotice: api.StreamNotice,
 }
 
 var streamNames = map[wire.Stream]string{wire.Stdout: "stdout", wire.Stderr: "stderr"}
 
-func streamEvent(ev *master.Event) schema.StreamEvent {
-	s := schema.StreamEvent{
+func streamEvent(ev *master.Event) api.StreamEvent {
+	s := api.StreamEvent{
 		Type:     streamTypes[ev.Type],
 		Task:     ev.Task,
 		Retry:    ev.Retry,
@@ -104,7 +104,7 @@ func streamEvent(ev *master.Event) schema.StreamEvent {
 		s.DataBase64 = ev.Output
 		s.CutBytes = ev.Cut
 	case master.EventResult:
-		st := schema.StatusOf(ev.Result)
+		st := api.StatusOf(ev.Result)
 		s.Result = &st
 	}
 	return s
@@ -124,7 +124,7 @@ func receiveEvents(res *http.Response, err error) (*Events, error) {
 	}
 
 	r := &receivedEvents{body: res.Body, decoder: json.NewDecoder(res.Body)}
-	var first struct{ Submitted schema.Submitted }
+	var first struct{ Submitted api.Submitted }
 	if err = r.decoder.Decode(&r.first); err == nil {
 		err = json.Unmarshal(r.first, &first)
 	}
@@ -135,17 +135,17 @@ func receiveEvents(res *http.Response, err error) (*Events, error) {
 	return &Events{Submitted: first.Submitted, source: r}, nil
 }
 
-func (r *receivedEvents) Next(context.Context) (e schema.StreamEvent, _ error) {
+func (r *receivedEvents) Next(context.Context) (e api.StreamEvent, _ error) {
 	switch err := r.decoder.Decode(&e); {
 	case err == io.EOF:
 		return e, err
 	case err != nil:
 		return e, brokenAnswer(err)
-	case e.Type == schema.StreamError && e.Error != nil:
+	case e.Type == api.StreamError && e.Error != nil:
 		return e, e.Error
 	}
 
-	schema.FillOlder(&e)
+	api.FillOlder(&e)
 	return e, nil
 }
 

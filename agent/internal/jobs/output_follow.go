@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -15,7 +15,7 @@ import (
 type FollowOptions struct {
 	Past  bool   // only the events so far
 	Muted bool   // no output
-	View  string // the value of schema.ViewHeader
+	View  string // the value of api.ViewHeader
 	// Attempt, if not 0, selects one attempt's output so far and its result. It can't be combined
 	// with the other fields.
 	Attempt uint32
@@ -40,7 +40,7 @@ func (svc *Service) Follow(ctx context.Context, ref Ref, o FollowOptions) (*Even
 	case err != nil:
 		return nil, err
 	case owner != nil:
-		return receiveEvents(owner.do(ctx, call{route: "GET /v1/runs/{id}/events", ref: ref, query: o.query(), header: http.Header{schema.ViewHeader: {o.View}}}))
+		return receiveEvents(owner.do(ctx, call{route: "GET /v1/runs/{id}/events", ref: ref, query: o.query(), header: http.Header{api.ViewHeader: {o.View}}}))
 	case o.Attempt != 0:
 		return svc.followAttempt(ref, o.Attempt)
 	case !ref.Rounds:
@@ -75,7 +75,7 @@ func (svc *Service) followRun(id tasks.ID, o FollowOptions) (*Events, error) {
 		return nil, svc.unknown(id, err)
 	}
 
-	if o.View == schema.ViewAbridged {
+	if o.View == api.ViewAbridged {
 		f.Abridge()
 	}
 
@@ -89,8 +89,8 @@ func (svc *Service) followRun(id tasks.ID, o FollowOptions) (*Events, error) {
 }
 
 // followJob returns the events of a job.
-func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowOptions) (*Events, error) {
-	f, err := job.Follow(master.FollowOptions{Past: o.Past, Muted: o.Muted, Abridged: o.View == schema.ViewAbridged})
+func (svc *Service) followJob(job *master.Job, first api.Submitted, o FollowOptions) (*Events, error) {
+	f, err := job.Follow(master.FollowOptions{Past: o.Past, Muted: o.Muted, Abridged: o.View == api.ViewAbridged})
 	if err != nil {
 		return nil, svc.unknown(first.Run, err)
 	}
@@ -98,7 +98,7 @@ func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowO
 	if job.Retried() && !job.First().FromInputs() {
 		first.Tasks = nil
 		for t := range job.Each() {
-			first.Tasks = append(first.Tasks, schema.SubmittedTask{ID: t.ID, Worker: t.Worker})
+			first.Tasks = append(first.Tasks, api.SubmittedTask{ID: t.ID, Worker: t.Worker})
 		}
 	}
 	return &Events{Submitted: first, source: svc.viewOf(ownEvents{f, o.Past}, first.Run, o)}, nil
@@ -106,7 +106,7 @@ func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowO
 
 // followDuplicate returns the events of the existing job that has the same key as a new submission.
 // first describes that job's first run.
-func (svc *Service) followDuplicate(first schema.Submitted) (*Events, error) {
+func (svc *Service) followDuplicate(first api.Submitted) (*Events, error) {
 	job, err := svc.jobOf(first.Run)
 	if job == nil {
 		return nil, svc.unknown(first.Run, errors.Join(err, tasks.ErrUnknown))
@@ -115,7 +115,7 @@ func (svc *Service) followDuplicate(first schema.Submitted) (*Events, error) {
 }
 
 // submitted returns the description of a run, or of the run of a task.
-func (svc *Service) submitted(id tasks.ID) (schema.Submitted, error) {
+func (svc *Service) submitted(id tasks.ID) (api.Submitted, error) {
 	run, err := svc.backend.Run(id)
 	if err == nil {
 		return submitted(run), nil
@@ -123,10 +123,10 @@ func (svc *Service) submitted(id tasks.ID) (schema.Submitted, error) {
 
 	t, err := svc.backend.Task(id)
 	if err != nil {
-		return schema.Submitted{}, err
+		return api.Submitted{}, err
 	}
 
-	s := schema.Submitted{Run: t.Run, Tasks: []schema.SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
+	s := api.Submitted{Run: t.Run, Tasks: []api.SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := svc.backend.Run(t.Run); err == nil {
 		s.From = run.Options.From
 		s.Several = run.Several()

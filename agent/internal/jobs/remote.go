@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -21,13 +21,13 @@ const maxErrorBytes = 256 << 10
 // bodyHeaders are the headers that are forwarded only along with the body of a Request.
 var bodyHeaders = []string{
 	"Content-Type",
-	schema.WaitHeader,
-	schema.UnmatchedHeader,
-	schema.NoticesHeader,
-	schema.CommandHeader,
-	schema.SourcesHeader,
-	schema.PackingHeader,
-	schema.SyntaxHeader,
+	api.WaitHeader,
+	api.UnmatchedHeader,
+	api.NoticesHeader,
+	api.CommandHeader,
+	api.SourcesHeader,
+	api.PackingHeader,
+	api.SyntaxHeader,
 }
 
 // Request is a request of the HTTP API for another node.
@@ -35,7 +35,7 @@ type Request struct {
 	Method string
 	Path   string      // escaped
 	Query  string      // escaped
-	Header http.Header // only Range, schema.ViewHeader and the headers that describe a body are sent
+	Header http.Header // only Range, api.ViewHeader and the headers that describe a body are sent
 	Body   []byte
 }
 
@@ -80,14 +80,14 @@ func (o *Owners) Send(ctx context.Context, req Request, nodes []string, id tasks
 		res.Body.Close()
 	}
 
-	var e *schema.Error
+	var e *api.Error
 	if errors.As(err, &e) {
 		return nil, o.away(id, e.Status, e.Message)
 	}
 	return nil, err
 }
 
-// ask sends a request with a body to one node. If it returns a *schema.Error, the message is a
+// ask sends a request with a body to one node. If it returns a *api.Error, the message is a
 // phrase that should follow the node's name, such as "isn't responding".
 func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r Request, body io.Reader) (*http.Response, error) {
 	req, err := o.newRequest(ctx, node, r, body)
@@ -103,7 +103,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 			why = notInPool
 		}
 		cancel()
-		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: why, Status: http.StatusServiceUnavailable}
+		return nil, &api.Error{Code: api.CodeOwnerAway, Message: why, Status: http.StatusServiceUnavailable}
 	}
 	o.links.Unpack(res, content.MaxBytes)
 	res.Body = cancellingBody{res.Body, cancel}
@@ -112,7 +112,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 	case res.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the client has asked for too much
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
 		res.Body.Close()
-		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("responded with %s; note: its scagent may be older than this one", res.Status), Status: http.StatusBadGateway}
+		return nil, &api.Error{Code: api.CodeOwnerAway, Message: fmt.Sprintf("responded with %s; note: its scagent may be older than this one", res.Status), Status: http.StatusBadGateway}
 	case isRejection(res.StatusCode):
 		o.attributeAnswer(res, node)
 	}
@@ -137,13 +137,13 @@ func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io
 			req.Header.Set(name, v)
 		}
 	}
-	for _, name := range []string{"Range", schema.ViewHeader} {
+	for _, name := range []string{"Range", api.ViewHeader} {
 		if v := r.Header.Get(name); v != "" {
 			req.Header.Set(name, v)
 		}
 	}
 	if r.Method == http.MethodPost {
-		req.Header.Set(UserHeader, url.QueryEscape(schema.UserOf(ctx)))
+		req.Header.Set(UserHeader, url.QueryEscape(api.UserOf(ctx)))
 		findCaller(ctx).addTo(req.Header)
 	}
 	if ticket, ok := ctx.Value(ticketKey{}).(string); ok {

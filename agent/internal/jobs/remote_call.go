@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -32,7 +32,7 @@ func (c call) request() Request {
 	query := url.Values{}
 	maps.Copy(query, c.query)
 	if c.ref.Rounds {
-		query.Set(schema.JobParameter, "1")
+		query.Set(api.JobParameter, "1")
 	}
 
 	req := Request{
@@ -61,7 +61,7 @@ func encode(v any) []byte {
 // old to support retry rounds, its jobs have none, so do asks again for just the run.
 func (r *Remote) do(ctx context.Context, c call) (*http.Response, error) {
 	res, err := successOf(r.Send(ctx, c.request()))
-	if c.ref.Rounds && schema.RejectsJobParameter(err) {
+	if c.ref.Rounds && api.RejectsJobParameter(err) {
 		c.ref.Rounds = false
 		return r.do(ctx, c)
 	}
@@ -76,7 +76,7 @@ func successOf(res *http.Response, err error) (*http.Response, error) {
 	defer res.Body.Close()
 
 	body, _ := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes)) // an incomplete error does not parse
-	var parsed schema.ErrorBody
+	var parsed api.ErrorBody
 	if err := json.Unmarshal(body, &parsed); err != nil || parsed.Error == nil {
 		return nil, brokenAnswer(errors.New(res.Status))
 	}
@@ -88,13 +88,13 @@ func successOf(res *http.Response, err error) (*http.Response, error) {
 // brokenAnswer returns the error for an answer of an owner that cannot be read.
 func brokenAnswer(err error) error {
 	message := fmt.Sprintf("the agent that stores the job sent an incomplete response: %v; hint: check the job with: scagent tasks", err)
-	return &schema.Error{Code: schema.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
+	return &api.Error{Code: api.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
 }
 
-// Rejection is an error response from another node. It wraps a *schema.Error.
+// Rejection is an error response from another node. It wraps a *api.Error.
 type Rejection struct {
-	JSON []byte // the schema.ErrorBody, with any fields that this release does not know
-	err  *schema.Error
+	JSON []byte // the api.ErrorBody, with any fields that this release does not know
+	err  *api.Error
 }
 
 func (r *Rejection) Error() string { return r.err.Error() }
@@ -133,6 +133,6 @@ func decodeAnswer[T any](res *http.Response, err error) (a Answer[T], _ error) {
 		return a, brokenAnswer(err)
 	}
 
-	schema.FillOlder(&a.Value)
+	api.FillOlder(&a.Value)
 	return a, nil
 }

@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -24,7 +24,7 @@ func isRejection(status int) bool {
 
 // attribute records in err the name of the node that returned it.
 func (o *Owners) attribute(err error, node string) error {
-	var e *schema.Error
+	var e *api.Error
 	if errors.As(err, &e) {
 		e.Node = o.nameOf(node)
 	}
@@ -69,14 +69,14 @@ func ReleaseOf(m *membership.Member) release.Number {
 
 // checkLeaderReads returns an error if the keepers' leader is so old that it would accept options
 // but interpret them differently.
-func (o *Owners) checkLeaderReads(pool string, options *schema.OptionsSpec) error {
+func (o *Owners) checkLeaderReads(pool string, options *api.OptionsSpec) error {
 	if !calendar.DaysChangedSinceRelease3(options.Every) {
 		return nil
 	}
 
 	for _, m := range o.Members() {
 		if m.ID == pool && !ReleaseOf(&m).Has(release.CronDays) {
-			return schema.BadRequest("the keepers' leader is too old, and would run %q on the wrong days; hint: upgrade the hosts listed by: scagent keep", options.Every)
+			return api.BadRequest("the keepers' leader is too old, and would run %q on the wrong days; hint: upgrade the hosts listed by: scagent keep", options.Every)
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -57,7 +57,7 @@ type Owners struct {
 	// membership.Pool.TravelTime does. If it is nil, nothing is added.
 	TravelTime func(node string) time.Duration
 	// ResolveImage is used as Config.ResolveImage on the keepers' node.
-	ResolveImage schema.ImageResolver
+	ResolveImage api.ImageResolver
 	// Present iterates over the present members without copying the list. It may be nil.
 	Present func() iter.Seq[*membership.Member]
 	// Removed returns the name of the owner of a task if that host was removed from the pool. It may be nil.
@@ -80,8 +80,8 @@ type Owners struct {
 
 // Keeping lists and changes the keepers.
 type Keeping interface {
-	Keepers(ctx context.Context) schema.Keepers
-	Keep(ctx context.Context, r schema.KeepRequest) error
+	Keepers(ctx context.Context) api.Keepers
+	Keep(ctx context.Context, r api.KeepRequest) error
 }
 
 // Locate returns the owner of a task or run, or nil if that is this agent. If the keepers may own
@@ -147,12 +147,12 @@ func (o *Owners) away(id tasks.ID, status int, why string) error {
 		return err
 	}
 
-	name := ownerName(each(o.Members(), func(m membership.Member) schema.Member { return schema.Member{ID: m.ID, Name: m.Name} }), id)
+	name := ownerName(each(o.Members(), func(m membership.Member) api.Member { return api.Member{ID: m.ID, Name: m.Name} }), id)
 	text := fmt.Sprintf("task %s was submitted on %s, which %s", id, name, why)
 	if o.WaitHere != nil {
 		text += o.WaitHere(id)
 	}
-	return &schema.Error{Code: schema.CodeOwnerAway, Status: status, Message: text}
+	return &api.Error{Code: api.CodeOwnerAway, Status: status, Message: text}
 }
 
 // checkRemoved returns an error if the task's owner was removed from the pool. The error says that
@@ -168,7 +168,7 @@ func (o *Owners) checkRemoved(id tasks.ID) error {
 	}
 
 	text := fmt.Sprintf("task %s was submitted on %s, which was removed from the pool; note: that host's tasks were stopped; hint: submit them again", id, name)
-	return &schema.Error{Code: schema.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
+	return &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
 }
 
 // OwnersOf returns the other nodes in the pool that may own a task. known reports that a

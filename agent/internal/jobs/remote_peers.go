@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -24,7 +24,7 @@ type Peers struct {
 	Header    http.Header       // is sent with each request
 }
 
-// Call sends a request to node, and turns an unsuccessful response into a *schema.Error. in is the
+// Call sends a request to node, and turns an unsuccessful response into a *api.Error. in is the
 // request body: nil, an io.Reader, or a value to encode as JSON. out receives the response: it is
 // nil, a func(io.Reader) error that reads the body, or a pointer to decode JSON into.
 func (p Peers) Call(ctx context.Context, method, node, path string, in, out any) error {
@@ -58,15 +58,15 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	}
 
 	err = json.Unmarshal(b, out)
-	schema.FillOlder(out)
+	api.FillOlder(out)
 	return err
 }
 
-// refusalOf converts an unsuccessful response into a *schema.Error.
+// refusalOf converts an unsuccessful response into a *api.Error.
 func refusalOf(res *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)) // the status is enough
-	e := &schema.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
-	json.Unmarshal(b, &schema.ErrorBody{Error: e}) // may fail, since the port rejects some requests in plain text
+	e := &api.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
+	json.Unmarshal(b, &api.ErrorBody{Error: e}) // may fail, since the port rejects some requests in plain text
 	e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
 	return e
 }

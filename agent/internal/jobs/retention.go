@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
@@ -13,7 +13,7 @@ import (
 
 // Forget removes one of this agent's finished jobs, including its retries. If the job has only one
 // task, id may be that task's id.
-func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRequest) (none schema.Forgotten, _ error) {
+func (svc *Service) Forget(ctx context.Context, id tasks.ID, req api.ForgetRequest) (none api.Forgotten, _ error) {
 	run, err := svc.runOf(id)
 	if err != nil {
 		return none, svc.unknown(id, err)
@@ -24,11 +24,11 @@ func (svc *Service) Forget(ctx context.Context, id tasks.ID, req schema.ForgetRe
 	}
 
 	if isPart := id != first.ID() && (first.Several() || run.ID() != first.ID()); isPart {
-		return none, schema.BadRequest("%s is part of a job, but only a whole job can be forgotten; hint: use the job's ID, %s", id.Short(), first.ID())
+		return none, api.BadRequest("%s is part of a job, but only a whole job can be forgotten; hint: use the job's ID, %s", id.Short(), first.ID())
 	}
 
 	caller := ownership.Identity{Owner: CallerOf(ctx), Hosts: req.OwnerHosts, Node: req.OwnerNode}
-	return schema.Forgotten{Run: first.ID()}, svc.unknown(id, first.Forget(ctx, caller, req.Force))
+	return api.Forgotten{Run: first.ID()}, svc.unknown(id, first.Forget(ctx, caller, req.Force))
 }
 
 // removalOf returns when and why a run's files were removed, or nil if the backend knows of no
@@ -43,7 +43,7 @@ func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
 // ExplainRemoval extends an error about the missing files of a job or task, to say when and why
 // they were removed. It returns err unchanged if that isn't known.
 func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) error {
-	if err == nil || schema.ErrorOf(err).Code != schema.CodeUnknownBlob {
+	if err == nil || api.ErrorOf(err).Code != api.CodeUnknownBlob {
 		return err
 	}
 
@@ -52,22 +52,22 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 		return err
 	}
 
-	explained := *schema.ErrorOf(err)
+	explained := *api.ErrorOf(err)
 	explained.Message += "; note: the job's files were removed " + job.Removed.String()
 	return &explained
 }
 
 // Storage returns the state of this agent's job storage, followed by the keepers' if they respond.
 // The result is never nil.
-func (svc *Service) Storage(ctx context.Context) []schema.Storage {
-	all := []schema.Storage{}
+func (svc *Service) Storage(ctx context.Context) []api.Storage {
+	all := []api.Storage{}
 	if svc.backend.retention != nil {
 		s := svc.backend.retention.Storage()
-		own := schema.Storage{Host: s.Host, Full: s.IsFull, LimitBytes: s.LimitBytes, UnfetchedBytes: s.UnfetchedBytes}
-		own.Largest = each(s.Largest, func(j master.UnfetchedJob) schema.UnfetchedJob { return schema.UnfetchedJob(j) })
+		own := api.Storage{Host: s.Host, Full: s.IsFull, LimitBytes: s.LimitBytes, UnfetchedBytes: s.UnfetchedBytes}
+		own.Largest = each(s.Largest, func(j master.UnfetchedJob) api.UnfetchedJob { return api.UnfetchedJob(j) })
 		all = append(all, own)
 	}
-	return append(all, slices.Concat(askPools[[]schema.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
+	return append(all, slices.Concat(askPools[[]api.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
 }
 
 // checkNotForgotten returns an error if run, an earlier job with the same key as a new submission,
@@ -77,5 +77,5 @@ func (svc *Service) checkNotForgotten(run tasks.ID) error {
 	if _, err := svc.backend.Run(run); removal == nil || !errors.Is(err, tasks.ErrUnknown) {
 		return nil
 	}
-	return schema.BadRequest("nothing was submitted: a job with the same -key already succeeded; note: it was removed %s; hint: to run it again, use another key", removal)
+	return api.BadRequest("nothing was submitted: a job with the same -key already succeeded; note: it was removed %s; hint: to run it again, use another key", removal)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -19,16 +19,16 @@ import (
 // Retry is a request to run a job's unsuccessful tasks again, as a new round. Any field that is set
 // overrides the job's own setting.
 type Retry struct {
-	schema.RetryRequest
+	api.RetryRequest
 	Provenance
 }
 
 // Retry runs a job's unsuccessful tasks again, or runs a schedule immediately. The job must belong
 // to this agent or to the keepers.
-func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.Submitted], error) {
+func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[api.Submitted], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, false)
 	if res, err := svc.retryAtKeepers(ctx, id, req, nil); res != nil || err != nil {
-		return decodeAnswer[schema.Submitted](res, err)
+		return decodeAnswer[api.Submitted](res, err)
 	}
 
 	first, err := svc.retry(ctx, id, req)
@@ -36,10 +36,10 @@ func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[s
 }
 
 // DryRetry reports which workers a retry would use, without starting it.
-func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.DryRun], error) {
+func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answer[api.DryRun], error) {
 	ctx = svc.withImages(ctx, tasks.Target{}, true)
 	if res, err := svc.retryAtKeepers(ctx, id, req, url.Values{"dry_run": {"1"}}); res != nil || err != nil {
-		return decodeAnswer[schema.DryRun](res, err)
+		return decodeAnswer[api.DryRun](res, err)
 	}
 
 	workers, err := svc.dryRetry(ctx, id, req)
@@ -47,11 +47,11 @@ func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answe
 }
 
 // explain converts the error for a retry that has no tasks to run into an API error with
-// schema.CodeNothingToRepeat, if r.RoundOnly is set. Otherwise it returns err unchanged.
+// api.CodeNothingToRepeat, if r.RoundOnly is set. Otherwise it returns err unchanged.
 func (r *Retry) explain(id tasks.ID, err error) error {
 	if r.RoundOnly && errors.Is(err, master.ErrNothingToRepeat) {
 		message := "nothing to retry: every task of " + id.Short() + " has succeeded or is already being retried"
-		return &schema.Error{Code: schema.CodeNothingToRepeat, Message: message, Status: http.StatusConflict}
+		return &api.Error{Code: api.CodeNothingToRepeat, Message: message, Status: http.StatusConflict}
 	}
 	return err
 }
@@ -78,7 +78,7 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 		if err != nil {
 			return nil, err
 		}
-		req.Image = schema.ImageSpecOf(image)
+		req.Image = api.ImageSpecOf(image)
 	}
 	if req.Image != nil {
 		// After an error, the retry itself reports the cause.
@@ -88,7 +88,7 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 	}
 
 	c := call{route: "POST /v1/tasks/{id}/retry", ref: Ref{ID: id, Rounds: req.RoundOnly}, query: query, header: req.header()}
-	if !reflect.DeepEqual(req.RetryRequest, schema.RetryRequest{RoundOnly: req.RoundOnly}) {
+	if !reflect.DeepEqual(req.RetryRequest, api.RetryRequest{RoundOnly: req.RoundOnly}) {
 		c.body = req.RetryRequest
 	}
 
@@ -99,7 +99,7 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 	return keepers.owners.upload(ctx, func(ctx context.Context) (*http.Response, error) { return keepers.do(ctx, c) })
 }
 
-func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none schema.Submitted, _ error) {
+func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none api.Submitted, _ error) {
 	c, err := svc.changesOf(ctx, req)
 	if err != nil {
 		return none, err
@@ -132,7 +132,7 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none sch
 	return commit(ctx, b, submittedBatch(b, &s.Options), err)
 }
 
-func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none schema.DryRun, _ error) {
+func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none api.DryRun, _ error) {
 	c, err := svc.changesOf(ctx, req)
 	if err != nil {
 		return none, err
@@ -228,7 +228,7 @@ func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (
 		return s, err
 	}
 	if s.Task.StdinStream != "" {
-		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "can't retry a job whose standard input wasn't saved; hint: submit it again", Status: http.StatusConflict}
+		return s, &api.Error{Code: api.CodeNotRepeatable, Message: "can't retry a job whose standard input wasn't saved; hint: submit it again", Status: http.StatusConflict}
 	}
 
 	if c.Options.WaitWorkersSeconds == nil {
@@ -257,9 +257,9 @@ func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Su
 
 	switch {
 	case errors.Is(err, master.ErrNoSubmission):
-		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "can't retry these tasks, because this agent didn't store their submission; hint: submit them again, or for a map, use: scagent map -resume-failed", Status: http.StatusConflict}
+		return s, &api.Error{Code: api.CodeNotRepeatable, Message: "can't retry these tasks, because this agent didn't store their submission; hint: submit them again, or for a map, use: scagent map -resume-failed", Status: http.StatusConflict}
 	case errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(svc.backend.Info().ID, id.Owner()):
-		return s, &schema.Error{Code: schema.CodeUnknownTask, Message: id.String() + " was submitted on " + ownerName(svc.backend.APIMembers(), id) + "; hint: retry it on that host", Status: http.StatusNotFound}
+		return s, &api.Error{Code: api.CodeUnknownTask, Message: id.String() + " was submitted on " + ownerName(svc.backend.APIMembers(), id) + "; hint: retry it on that host", Status: http.StatusNotFound}
 	}
 	return s, svc.unknown(id, err)
 }
@@ -270,11 +270,11 @@ func filesGone(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return &schema.Error{Code: schema.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored; hint: submit it again", Status: http.StatusBadRequest}
+	return &api.Error{Code: api.CodeUnknownBlob, Message: "the job's uploaded files are no longer stored; hint: submit it again", Status: http.StatusBadRequest}
 }
 
 // addRepeated adds the changed tasks of a retry to its batch.
-func (svc *Service) addRepeated(ctx context.Context, b schema.Batch, again *master.Repetition, c *retryChanges) error {
+func (svc *Service) addRepeated(ctx context.Context, b api.Batch, again *master.Repetition, c *retryChanges) error {
 	for index, t := range again.Tasks {
 		if err := svc.changeInput(ctx, &t, index, c); err != nil {
 			return filesGone(err)

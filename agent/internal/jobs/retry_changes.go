@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
@@ -70,7 +70,7 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 
 	image := c.Image.Image()
 	if t.Entrypoint && lacksConfig(image) {
-		return schema.BadRequest("the job uses its image's ENTRYPOINT, but %s was uploaded without a configuration; "+
+		return api.BadRequest("the job uses its image's ENTRYPOINT, but %s was uploaded without a configuration; "+
 			"hint: upgrade the scagent command, or submit the tasks again", tasks.Shorten(image.Name, 100))
 	}
 
@@ -108,7 +108,7 @@ func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, 
 // changeSubmission applies the changes of a retry to the task and the options of a submission.
 func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c *retryChanges) (err error) {
 	if len(c.TaskFiles) > 0 {
-		return schema.BadRequest("task_files applies only to a batch; hint: use files")
+		return api.BadRequest("task_files applies only to a batch; hint: use files")
 	}
 
 	old := s.Task
@@ -142,15 +142,15 @@ func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options)
 func (c *retryChanges) changeOptions(o *tasks.Options) (err error) {
 	for _, name := range c.Clear {
 		switch name {
-		case schema.ClearTimeout:
+		case api.ClearTimeout:
 			o.Timeout = 0
-		case schema.ClearRetry:
+		case api.ClearRetry:
 			o.Retry = 0
-		case schema.ClearPriority:
+		case api.ClearPriority:
 			o.Priority = 0
-		case schema.ClearSetupTimeout: // handled by changeSetupTimeout
+		case api.ClearSetupTimeout: // handled by changeSetupTimeout
 		default:
-			return schema.BadRequest("invalid value %.80q in clear: expected timeout_seconds, setup_timeout_seconds, retry or priority", name)
+			return api.BadRequest("invalid value %.80q in clear: expected timeout_seconds, setup_timeout_seconds, retry or priority", name)
 		}
 	}
 
@@ -178,8 +178,8 @@ func (svc *Service) changeInput(ctx context.Context, t *tasks.Task, index uint32
 
 // changeTask applies a retry's changes to t, except for the command, which the caller has already
 // replaced. ownFiles are replacement files for this task alone, and may be nil.
-func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, ownFiles *schema.RetryFiles, c *retryChanges) error {
-	t.By = schema.UserOf(ctx)
+func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, ownFiles *api.RetryFiles, c *retryChanges) error {
+	t.By = api.UserOf(ctx)
 	if err := c.changeImage(t); err != nil {
 		return err
 	}

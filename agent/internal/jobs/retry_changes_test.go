@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -27,9 +27,9 @@ func TestRetryReplacesSetupTimeout(t *testing.T) {
 }
 
 func TestRetryOfEntrypointNeedsImageConfig(t *testing.T) {
-	full := &schema.ImageSpec{Name: "app", Variants: []schema.ImageVariantSpec{{Cmd: []string{"serve"}}}}
+	full := &api.ImageSpec{Name: "app", Variants: []api.ImageVariantSpec{{Cmd: []string{"serve"}}}}
 
-	for image, accepted := range map[*schema.ImageSpec]bool{full: true, {Name: "app"}: true, full.WithoutConfig(): false} {
+	for image, accepted := range map[*api.ImageSpec]bool{full: true, {Name: "app"}: true, full.WithoutConfig(): false} {
 		var c retryChanges
 		c.Image = image
 		if err := c.changeImage(&tasks.Task{Entrypoint: true}); (err == nil) != accepted {

@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -33,12 +33,12 @@ type replacedInputs struct {
 
 // newReplacedInputs checks and stores the replacement files of a retry. It returns nil if files is
 // nil.
-func newReplacedInputs(ctx context.Context, b Backend, files *schema.RetryFiles) (*replacedInputs, error) {
+func newReplacedInputs(ctx context.Context, b Backend, files *api.RetryFiles) (*replacedInputs, error) {
 	if files == nil {
 		return nil, nil
 	}
 
-	t, err := schema.ParseRetryFiles(*files)
+	t, err := api.ParseRetryFiles(*files)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (r *replacedInputs) apply(t *tasks.Task) error {
 		return nil
 	}
 	if t.Kind == tasks.Function || t.Kind == tasks.JS {
-		return schema.BadRequest("a %s task can't take files, because it has no work directory", t.Kind)
+		return api.BadRequest("a %s task can't take files, because it has no work directory", t.Kind)
 	}
 
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !r.keeps(in.Name) })
@@ -169,7 +169,7 @@ func (r *replacedInputs) copyTree(w *tree.Writer, c *tasks.Content, keep func(na
 	defer f.Close()
 
 	if err := tree.CopyEntries(w, tree.NewReader(f), keep); err != nil {
-		return schema.BadTask("%v", err)
+		return api.BadTask("%v", err)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func eachTreeEntry(b Backend, c *tasks.Content, do func(*tree.Entry, *tree.Reade
 		case err == io.EOF:
 			return nil
 		case err != nil:
-			return schema.BadTask("%v", err)
+			return api.BadTask("%v", err)
 		case note != "":
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/opaque"
@@ -28,21 +28,21 @@ const maxSentFiles = 10_000
 
 // PreviewRetry describes the tasks that Retry would run. For a batch, withInputs adds the input of
 // each task.
-func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bool) (schema.RetryPreview, error) {
+func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bool) (api.RetryPreview, error) {
 	keepers, err := svc.LocateRetry(ctx, id)
 	if err != nil {
-		return schema.RetryPreview{}, err
+		return api.RetryPreview{}, err
 	}
 	if keepers == nil {
-		return svc.previewRetry(schema.UserOf(ctx), id, withInputs)
+		return svc.previewRetry(api.UserOf(ctx), id, withInputs)
 	}
 
 	c := call{route: "GET /v1/tasks/{id}/retry", ref: Ref{ID: id}, query: url.Values{"inputs": {strconv.FormatBool(withInputs)}}}
-	preview, err := decodeAnswer[schema.RetryPreview](keepers.do(ctx, c))
+	preview, err := decodeAnswer[api.RetryPreview](keepers.do(ctx, c))
 	return preview.Value, err
 }
 
-func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (none schema.RetryPreview, _ error) {
+func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (none api.RetryPreview, _ error) {
 	again, err := svc.unfinished(id)
 	if errors.Is(err, master.ErrNoSubmission) {
 		return svc.previewRun(id)
@@ -56,7 +56,7 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 		return none, svc.unknown(id, err)
 	}
 
-	preview := schema.RetryPreview{Packing: again.Options.Packing, Syntax: again.Options.Syntax, Drafts: map[uint32]tasks.Draft{}}
+	preview := api.RetryPreview{Packing: again.Options.Packing, Syntax: again.Options.Syntax, Drafts: map[uint32]tasks.Draft{}}
 	sent := newSentFiles(svc.backend, again.Options.Sources)
 	for index, t := range again.Tasks {
 		if err := sent.addTask(&t); err != nil {
@@ -79,8 +79,8 @@ func (svc *Service) previewRetry(user string, id tasks.ID, withInputs bool) (non
 }
 
 // previewSchedule returns the retry preview for a scheduled batch.
-func previewSchedule(run *master.Run) schema.RetryPreview {
-	preview := schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}
+func previewSchedule(run *master.Run) api.RetryPreview {
+	preview := api.RetryPreview{Files: []api.SentFile{}, Packing: run.Options.Packing, Syntax: run.Options.Syntax, UsesImageConfig: true}
 	for result := range run.Each() {
 		if t, _, found := run.StoredTask(result.ID); found {
 			preview.Script = fileRunBy(&t)
@@ -91,7 +91,7 @@ func previewSchedule(run *master.Run) schema.RetryPreview {
 }
 
 // previewRun is previewRetry for a job that is not a batch.
-func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) {
+func (svc *Service) previewRun(id tasks.ID) (none api.RetryPreview, _ error) {
 	s, err := svc.repeat(id, nil)
 	if err != nil {
 		return none, err
@@ -99,7 +99,7 @@ func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) 
 
 	sent := newSentFiles(svc.backend, s.Options.Sources)
 	err = sent.addTask(&s.Task)
-	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
+	preview := api.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
 	preview.UsesImageConfig = s.Task.HasOwnHome()
 	preview.Project = s.Task.Project
 	preview.Script = fileRunBy(&s.Task)
@@ -121,22 +121,22 @@ func appendCheckpointPaths(list []string, t *tasks.Task) []string {
 }
 
 // retryInputOf returns the input of a task of a batch.
-func retryInputOf(t *tasks.Task, index uint32) schema.RetryInput {
+func retryInputOf(t *tasks.Task, index uint32) api.RetryInput {
 	in, names := inputOf(t, index)
-	return schema.RetryInput{Index: index, Seq: in.Seq, Values: rawtext.EscapeAll(replacement.AllValues(in)), Names: names}
+	return api.RetryInput{Index: index, Seq: in.Seq, Values: rawtext.EscapeAll(replacement.AllValues(in)), Names: names}
 }
 
 // sentFiles collects the regular files of tasks.
 type sentFiles struct {
 	b       Backend
 	sources tasks.Sources
-	list    []schema.SentFile
+	list    []api.SentFile
 	index   map[string]int  // position in list, by file name
 	trees   map[string]bool // trees already read, by hash or inline bytes
 }
 
 func newSentFiles(b Backend, sources string) *sentFiles {
-	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []schema.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
+	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []api.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
 }
 
 // addTask adds the files of a task.
@@ -210,5 +210,5 @@ func (s *sentFiles) add(name string, size int64, hash string) {
 	}
 
 	s.index[name] = len(s.list)
-	s.list = append(s.list, schema.SentFile{Name: name, Path: path, Size: size, SHA256: hash})
+	s.list = append(s.list, api.SentFile{Name: name, Path: path, Size: size, SHA256: hash})
 }

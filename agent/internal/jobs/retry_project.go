@@ -4,22 +4,22 @@ import (
 	"context"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 )
 
 // newProject checks and stores the new copy of the project that came with a retry. It returns a
 // task in which only Project and Inputs (the project's parts) are set, or nil if sent is nil.
-func newProject(ctx context.Context, b Backend, sent *schema.RetryProject) (*tasks.Task, error) {
+func newProject(ctx context.Context, b Backend, sent *api.RetryProject) (*tasks.Task, error) {
 	if sent == nil {
 		return nil, nil
 	}
 	if sent.Project == nil {
-		return nil, schema.BadRequest("project.project is missing: expected the project from the preview, with a new sent_at")
+		return nil, api.BadRequest("project.project is missing: expected the project from the preview, with a new sent_at")
 	}
 
-	t, err := schema.ParseRetryFiles(schema.RetryFiles{Inputs: sent.Parts})
+	t, err := api.ParseRetryFiles(api.RetryFiles{Inputs: sent.Parts})
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (c *retryChanges) changeProject(t *tasks.Task) error {
 		return nil
 	}
 	if t.Project == nil {
-		return schema.BadRequest("the job has no project; hint: submit it again with one")
+		return api.BadRequest("the job has no project; hint: submit it again with one")
 	}
 
 	inputs := &t.Inputs

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -66,7 +66,7 @@ func (svc *Service) partsOf(ref Ref) ([]tasks.ID, error) {
 }
 
 // newestJobs lists the newest jobs of this agent, each once.
-func (svc *Service) newestJobs(lister Lister, limit int) []schema.RunSummary {
+func (svc *Service) newestJobs(lister Lister, limit int) []api.RunSummary {
 	for runs := limit; ; runs *= 2 {
 		all := lister.Runs(runs)
 		list := svc.foldRounds(all)
@@ -77,7 +77,7 @@ func (svc *Service) newestJobs(lister Lister, limit int) []schema.RunSummary {
 }
 
 // foldRounds converts run summaries into job summaries, merging each run with its retries.
-func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
+func (svc *Service) foldRounds(runs []master.Summary) []api.RunSummary {
 	retried := map[tasks.ID]bool{}
 	for i := range runs {
 		if first := runs[i].RetryOf; !first.IsZero() {
@@ -85,7 +85,7 @@ func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
 		}
 	}
 
-	var list []schema.RunSummary
+	var list []api.RunSummary
 	for _, s := range runs {
 		switch {
 		case retried[s.Run] || !s.RetryOf.IsZero():
@@ -106,13 +106,13 @@ func (svc *Service) foldRounds(runs []master.Summary) []schema.RunSummary {
 
 // newestResults lists tasks, showing each retried task only once, with its newest result under its
 // original id. list must return up to n tasks. The result is never nil.
-func (svc *Service) newestResults(limit int, list func(n int) []tasks.Result) []schema.TaskStatus {
+func (svc *Service) newestResults(limit int, list func(n int) []tasks.Result) []api.TaskStatus {
 	for n := limit; ; n *= 2 {
 		all := list(n)
 		isComplete := len(all) < n
 
 		jobs := map[tasks.ID]*master.Job{}
-		newest := []schema.TaskStatus{}
+		newest := []api.TaskStatus{}
 		for _, t := range all {
 			if job := svc.retriedJobOfRun(t.Run, jobs); job == nil || job.Present(&t) {
 				newest = append(newest, briefInJob(t, job))
@@ -127,7 +127,7 @@ func (svc *Service) newestResults(limit int, list func(n int) []tasks.Result) []
 // pageOfJobs lists one page of tasks with their newest results, for a request with After or Before.
 // Tasks are ordered by their original ids, so a retry between two pages doesn't move any. states
 // filters by the newest result. The result is never nil.
-func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]tasks.State, int) []tasks.Result) []schema.TaskStatus {
+func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]tasks.State, int) []tasks.Result) []api.TaskStatus {
 	firstStates := states
 	if len(states) > 0 { // a task in one of these states may have a newer result
 		firstStates = slices.Concat(states, []tasks.State{tasks.StateFailed, tasks.StateCancelled, tasks.StateLost})
@@ -138,7 +138,7 @@ func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]task
 		isComplete := len(all) < n
 
 		jobs := map[tasks.ID]*master.Job{}
-		page := []schema.TaskStatus{}
+		page := []api.TaskStatus{}
 		for _, first := range all {
 			job := svc.retriedJobOfRun(first.Run, jobs)
 			t, ok := svc.newestResultOf(first, job)
@@ -154,7 +154,7 @@ func (svc *Service) pageOfJobs(states []tasks.State, limit int, list func([]task
 
 // briefInJob returns t's status without its output, including the rounds in which it ran. job is
 // nil if t's job was never retried.
-func briefInJob(t tasks.Result, job *master.Job) schema.TaskStatus {
+func briefInJob(t tasks.Result, job *master.Job) api.TaskStatus {
 	s := briefOf(t)
 	if job != nil {
 		s.Rounds = job.RoundsOf(t.ID)
@@ -204,15 +204,15 @@ func (svc *Service) retriedJobOfRun(id tasks.ID, known map[tasks.ID]*master.Job)
 func neverStarted(s *master.Summary) bool { return s.Cancelled == s.Tasks() && s.StartedAt.IsZero() }
 
 // summaryOfJob returns the summary of the job whose first run has the given id.
-func (svc *Service) summaryOfJob(first tasks.ID) (schema.RunSummary, error) {
+func (svc *Service) summaryOfJob(first tasks.ID) (api.RunSummary, error) {
 	job, err := svc.jobOf(first)
 	if job == nil {
-		return schema.RunSummary{}, errors.Join(err, tasks.ErrUnknown)
+		return api.RunSummary{}, errors.Join(err, tasks.ErrUnknown)
 	}
 
 	s, err := job.Summary()
 	if err != nil {
-		return schema.RunSummary{}, err
+		return api.RunSummary{}, err
 	}
 
 	out := summaryOf(s)

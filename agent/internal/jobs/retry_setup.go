@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -42,7 +42,7 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 
 // changeSetupTimeout gives the setup of a task the new time limit, if there is one.
 func (c *retryChanges) changeSetupTimeout(t *tasks.Task) error {
-	if t.Setup != nil && slices.Contains(c.Clear, schema.ClearSetupTimeout) {
+	if t.Setup != nil && slices.Contains(c.Clear, api.ClearSetupTimeout) {
 		t.Setup.Timeout = 0
 	}
 
@@ -51,7 +51,7 @@ func (c *retryChanges) changeSetupTimeout(t *tasks.Task) error {
 		return err
 	}
 	if t.Setup == nil {
-		return schema.BadRequest("-setup-timeout doesn't apply, because the job has no setup; hint: to limit its tasks, use -timeout")
+		return api.BadRequest("-setup-timeout doesn't apply, because the job has no setup; hint: to limit its tasks, use -timeout")
 	}
 
 	t.Setup.Timeout = timeout
@@ -78,7 +78,7 @@ func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
 		return nil
 	}
 	if t.Setup == nil {
-		return schema.BadRequest("the job has no setup to read these files; hint: add one with -setup, or upload the files with -in")
+		return api.BadRequest("the job has no setup to read these files; hint: add one with -setup, or upload the files with -in")
 	}
 
 	t.Setup.Apart = true

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -28,7 +28,7 @@ type Config struct {
 	// Temporary means that no later agent will open the Layers store.
 	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is rejected.
-	ResolveImage schema.ImageResolver
+	ResolveImage api.ImageResolver
 }
 
 // Service implements the operations on jobs. It has no state of its own, and is safe for concurrent
@@ -90,5 +90,5 @@ func (svc *Service) unknown(id tasks.ID, err error) error {
 	} else {
 		text += "; note: old jobs are removed automatically"
 	}
-	return &schema.Error{Code: schema.CodeUnknownTask, Message: text, Status: http.StatusNotFound}
+	return &api.Error{Code: api.CodeUnknownTask, Message: text, Status: http.StatusNotFound}
 }

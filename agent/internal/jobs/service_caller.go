@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -70,7 +70,7 @@ type sender struct {
 	large        []string                // fetched blobs that endUpload copies to the other keepers
 }
 
-// User implements schema.Caller.
+// User implements api.Caller.
 func (s *sender) User() string { return s.user }
 
 type senderKey struct{}
@@ -86,7 +86,7 @@ func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, b
 			b.DropBlob(hash)
 		}
 	}
-	return schema.WithUser(context.WithValue(ctx, senderKey{}, s), s), done
+	return api.WithUser(context.WithValue(ctx, senderKey{}, s), s), done
 }
 
 type deadlineKey struct{}

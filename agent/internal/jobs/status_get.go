@@ -6,18 +6,18 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // Get returns the overview of a job, a run or a task.
-func (svc *Service) Get(ctx context.Context, ref Ref) (schema.RunOverview, error) {
+func (svc *Service) Get(ctx context.Context, ref Ref) (api.RunOverview, error) {
 	c := call{route: "GET /v1/runs/{id}", ref: ref}
-	return atOwner(ctx, svc, c, func() (schema.RunOverview, error) { return svc.overview(ref) })
+	return atOwner(ctx, svc, c, func() (api.RunOverview, error) { return svc.overview(ref) })
 }
 
-func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
+func (svc *Service) overview(ref Ref) (none api.RunOverview, _ error) {
 	job, err := svc.retriedJob(ref)
 	if err != nil {
 		return none, err
@@ -34,7 +34,7 @@ func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
 		return none, svc.unknown(ref.ID, err)
 	}
 
-	overview := schema.RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}
+	overview := api.RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}
 	if job != nil {
 		overview.Retries = optionalIDs(job.Parts()[1:])
 	} else if !ref.Rounds {
@@ -50,26 +50,26 @@ func (svc *Service) overview(ref Ref) (none schema.RunOverview, _ error) {
 
 // Results is the status and stored output of either one task or all the tasks of a run.
 type Results struct {
-	Task *schema.TaskStatus // nil for a run, which uses the other fields instead
+	Task *api.TaskStatus // nil for a run, which uses the other fields instead
 
 	Run     tasks.ID
 	Several bool
-	Tasks   iter.Seq[schema.TaskStatus] // one at a time, because the output of many tasks is large
+	Tasks   iter.Seq[api.TaskStatus] // one at a time, because the output of many tasks is large
 }
 
-// UnmarshalJSON reads a schema.TaskStatus or a schema.RunStatus.
+// UnmarshalJSON reads a api.TaskStatus or a api.RunStatus.
 func (r *Results) UnmarshalJSON(b []byte) error {
-	var run schema.RunStatus
+	var run api.RunStatus
 	if err := json.Unmarshal(b, &run); err != nil {
 		return err
 	}
 	if run.Tasks == nil {
 		err := json.Unmarshal(b, &r.Task)
-		schema.FillOlder(r.Task)
+		api.FillOlder(r.Task)
 		return err
 	}
 
-	schema.FillOlder(&run)
+	api.FillOlder(&run)
 	*r = Results{Run: run.Run, Several: run.Several, Tasks: slices.Values(run.Tasks)}
 	return nil
 }
@@ -114,14 +114,14 @@ func (svc *Service) resultsOfJob(id tasks.ID, job *master.Job) (Results, error) 
 }
 
 func resultsOfTask(res *tasks.Result) Results {
-	status := schema.StatusOf(res)
+	status := api.StatusOf(res)
 	return Results{Task: &status}
 }
 
 func resultsOfRun(run *master.Run, results iter.Seq[tasks.Result]) Results {
-	statuses := func(yield func(schema.TaskStatus) bool) {
+	statuses := func(yield func(api.TaskStatus) bool) {
 		for res := range results {
-			if !yield(schema.StatusOf(&res)) {
+			if !yield(api.StatusOf(&res)) {
 				return
 			}
 		}
@@ -131,9 +131,9 @@ func resultsOfRun(run *master.Run, results iter.Seq[tasks.Result]) Results {
 
 // Checkpoints lists the tasks of a job that have a saved checkpoint, or had a problem saving one.
 // If id is a task, only that task is considered.
-func (svc *Service) Checkpoints(ctx context.Context, id tasks.ID) ([]schema.TaskStatus, error) {
+func (svc *Service) Checkpoints(ctx context.Context, id tasks.ID) ([]api.TaskStatus, error) {
 	c := call{route: "GET /v1/runs/{id}/checkpoints", ref: Ref{ID: id}}
-	return atOwner(ctx, svc, c, func() ([]schema.TaskStatus, error) {
+	return atOwner(ctx, svc, c, func() ([]api.TaskStatus, error) {
 		run, err := svc.runOf(id)
 		if err != nil {
 			return nil, svc.unknown(id, err)
@@ -144,8 +144,8 @@ func (svc *Service) Checkpoints(ctx context.Context, id tasks.ID) ([]schema.Task
 	})
 }
 
-func summaryOf(s master.Summary) schema.RunSummary {
-	out := schema.RunSummary{
+func summaryOf(s master.Summary) api.RunSummary {
+	out := api.RunSummary{
 		Run:         s.Run,
 		From:        s.From,
 		Owner:       s.Owner,
@@ -166,9 +166,9 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Waits:       s.Waits,
 		Wait:        s.Wait,
 		Preparing:   s.Preparing,
-		QueuedAt:    schema.TimeOf(s.QueuedAt),
-		StartedAt:   schema.TimeOf(s.StartedAt),
-		FinishedAt:  schema.TimeOf(s.FinishedAt),
+		QueuedAt:    api.TimeOf(s.QueuedAt),
+		StartedAt:   api.TimeOf(s.StartedAt),
+		FinishedAt:  api.TimeOf(s.FinishedAt),
 		Search:      s.Search,
 		Found:       s.Found,
 		RetryOf:     s.RetryOf,
@@ -181,10 +181,10 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		out.Limits = &limits
 	}
 	if s.Only != nil {
-		t := schema.BriefOf(s.Only)
+		t := api.BriefOf(s.Only)
 		out.Task = &t
 	}
 	return out
 }
 
-func briefOf(r tasks.Result) schema.TaskStatus { return schema.BriefOf(&r) }
+func briefOf(r tasks.Result) api.TaskStatus { return api.BriefOf(&r) }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -30,7 +30,7 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	if o := svc.cfg.Owners(); o != nil && len(ids) == 0 {
 		ids, err = o.findKeptID(ctx, e.String())
 	} else { // with a local match, don't wait for the keepers to elect a leader
-		for _, kept := range askPools[schema.FoundID](ctx, o, "/v1/ids/"+e.String()) {
+		for _, kept := range askPools[api.FoundID](ctx, o, "/v1/ids/"+e.String()) {
 			ids = append(ids, kept.ID)
 		}
 	}
@@ -39,16 +39,16 @@ func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
 	case err != nil:
 		return tasks.ID{}, err
 	case len(ids) == 0:
-		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("no job matches %q; hint: if it was submitted on another host, use its full ID", e), Status: http.StatusNotFound}
+		return tasks.ID{}, &api.Error{Code: api.CodeUnknownTask, Message: fmt.Sprintf("no job matches %q; hint: if it was submitted on another host, use its full ID", e), Status: http.StatusNotFound}
 	case len(ids) > 1:
-		return tasks.ID{}, &schema.Error{Code: schema.CodeSeveralIDs, Message: fmt.Sprintf("several IDs end in %q; hint: use one of: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
+		return tasks.ID{}, &api.Error{Code: api.CodeSeveralIDs, Message: fmt.Sprintf("several IDs end in %q; hint: use one of: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
 	}
 	return ids[0], nil
 }
 
 // ownerName returns the name of the node to which a task was submitted, or the beginning of
 // its id if no member matches.
-func ownerName(members []schema.Member, id tasks.ID) string {
+func ownerName(members []api.Member, id tasks.ID) string {
 	for _, m := range members {
 		if strings.HasPrefix(m.ID, id.Owner()) && m.Name != "" {
 			return tasks.Clean(m.Name)

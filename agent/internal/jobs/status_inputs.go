@@ -5,14 +5,14 @@ import (
 	"context"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // viewOf returns the events of a job in the view that o asks for.
 func (svc *Service) viewOf(events eventSource, id tasks.ID, o FollowOptions) eventSource {
-	if o.View != schema.ViewInputs {
+	if o.View != api.ViewInputs {
 		return events
 	}
 
@@ -29,7 +29,7 @@ type eventsWithInputs struct {
 	run *master.Run
 }
 
-func (s eventsWithInputs) Next(ctx context.Context) (schema.StreamEvent, error) {
+func (s eventsWithInputs) Next(ctx context.Context) (api.StreamEvent, error) {
 	e, err := s.eventSource.Next(ctx)
 	if e.Result == nil {
 		return e, err
@@ -40,7 +40,7 @@ func (s eventsWithInputs) Next(ctx context.Context) (schema.StreamEvent, error) 
 		return e, err
 	}
 
-	e.Input = &schema.StreamInput{Position: position, Seq: e.Index + 1, Command: wholeCommand(&t)}
+	e.Input = &api.StreamInput{Position: position, Seq: e.Index + 1, Command: wholeCommand(&t)}
 	if t.Origin != nil && t.Origin.Seq != 0 {
 		e.Input.Seq = t.Origin.Seq
 	}

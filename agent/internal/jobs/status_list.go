@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/ownership"
 )
@@ -34,10 +34,10 @@ type Filter struct {
 
 // query encodes the filter for a request to the keepers.
 func (f Filter) query() url.Values {
-	q := schema.OwnerQuery(f.Owner)
+	q := api.OwnerQuery(f.Owner)
 	q.Set("limit", strconv.Itoa(f.limit()))
 	if f.Rounds {
-		q.Set(schema.JobParameter, "1")
+		q.Set(api.JobParameter, "1")
 	}
 	return q
 }
@@ -78,7 +78,7 @@ func (f TaskFilter) query() url.Values {
 func (svc *Service) listerFor(f Filter) (Lister, error) {
 	switch {
 	case f.Limit < 0 || f.Limit > MaxListed:
-		return nil, schema.BadRequest("invalid limit %d: expected 1 to %d", f.Limit, MaxListed)
+		return nil, api.BadRequest("invalid limit %d: expected 1 to %d", f.Limit, MaxListed)
 	case !f.hasOwner():
 		return svc.backend, nil
 	}
@@ -87,21 +87,21 @@ func (svc *Service) listerFor(f Filter) (Lister, error) {
 
 // List lists the most recent runs or jobs. If there are more than the limit, finished ones are left
 // out first.
-func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSummary], err error) {
+func (svc *Service) List(ctx context.Context, f Filter) (list List[api.RunSummary], err error) {
 	lister, err := svc.listerFor(f)
 	if err != nil {
 		return list, err
 	}
-	if list, err = listOfPool[schema.RunSummary](ctx, svc.cfg.Owners(), "/v1/runs", f.query()); err != nil {
+	if list, err = listOfPool[api.RunSummary](ctx, svc.cfg.Owners(), "/v1/runs", f.query()); err != nil {
 		return list, err
 	}
 
 	limit := f.limit()
 	all := append(svc.ownRuns(lister, f), list.Items...)
-	all = byAge(all, func(s *schema.RunSummary) tasks.ID { return s.Run })
+	all = byAge(all, func(s *api.RunSummary) tasks.ID { return s.Run })
 
 	excess := len(all) - limit
-	all = slices.DeleteFunc(all, func(s schema.RunSummary) bool { // drop finished runs first
+	all = slices.DeleteFunc(all, func(s api.RunSummary) bool { // drop finished runs first
 		if s.FinishedAt == nil || excess <= 0 {
 			return false
 		}
@@ -114,12 +114,12 @@ func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSum
 }
 
 // ownRuns lists the runs or jobs of this agent. The list is never nil.
-func (svc *Service) ownRuns(lister Lister, f Filter) []schema.RunSummary {
+func (svc *Service) ownRuns(lister Lister, f Filter) []api.RunSummary {
 	if !f.Rounds {
 		return each(lister.Runs(f.limit()), summaryOf)
 	}
 
-	list := append([]schema.RunSummary{}, svc.newestJobs(lister, f.limit())...)
+	list := append([]api.RunSummary{}, svc.newestJobs(lister, f.limit())...)
 	if f.hasOwner() {
 		svc.markScheduledRuns(list)
 	}
@@ -127,18 +127,18 @@ func (svc *Service) ownRuns(lister Lister, f Filter) []schema.RunSummary {
 }
 
 // ListTasks lists tasks without their output.
-func (svc *Service) ListTasks(ctx context.Context, f TaskFilter) (list List[schema.TaskStatus], err error) {
+func (svc *Service) ListTasks(ctx context.Context, f TaskFilter) (list List[api.TaskStatus], err error) {
 	lister, err := svc.listerFor(f.Filter)
 	if err != nil {
 		return list, err
 	}
 
 	own := svc.ownTasks(lister, f)
-	if list, err = listOfPool[schema.TaskStatus](ctx, svc.cfg.Owners(), "/v1/tasks", f.query()); err != nil {
+	if list, err = listOfPool[api.TaskStatus](ctx, svc.cfg.Owners(), "/v1/tasks", f.query()); err != nil {
 		return list, err
 	}
 
-	all := byAge(append(own, list.Items...), func(t *schema.TaskStatus) tasks.ID { return t.ID })
+	all := byAge(append(own, list.Items...), func(t *api.TaskStatus) tasks.ID { return t.ID })
 	if f.Newest {
 		list.Items = all[max(0, len(all)-f.limit()):]
 	} else {
@@ -148,7 +148,7 @@ func (svc *Service) ListTasks(ctx context.Context, f TaskFilter) (list List[sche
 }
 
 // ownTasks lists the tasks of this agent. The list is never nil.
-func (svc *Service) ownTasks(lister Lister, f TaskFilter) []schema.TaskStatus {
+func (svc *Service) ownTasks(lister Lister, f TaskFilter) []api.TaskStatus {
 	list := func(states []tasks.State, n int) []tasks.Result {
 		switch {
 		case !f.Before.IsZero():

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -20,15 +20,15 @@ const (
 )
 
 // Report returns statistics on the run times and memory use of a job, a round or a task.
-func (svc *Service) Report(ctx context.Context, id tasks.ID) (schema.Report, error) {
+func (svc *Service) Report(ctx context.Context, id tasks.ID) (api.Report, error) {
 	c := call{route: "GET /v1/runs/{id}/report", ref: Ref{ID: id}}
-	return atOwner(ctx, svc, c, func() (schema.Report, error) {
+	return atOwner(ctx, svc, c, func() (api.Report, error) {
 		report, err := svc.report(id)
 		return report, svc.unknown(id, err)
 	})
 }
 
-func (svc *Service) report(id tasks.ID) (report schema.Report, err error) {
+func (svc *Service) report(id tasks.ID) (report api.Report, err error) {
 	run, err := svc.runOf(id)
 	if err != nil {
 		return report, err
@@ -55,8 +55,8 @@ func (svc *Service) report(id tasks.ID) (report schema.Report, err error) {
 	return report, nil
 }
 
-func reportOf(s master.Sample) schema.Report {
-	report := schema.Report{Sampled: s.IsPartial, OnlyLast: s.IsTail}
+func reportOf(s master.Sample) api.Report {
+	report := api.Report{Sampled: s.IsPartial, OnlyLast: s.IsTail}
 
 	var measured []tasks.Result
 	for _, r := range s.Spread {
@@ -79,9 +79,9 @@ func reportOf(s master.Sample) schema.Report {
 	return report
 }
 
-func taskReportOf(r tasks.Result) schema.TaskReport {
+func taskReportOf(r tasks.Result) api.TaskReport {
 	took, _ := r.RunTime()
-	return schema.TaskReport{
+	return api.TaskReport{
 		ID:              r.ID,
 		Input:           r.Input,
 		Worker:          r.Worker,
@@ -91,20 +91,20 @@ func taskReportOf(r tasks.Result) schema.TaskReport {
 	}
 }
 
-func medianSeconds(list []schema.TaskReport) float64 {
+func medianSeconds(list []api.TaskReport) float64 {
 	n := len(list)
 	if n == 0 {
 		return 0
 	}
 
-	seconds := each(list, func(t schema.TaskReport) float64 { return t.Seconds })
+	seconds := each(list, func(t api.TaskReport) float64 { return t.Seconds })
 	slices.Sort(seconds)
 	return (seconds[(n-1)/2] + seconds[n/2]) / 2
 }
 
 // meanTimeSpent returns the mean time that the tasks spent in each phase. It never subtracts
 // timestamps from different hosts, because their clocks may differ.
-func meanTimeSpent(measured []tasks.Result) (mean schema.TimeSpent) {
+func meanTimeSpent(measured []tasks.Result) (mean api.TimeSpent) {
 	n := float64(len(measured))
 	for _, r := range measured {
 		cost := r.Cost.OrZero()
@@ -119,30 +119,30 @@ func meanTimeSpent(measured []tasks.Result) (mean schema.TimeSpent) {
 	return mean
 }
 
-func slowestHosts(list []schema.TaskReport) (hosts []schema.HostReport) {
-	byWorker := map[string][]schema.TaskReport{}
+func slowestHosts(list []api.TaskReport) (hosts []api.HostReport) {
+	byWorker := map[string][]api.TaskReport{}
 	for _, t := range list {
 		byWorker[t.Worker] = append(byWorker[t.Worker], t)
 	}
 
 	for worker, own := range byWorker {
-		hosts = append(hosts, schema.HostReport{Worker: worker, Tasks: len(own), MedianSeconds: medianSeconds(own)})
+		hosts = append(hosts, api.HostReport{Worker: worker, Tasks: len(own), MedianSeconds: medianSeconds(own)})
 	}
 
-	slices.SortFunc(hosts, func(a, b schema.HostReport) int {
+	slices.SortFunc(hosts, func(a, b api.HostReport) int {
 		return cmp.Or(cmp.Compare(b.MedianSeconds, a.MedianSeconds), cmp.Compare(a.Worker, b.Worker))
 	})
 	return hosts[:min(len(hosts), maxRanked)]
 }
 
-func slowest(list []schema.TaskReport) []schema.TaskReport {
-	slices.SortFunc(list, func(a, b schema.TaskReport) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), a.ID.Compare(b.ID)) })
+func slowest(list []api.TaskReport) []api.TaskReport {
+	slices.SortFunc(list, func(a, b api.TaskReport) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), a.ID.Compare(b.ID)) })
 	list = slices.Compact(list)
 	return list[:min(len(list), maxRanked)]
 }
 
 // largest returns the task with the highest peak memory, or nil if no task's memory use is known.
-func largest(list []schema.TaskReport) (found *schema.TaskReport) {
+func largest(list []api.TaskReport) (found *api.TaskReport) {
 	var most int64
 	for _, t := range list {
 		if t.PeakMemoryBytes > most {

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // findSchedule returns the schedule that id refers to, or nil if it isn't one. id may be the
 // schedule's run or its only task.
-func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run {
+func (svc *Service) findSchedule(id tasks.ID, s *api.RunSummary) *master.Run {
 	if s.Queued+s.Cancelled != s.Count { // the tasks of a schedule never run
 		return nil
 	}
@@ -28,7 +28,7 @@ func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run 
 }
 
 // markScheduledRuns sets ScheduledBy in a list. It reads the record of each ended run.
-func (svc *Service) markScheduledRuns(list []schema.RunSummary) {
+func (svc *Service) markScheduledRuns(list []api.RunSummary) {
 	for i := range list {
 		run, err := svc.backend.Run(list[i].Run)
 		if err == nil && run.Options.Start != nil { // Run fails for an ephemeral run, or one removed meanwhile
@@ -39,7 +39,7 @@ func (svc *Service) markScheduledRuns(list []schema.RunSummary) {
 
 // describeStart adds details about how a job starts to its overview: the schedule, if id refers to
 // one, and the workers that got no task when the job started.
-func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error) {
+func (svc *Service) describeStart(id tasks.ID, o *api.RunOverview) (err error) {
 	schedule := svc.findSchedule(id, &o.RunSummary)
 	if schedule == nil {
 		if o.Several {
@@ -52,7 +52,7 @@ func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error
 	if err != nil {
 		return svc.unknown(id, err)
 	}
-	o.Schedule = &schema.Schedule{Every: schedule.Every(), LastRun: last, Program: schedule.Options.Start.Program}
+	o.Schedule = &api.Schedule{Every: schedule.Every(), LastRun: last, Program: schedule.Options.Start.Program}
 
 	if !last.IsZero() && schedule.Several() && !schedule.FromInputs() {
 		err = svc.addWorkersWithoutTask(last, o)
@@ -61,7 +61,7 @@ func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error
 }
 
 // addWorkersWithoutTask adds the workers that were absent or left out when a run started. A run that was removed has none.
-func (svc *Service) addWorkersWithoutTask(id tasks.ID, o *schema.RunOverview) error {
+func (svc *Service) addWorkersWithoutTask(id tasks.ID, o *api.RunOverview) error {
 	run, err := svc.backend.Run(id)
 	if err != nil {
 		return ignoreUnknown(err)
@@ -71,7 +71,7 @@ func (svc *Service) addWorkersWithoutTask(id tasks.ID, o *schema.RunOverview) er
 	if err != nil {
 		return ignoreUnknown(err)
 	}
-	o.Missing = each(missing, func(a master.Missing) schema.MissingWorker { return missingWorker(a, a.Before(start)) })
+	o.Missing = each(missing, func(a master.Missing) api.MissingWorker { return missingWorker(a, a.Before(start)) })
 
 	o.LeftOut, err = run.LeftOutAtStart()
 	if err != nil {
@@ -89,12 +89,12 @@ func ignoreUnknown(err error) error {
 	return err
 }
 
-func missingWorker(a master.Missing, text string) schema.MissingWorker {
+func missingWorker(a master.Missing, text string) api.MissingWorker {
 	status := "failed"
 	if a.Left {
 		status = "left"
 	}
-	return schema.MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: schema.Time{Time: a.At}, Text: tasks.Clean(text)}
+	return api.MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: api.Time{Time: a.At}, Text: tasks.Clean(text)}
 }
 
 // runSchedule runs a schedule now. It returns nil for a cancelled schedule and for other jobs.
@@ -115,7 +115,7 @@ func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChange
 	case errors.Is(err, master.ErrNoSchedule):
 		return nil, nil
 	case errors.Is(err, master.ErrNotNow):
-		return nil, &schema.Error{Code: schema.CodeNotRepeatable, Message: err.Error(), Status: http.StatusConflict}
+		return nil, &api.Error{Code: api.CodeNotRepeatable, Message: err.Error(), Status: http.StatusConflict}
 	case err != nil:
 		return nil, err
 	}

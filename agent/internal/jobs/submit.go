@@ -8,21 +8,21 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
 // Submit submits a detached job, which keeps running without the caller. The job goes to the
 // keepers if the pool has any.
-func (svc *Service) Submit(ctx context.Context, req Submission) (none Answer[schema.Submitted], _ error) {
+func (svc *Service) Submit(ctx context.Context, req Submission) (none Answer[api.Submitted], _ error) {
 	s, err := svc.prepare(ctx, &req, false)
 	if err != nil {
 		return none, err
 	}
 
 	if res, err := svc.offerToKeepers(ctx, &req, &s, nil); res != nil || err != nil {
-		return decodeAnswer[schema.Submitted](res, err)
+		return decodeAnswer[api.Submitted](res, err)
 	}
 
 	first, err := accepted(svc.backend.Submit(ctx, s))
@@ -76,10 +76,10 @@ func (svc *Service) SubmitFollowed(ctx context.Context, req Submission) (*Events
 }
 
 // DryRun reports for each worker whether it would get the task of a submission, and why.
-func (svc *Service) DryRun(ctx context.Context, req Submission) (schema.DryRun, error) {
+func (svc *Service) DryRun(ctx context.Context, req Submission) (api.DryRun, error) {
 	s, err := svc.prepare(ctx, &req, true)
 	if err != nil {
-		return schema.DryRun{}, err
+		return api.DryRun{}, err
 	}
 	return svc.dryRun(ctx, s)
 }
@@ -107,7 +107,7 @@ func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (
 		return s, fmt.Errorf("%w: limits need a stored job, which can't have live input; hint: pass the input as a file", tasks.ErrBadOptions)
 	}
 
-	s.Task.By = schema.UserOf(ctx)
+	s.Task.By = api.UserOf(ctx)
 	s.WaitAtMost = req.Wait
 	s.Options.Detached = true
 	s.Options.Unmatched = req.Unmatched
@@ -129,7 +129,7 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	}
 
 	c := call{route: "POST /v1/tasks", query: query, header: req.header()}
-	body := encode(schema.SubmitBody(s, req.Options))
+	body := encode(api.SubmitBody(s, req.Options))
 
 	held := owners.newHeldBlobs()
 	defer held.release()
@@ -142,7 +142,7 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 
 // accepted builds the response to a submission from the backend's result. If a job with the same
 // key already exists, that isn't an error, and the response describes that job.
-func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
+func accepted(run *master.Run, err error) (s api.Submitted, _ error) {
 	if run == nil {
 		return s, err
 	}
@@ -162,16 +162,16 @@ func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
 	return s, nil
 }
 
-func submitted(run *master.Run) schema.Submitted {
+func submitted(run *master.Run) api.Submitted {
 	var rs []tasks.Result
 	if !run.FromInputs() { // a batch can have millions of tasks
 		rs = run.Tasks()
 	}
 
-	s := schema.Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]schema.SubmittedTask, len(rs))}
+	s := api.Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]api.SubmittedTask, len(rs))}
 	s.Schedule = run.Every() != ""
 	for i := range rs {
-		s.Tasks[i] = schema.SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
+		s.Tasks[i] = api.SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
 
 	s.OlderWorkers = run.OlderWorkers()
@@ -189,10 +189,10 @@ func submitted(run *master.Run) schema.Submitted {
 	return s
 }
 
-func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (schema.DryRun, error) {
+func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (api.DryRun, error) {
 	choices, err := svc.backend.DryRun(ctx, s)
 	if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
-		return schema.DryRun{}, err
+		return api.DryRun{}, err
 	}
 
 	var tokenOnly map[string]bool
@@ -201,11 +201,11 @@ func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (schema.DryR
 		tokenOnly = svc.backend.TokenHosts(ctx)
 	}
 
-	out := schema.DryRun{Workers: each(choices, func(c master.Choice) schema.DryRunWorker {
-		return schema.DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why, TokenOnly: tokenOnly[c.Worker.ID]}
+	out := api.DryRun{Workers: each(choices, func(c master.Choice) api.DryRunWorker {
+		return api.DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why, TokenOnly: tokenOnly[c.Worker.ID]}
 	})}
 	if err != nil {
-		out.Error = schema.ErrorOf(err)
+		out.Error = api.ErrorOf(err)
 	}
 	return out, nil
 }

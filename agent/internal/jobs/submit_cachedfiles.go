@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -37,11 +37,11 @@ func (svc *Service) PutBlobAgain(_ context.Context, hash string) (size int64, er
 }
 
 // PutLinkedBlob stores a file that the client has linked into the blob store's directory. name is
-// the value of schema.LinkHeader.
+// the value of api.LinkHeader.
 func (svc *Service) PutLinkedBlob(ctx context.Context, name string) (hash string, size int64, err error) {
 	store := svc.cfg.Layers()
-	if store == nil || !strings.HasPrefix(name, schema.LinkPrefix) || filepath.Base(name) != name {
-		return "", 0, schema.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", schema.LinkHeader, name)
+	if store == nil || !strings.HasPrefix(name, api.LinkPrefix) || filepath.Base(name) != name {
+		return "", 0, api.BadRequest("invalid %s header %.80q: expected the name of a link in the blob store", api.LinkHeader, name)
 	}
 	return store.PutLinked(ctx, name)
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -96,7 +96,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 		return nil
 	}
 	if !tasks.IsHash(to.Blob) {
-		return schema.BadTask("invalid %s %.80q: expected the 64 hexadecimal digits that PUT /v1/blobs returned", field, to.Blob)
+		return api.BadTask("invalid %s %.80q: expected the 64 hexadecimal digits that PUT /v1/blobs returned", field, to.Blob)
 	}
 
 	f, size, err := c.b.OpenBlob(to.Blob)
@@ -108,7 +108,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	}
 
 	if errors.Is(err, blob.ErrNotFound) {
-		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent doesn't have; hint: upload it first with PUT /v1/blobs", field, to.Blob), Status: http.StatusBadRequest}
+		return &api.Error{Code: api.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent doesn't have; hint: upload it first with PUT /v1/blobs", field, to.Blob), Status: http.StatusBadRequest}
 	}
 	if err != nil && senderOf(c.ctx) != nil {
 		return fmt.Errorf("%s, on the keepers' leader: %w", field, err)

@@ -3,14 +3,14 @@ package jobs
 import (
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
 
 // describeLimits fills in the fields of s that warn the user when a newly accepted job's limits may
 // not work as expected. It makes no requests and doesn't walk the backlog.
-func (svc *Service) describeLimits(s *schema.Submitted, o *tasks.Options) {
+func (svc *Service) describeLimits(s *api.Submitted, o *tasks.Options) {
 	if o.Limits == "" || s.Duplicate {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/original"
 )
@@ -16,21 +16,21 @@ import (
 // Submission is a request to run a job. The agent must already have any blobs that the task refers
 // to.
 type Submission struct {
-	schema.SubmitRequest
+	api.SubmitRequest
 	Provenance
 	Notices bool // also send the follower notices meant for people
 
 	parsed bool // ParseSubmission created the task, so the service may modify it
 }
 
-// ParseSubmission parses the JSON of a schema.SubmitRequest.
+// ParseSubmission parses the JSON of a api.SubmitRequest.
 func ParseSubmission(ctx context.Context, body []byte) (s Submission, err error) {
 	isOriginal := false
 	if senderOf(ctx) == nil { // don't let another node refer to files on this host
 		s.SubmitRequest, isOriginal, err = originalRequest(body)
 	}
 	if !isOriginal && err == nil {
-		s.SubmitRequest, err = schema.ParseRequest(body)
+		s.SubmitRequest, err = api.ParseRequest(body)
 	}
 
 	s.parsed = true
@@ -46,9 +46,9 @@ func (s *Submission) task() (tasks.Task, error) {
 
 	text, err := json.Marshal(s.Task)
 	if err != nil {
-		return tasks.Task{}, schema.BadTask("%v", err)
+		return tasks.Task{}, api.BadTask("%v", err)
 	}
-	copied, err := schema.ParseBatchTask(text)
+	copied, err := api.ParseBatchTask(text)
 	return copied.Task, err
 }
 
@@ -56,13 +56,13 @@ func (s *Submission) task() (tasks.Task, error) {
 func (s *Submission) header() http.Header {
 	header := s.Provenance.header()
 	if s.Wait > 0 {
-		header.Set(schema.WaitHeader, s.Wait.String())
+		header.Set(api.WaitHeader, s.Wait.String())
 	}
 	if s.Unmatched {
-		header.Set(schema.UnmatchedHeader, "1")
+		header.Set(api.UnmatchedHeader, "1")
 	}
 	if s.Notices {
-		header.Set(schema.NoticesHeader, "1")
+		header.Set(api.NoticesHeader, "1")
 	}
 	return header
 }
@@ -87,11 +87,11 @@ func (p Provenance) addTo(o *tasks.Options) {
 }
 
 func (p Provenance) header() http.Header {
-	return http.Header{schema.SourcesHeader: {p.Sources}, schema.PackingHeader: {p.Packing}, schema.SyntaxHeader: {p.Syntax}}
+	return http.Header{api.SourcesHeader: {p.Sources}, api.PackingHeader: {p.Packing}, api.SyntaxHeader: {p.Syntax}}
 }
 
 // parseOptions returns the options for a new job, with its owner taken from the request's context.
-func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
+func parseOptions(ctx context.Context, o *api.OptionsSpec) (tasks.Options, error) {
 	opt, err := o.Options()
 
 	caller := findCaller(ctx)
@@ -107,7 +107,7 @@ func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, er
 // originalRequest parses a request whose task is in the format of strongloop/supercluster, and
 // reports whether it was in that format. If the task refers to a file, the agent reads it, so the
 // path must be absolute.
-func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
+func originalRequest(body []byte) (r api.SubmitRequest, is bool, err error) {
 	var form map[string]json.RawMessage
 	err = json.Unmarshal(body, &form)
 	if err != nil || !original.Is(form["task"]) {
@@ -115,11 +115,11 @@ func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
 	}
 
 	var rest struct {
-		Task    json.RawMessage    `json:"task"`
-		Target  tasks.Target       `json:"target"`
-		Options schema.OptionsSpec `json:"options"`
+		Task    json.RawMessage `json:"task"`
+		Target  tasks.Target    `json:"target"`
+		Options api.OptionsSpec `json:"options"`
 	}
-	if err := schema.Unmarshal(body, &rest, "task"); err != nil {
+	if err := api.Unmarshal(body, &rest, "task"); err != nil {
 		return r, true, err
 	}
 

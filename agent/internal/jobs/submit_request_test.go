@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
@@ -49,7 +49,7 @@ func FuzzSubmission(f *testing.F) {
 			s, err = New(noBlobs{}, Config{}).prepare(t.Context(), &req, false)
 		}
 		if err != nil {
-			e := schema.ErrorOf(err)
+			e := api.ErrorOf(err)
 			if e.Code == "" || e.Status < 400 || e.Status >= http.StatusInternalServerError || e.Message == "" || e.Message != tasks.Clean(e.Message) || len(e.Message) > 8<<10 {
 				t.Errorf("%q: %+v", body, e)
 			}

@@ -3,12 +3,12 @@ package jobs
 import (
 	"context"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
 // Reusable reports which tasks would get an earlier result. It needs none of their files.
-func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (none Answer[schema.Reusable], _ error) {
+func (svc *Service) Reusable(ctx context.Context, req api.ReusableRequest) (none Answer[api.Reusable], _ error) {
 	options, err := parseOptions(ctx, &req.Options)
 	if err != nil {
 		return none, err
@@ -22,7 +22,7 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 		}
 		if pool != "" {
 			c := call{route: "POST /v1/reusable"}
-			return decodeAnswer[schema.Reusable](successOf(owners.ask(ctx, owners.Pool.Transport, pool, c.request(), jsonBody(req))))
+			return decodeAnswer[api.Reusable](successOf(owners.ask(ctx, owners.Pool.Transport, pool, c.request(), jsonBody(req))))
 		}
 	}
 
@@ -34,9 +34,9 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 	s := tasks.Submission{Target: req.Target, Options: options}
 	s.Target.N = 1 // as in a batch
 
-	answer := schema.Reusable{Found: make([]bool, len(req.Tasks))}
+	answer := api.Reusable{Found: make([]bool, len(req.Tasks))}
 	for i, text := range req.Tasks {
-		parsed, err := schema.ParseBatchTask(text)
+		parsed, err := api.ParseBatchTask(text)
 		if err != nil {
 			return none, err
 		}
@@ -48,7 +48,7 @@ func (svc *Service) Reusable(ctx context.Context, req schema.ReusableRequest) (n
 		}
 
 		if answer.Found[i] = miss == nil; miss != nil {
-			answer.Misses = append(answer.Misses, schema.ReuseMissOf(miss))
+			answer.Misses = append(answer.Misses, api.ReuseMissOf(miss))
 		}
 	}
 	return ownAnswer(answer, nil)

@@ -23,11 +23,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 var simLog = flag.Bool("sim.log", false, "print what keepers log")

@@ -13,7 +13,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -199,7 +199,7 @@ func (t *Term) assign(v *view, node string, id uint64) error {
 		identity: identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index},
 		Replaces: v.statuses[node].ID,
 	}
-	return server.Peers{Transport: t.r.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+"assign", a, nil)
+	return jobs.Peers{Transport: t.r.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+"assign", a, nil)
 }
 
 // serveAssign replaces the replica as the leader demands. A deposed leader must not remove what a later one has made.

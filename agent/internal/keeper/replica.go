@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -55,7 +55,7 @@ type replica struct {
 	ctx      context.Context // canceled by close, or by a failure, which is then its cause
 	fail     context.CancelCauseFunc
 	wg       sync.WaitGroup
-	keepers  server.Peers  // sends requests with proofHeader set
+	keepers  jobs.Peers    // sends requests with proofHeader set
 	work     chan func()   // functions for the run goroutine to call
 	busy     wake.Signal   // wakes run when there are writes to propose or Raft may be ready
 	leading  chan struct{} // a semaphore, held by a Term until it has closed the keepers' node
@@ -121,7 +121,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 
 	st := r.current()
 	r.identity = st.identity
-	r.keepers = server.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
+	r.keepers = jobs.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
 	if len(r.Key) != ed25519.SeedSize {
 		return errors.New("the keepers' shared key is damaged")
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -53,7 +52,7 @@ type status struct {
 	Failure      string // why its replica has stopped
 	position
 
-	Retention schema.KeeperRetention // repeats Settings, whose RetainBytes the field above hides in JSON
+	Retention api.KeeperRetention // repeats Settings, whose RetainBytes the field above hides in JSON
 
 	MaxRecordBytes int64  // from journal.MaxRetainedBytes
 	NoRoom         string // why a missing file does not fit

@@ -3,7 +3,7 @@ package keeper
 import (
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 )
 
 // Retention limits how many finished jobs are kept, and for how long.
@@ -13,8 +13,8 @@ type Retention struct {
 	Bytes int64
 }
 
-func (s *Settings) reportedRetention() schema.KeeperRetention {
-	return schema.KeeperRetention{Seconds: s.Retain.Seconds(), Tasks: s.RetainTasks, Bytes: s.RetainBytes}
+func (s *Settings) reportedRetention() api.KeeperRetention {
+	return api.KeeperRetention{Seconds: s.Retain.Seconds(), Tasks: s.RetainTasks, Bytes: s.RetainBytes}
 }
 
 // retentionPair is this host's own retention limits, together with the keepers' limits.

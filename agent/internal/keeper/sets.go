@@ -23,7 +23,7 @@ type keeperSet struct {
 }
 
 // setsOf groups hosts into sets of keepers, based on their statuses. The first set is the one that
-// gets new jobs, matching server.PoolOf.
+// gets new jobs, matching jobs.PoolOf.
 func setsOf(hosts []Host, statuses map[string]status) []keeperSet {
 	byPool := map[string]keeperSet{}
 	for _, h := range hosts {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
@@ -142,11 +143,11 @@ func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, se
 	if node == k.cfg.Self.Node {
 		return serve(ctx, in)
 	}
-	err = server.Peers{Transport: k.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+route, in, &out)
+	err = jobs.Peers{Transport: k.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+route, in, &out)
 	return out, err
 }
 
-// call sends a request to another keeper with server.Peers.Call. The request is canceled if that
+// call sends a request to another keeper with jobs.Peers.Call. The request is canceled if that
 // keeper leaves the pool.
 func (r *replica) call(ctx context.Context, method, node, route string, in, out any) error {
 	ctx, cancel := r.cfg.WhilePresent(ctx, node)

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/membership"
 )
@@ -25,10 +25,10 @@ var errSilent = errors.New("the agent does not answer")
 
 // OfPool lists the open jobs of the whole pool, by asking every agent that can have jobs. An agent
 // that has failed is reported as not responding, because its tasks may still occupy slots.
-func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
-	all := schema.PoolJobs{Jobs: []schema.PoolJob{}}
+func (s *Service) OfPool(ctx context.Context) (api.PoolJobs, error) {
+	all := api.PoolJobs{Jobs: []api.PoolJob{}}
 	if !s.Submits {
-		return all, schema.ErrWorkerToken
+		return all, api.ErrWorkerToken
 	}
 
 	var mu sync.Mutex // guards all
@@ -57,7 +57,7 @@ func (s *Service) OfPool(ctx context.Context) (schema.PoolJobs, error) {
 	return all, err
 }
 
-func addAnswer(all *schema.PoolJobs, agent string, jobs []schema.PoolJob, err error) {
+func addAnswer(all *api.PoolJobs, agent string, jobs []api.PoolJob, err error) {
 	switch {
 	case membercall.LacksRoute(err):
 		all.TooOld = append(all.TooOld, agent)
@@ -74,7 +74,7 @@ func addAnswer(all *schema.PoolJobs, agent string, jobs []schema.PoolJob, err er
 	}
 }
 
-func (s *Service) ofAgent(ctx context.Context, m membership.Member) ([]schema.PoolJob, error) {
+func (s *Service) ofAgent(ctx context.Context, m membership.Member) ([]api.PoolJob, error) {
 	switch {
 	case m.Self:
 		return s.local(true), nil
@@ -84,7 +84,7 @@ func (s *Service) ofAgent(ctx context.Context, m membership.Member) ([]schema.Po
 
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	var jobs []schema.PoolJob
+	var jobs []api.PoolJob
 	call := membercall.Call{Method: http.MethodGet, Node: m.ID, Path: Path, MaxAnswerBytes: maxAnswerBytes}
 	err := call.Do(ctx, s.Conns.Client, &jobs)
 	return jobs, err

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks/master"
@@ -40,13 +40,13 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // local returns this node's open jobs. It includes their ids and commands only if mayList is set,
 // meaning that the reader could list them by other means anyway.
-func (s *Service) local(mayList bool) (list []schema.PoolJob) {
+func (s *Service) local(mayList bool) (list []api.PoolJob) {
 	if s.Master == nil {
 		return nil
 	}
 
 	for _, j := range s.Master.OpenJobs(maxJobs) {
-		job := schema.PoolJob{
+		job := api.PoolJob{
 			Owner:    j.Owner,
 			From:     j.From,
 			Name:     j.Name,
@@ -54,7 +54,7 @@ func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 			Running:  j.Running,
 			Waiting:  j.Waiting,
 			Wait:     j.Wait,
-			QueuedAt: schema.Time{Time: j.QueuedAt.Truncate(time.Second)}, // the exact time would reveal part of the id
+			QueuedAt: api.Time{Time: j.QueuedAt.Truncate(time.Second)}, // the exact time would reveal part of the id
 		}
 		if mayList {
 			job.ID = j.ID
@@ -67,8 +67,8 @@ func (s *Service) local(mayList bool) (list []schema.PoolJob) {
 
 // largest sorts list with the jobs that use the most slots first, and returns at most maxJobs of
 // them.
-func largest(list []schema.PoolJob) []schema.PoolJob {
-	slices.SortFunc(list, func(a, b schema.PoolJob) int {
+func largest(list []api.PoolJob) []api.PoolJob {
+	slices.SortFunc(list, func(a, b api.PoolJob) int {
 		return cmp.Or(
 			cmp.Compare(b.Slots, a.Slots),
 			a.QueuedAt.Compare(b.QueuedAt.Time),

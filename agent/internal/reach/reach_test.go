@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/test/memnet"
+	"github.com/scagent/scagent/agent/port/memnet"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/test/memnet"
+	"github.com/scagent/scagent/agent/port/memnet"
 )
 
 var (

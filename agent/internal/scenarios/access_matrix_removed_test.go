@@ -21,8 +21,8 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/agentlab"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -59,7 +59,7 @@ func TestAccessMatrixAfterRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		network := c.Net.Host(c.Host(4))
-		pool, _ := server.PoolOf(c.Agent(1).Members())
+		pool, _ := jobs.PoolOf(c.Agent(1).Members())
 		self := c.Agent(1).Self()
 		h.Agent = c.Agent(1)
 		h.network = network

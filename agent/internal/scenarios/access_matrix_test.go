@@ -22,11 +22,11 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/fleet"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/mounts"
 	"github.com/scagent/scagent/agent/internal/usage"
@@ -245,7 +245,7 @@ func startPool(t *testing.T, h *host) *host {
 	}
 	var pool membership.Member
 	decided(t, func() bool {
-		pool, _ = server.PoolOf(h.Members())
+		pool, _ = jobs.PoolOf(h.Members())
 		return pool.ID != "" && h.Keepers(t.Context()).Running
 	}, func() bool { return false })
 	return &host{id: pool.ID, addr: pool.AddrPort.String()}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
 )
@@ -71,7 +71,7 @@ func TestDecodeEventWithoutData(t *testing.T) {
 		stop, err := c.Agent(2).On("build.*", func(e agent.Event) {
 			heard.Add(1)
 			var v string
-			if err := e.Data.Decode(&v); !errors.Is(err, bus.ErrNoData) || e.Data.Len() != 0 {
+			if err := e.Data.Decode(&v); !errors.Is(err, message.ErrNoData) || e.Data.Len() != 0 {
 				t.Errorf("Decode = %v, want ErrNoData", err)
 			}
 			panics.Add(1)

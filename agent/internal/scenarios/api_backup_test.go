@@ -12,7 +12,6 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
@@ -21,14 +20,14 @@ import (
 func TestAgentStartsFromBackupOfItsOwner(t *testing.T) {
 	dir := t.TempDir()
 	agentlab.InKeptPool(t, 1, func(t *testing.T, p *agentlab.KeptPool) {
-		get := func(caller schema.Caller) *httptest.ResponseRecorder {
+		get := func(caller api.Caller) *httptest.ResponseRecorder {
 			answer := httptest.NewRecorder()
-			request := httptest.NewRequestWithContext(schema.WithUser(t.Context(), caller), "GET", "/v1/backup", nil)
+			request := httptest.NewRequestWithContext(api.WithUser(t.Context(), caller), "GET", "/v1/backup", nil)
 			p.Agent(1).APIHandler().ServeHTTP(answer, request)
 			return answer
 		}
 
-		for _, caller := range []schema.Caller{nil, agentlab.BackupCaller(false)} {
+		for _, caller := range []api.Caller{nil, agentlab.BackupCaller(false)} {
 			if got := get(caller).Code; got != http.StatusForbidden {
 				t.Errorf("backup for the caller %v = %d, want 403", caller, got)
 			}

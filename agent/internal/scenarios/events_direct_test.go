@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -125,8 +126,8 @@ func TestEventTargets(t *testing.T) {
 			{tasks.Any(), "a", nil, tasks.ErrBadTarget},
 			{tasks.Target{All: true, N: 1}, "a", nil, tasks.ErrBadTarget},
 			{tasks.Target{All: true, Except: []string{"n1", "n2", "n3", "n4"}}, "a", nil, bus.ErrNoMatch},
-			{tasks.All(), "a b", nil, bus.ErrBadName},
-			{tasks.All(), "update", nil, bus.ErrBadName},
+			{tasks.All(), "a b", nil, message.ErrBadName},
+			{tasks.All(), "update", nil, message.ErrBadName},
 			{tasks.All(), "a", make([]byte, bus.MaxDataBytes), bus.ErrTooLarge},
 			{tasks.On("n2"), "a", make([]byte, bus.MaxDataBytes), bus.ErrTooLarge},
 		} {

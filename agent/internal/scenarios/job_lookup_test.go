@@ -17,9 +17,9 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/internal/agentlab"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -347,7 +347,7 @@ func TestOwnersOf(t *testing.T) {
 		{"left", []membership.Member{at("a", membership.Left, false)}, nil, true},
 		{"alike", []membership.Member{at("a", membership.Alive, true), at("b", membership.Alive, false), at("c", membership.Failed, false), at("d", membership.Alive, false)}, []string{"b", "d"}, true},
 	} {
-		got, known := server.OwnersOf(c.members, id)
+		got, known := jobs.OwnersOf(c.members, id)
 		for i := range got {
 			got[i] = strings.TrimPrefix(got[i], id.Owner())
 		}

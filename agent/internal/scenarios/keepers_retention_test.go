@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 )
 
@@ -33,7 +33,7 @@ func TestKeepersReportRetentionAndUnusedSettings(t *testing.T) {
 		if err := p.Agent(1).SetRetain(time.Hour, 50, 1<<20); err != nil {
 			t.Fatal(err)
 		}
-		want := schema.KeeperRetention{Seconds: 3600, Tasks: 50, Bytes: 1 << 20}
+		want := api.KeeperRetention{Seconds: 3600, Tasks: 50, Bytes: 1 << 20}
 		if got := p.Keep("n2").Retention; got != want {
 			t.Errorf("retention = %+v, want %+v", got, want)
 		}

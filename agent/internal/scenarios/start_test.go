@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/agent/secret"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // halfway is a network that calls a function in the middle of an agent's start.

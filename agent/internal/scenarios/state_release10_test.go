@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/internal/state"
@@ -91,7 +91,7 @@ func TestHookSkipsEventThatRelease10Handled(t *testing.T) {
 
 	cfg := hook.DefaultConfig()
 	cfg.Hooks = []hook.Hook{stored}
-	cfg.Subscribe = func(p bus.Pattern) hook.Source { return events.Subscribe(0, p) }
+	cfg.Subscribe = func(p message.Pattern) hook.Source { return events.Subscribe(0, p) }
 	cfg.PositionsFile = filepath.Join(dir, "n2", "hook-positions")
 	cfg.Node = receiver.ID
 	cfg.Dir = t.TempDir()

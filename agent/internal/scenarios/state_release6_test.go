@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -116,10 +115,10 @@ func (s *storedJobs) checkList() {
 		s.t.Errorf("the last task of the list lacks %+v, want the file d", files)
 	}
 
-	request := api.RetryRequest{Argv: []string{"echo", "{}"}, Drafts: map[uint32]schema.DraftFiles{}}
+	request := api.RetryRequest{Argv: []string{"echo", "{}"}, Drafts: map[uint32]api.DraftFiles{}}
 	for index, draft := range preview.Drafts {
 		file := tasks.Input{Name: draft.Files[0].Name, Content: tasks.Content{Inline: []byte("late")}}
-		request.Drafts[index] = schema.DraftFiles{Files: api.RetryFilesOf(&tasks.Task{Inputs: []tasks.Input{file}})}
+		request.Drafts[index] = api.DraftFiles{Files: api.RetryFilesOf(&tasks.Task{Inputs: []tasks.Input{file}})}
 	}
 
 	round, err := s.client.Retry(s.t.Context(), s.ids["listed"], request)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
 )
@@ -28,7 +28,7 @@ func TestTempFileThatItsHolderLacksIsMadeAgainAtOnce(t *testing.T) {
 	withTempPool(t, func(t *testing.T, p tempPool) {
 		reader := tempReader(p.make("part").Run)
 		reader.Target = tasks.On("n2")
-		if _, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), schema.CacheRequest{Clear: true}); err != nil {
+		if _, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), api.CacheRequest{Clear: true}); err != nil {
 			t.Fatal(err)
 		}
 
@@ -46,7 +46,7 @@ func TestTempFileIsListedByNameAndUnused(t *testing.T) {
 		p.Kill(2)
 		p.Restart(t, 2)
 
-		hosts, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), schema.CacheRequest{})
+		hosts, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), api.CacheRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func TestCachedResultIsListedByName(t *testing.T) {
 		p.result(p.submit(1, agent.JobSpec{Task: tasks.Task{Shell: "log", Outputs: []string{"log"}}, Target: tasks.On("n2")}))
 		time.Sleep(time.Second)
 
-		hosts, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), schema.CacheRequest{})
+		hosts, err := agentlab.ClientOf(t, p.Cluster, 2).Caches(t.Context(), api.CacheRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}

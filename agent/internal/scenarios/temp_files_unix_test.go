@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -149,12 +148,12 @@ func (p tempPool) wantKept(want int, when string) {
 	p.t.Helper()
 	time.Sleep(blob.FreshTime + time.Second)
 
-	hosts, err := agentlab.ClientOf(p.t, p.Cluster, 2).Caches(p.t.Context(), schema.CacheRequest{})
+	hosts, err := agentlab.ClientOf(p.t, p.Cluster, 2).Caches(p.t.Context(), api.CacheRequest{})
 	if err != nil {
 		p.t.Fatal(err)
 	}
 
-	kept := slices.DeleteFunc(hosts[0].Entries, func(e schema.CacheEntry) bool { return e.Kind != "temp" })
+	kept := slices.DeleteFunc(hosts[0].Entries, func(e api.CacheEntry) bool { return e.Kind != "temp" })
 	if len(kept) != want {
 		p.t.Errorf("%s, n2 keeps %+v, want %d files", when, kept, want)
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -51,12 +51,12 @@ func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *req
 	out, err := s.Worker.Exec(running, req.idOnWorker(), visit)
 	close(exited)
 	if err != nil {
-		finish(conn, schema.SessionEnd{Error: s.whyNotStarted(req.Task, err)})
+		finish(conn, api.SessionEnd{Error: s.whyNotStarted(req.Task, err)})
 		return nil
 	}
 
-	result := schema.ExecResult{Reason: out.Code, ExitCode: out.Exit, Signal: out.Signal, Error: out.Text}
-	finish(conn, schema.SessionEnd{Result: result})
+	result := api.ExecResult{Reason: out.Code, ExitCode: out.Exit, Signal: out.Signal, Error: out.Text}
+	finish(conn, api.SessionEnd{Result: result})
 	return nil
 }
 
@@ -65,7 +65,7 @@ func (s *Service) serveExec(ctx context.Context, w http.ResponseWriter, req *req
 func obey(control io.Reader, terminal *process.Terminal, stop context.CancelCauseFunc) {
 	messages := json.NewDecoder(control)
 	for {
-		var m schema.ExecControl
+		var m api.ExecControl
 		if err := messages.Decode(&m); err != nil {
 			return
 		}
@@ -84,15 +84,15 @@ func obey(control io.Reader, terminal *process.Terminal, stop context.CancelCaus
 }
 
 // whyNotStarted returns an error of Worker.Exec as the client sees it.
-func (s *Service) whyNotStarted(task tasks.ID, err error) *schema.Error {
+func (s *Service) whyNotStarted(task tasks.ID, err error) *api.Error {
 	switch {
 	case errors.Is(err, worker.ErrNotRunning):
-		return refusal(schema.CodeNotRunning, "%s has deleted the directory of task %s; note: -keep-failed ends when its time is up, "+
+		return refusal(api.CodeNotRunning, "%s has deleted the directory of task %s; note: -keep-failed ends when its time is up, "+
 			"space runs low, the cache is cleared or the agent stops; hint: see the result with: scagent status %[2]s", s.Name, task)
 	case errors.Is(err, worker.ErrPreparing):
-		return refusal(schema.CodeNotRunning, "%s: %v", s.Name, err)
+		return refusal(api.CodeNotRunning, "%s: %v", s.Name, err)
 	}
-	return refusal(schema.CodeUnsupported, "%s: %v", s.Name, err)
+	return refusal(api.CodeUnsupported, "%s: %v", s.Name, err)
 }
 
 // wholeInput is the command's standard input. It holds back a read error until the command has

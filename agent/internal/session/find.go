@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -25,7 +25,7 @@ const maxChoices = 10
 // find returns the single task that id refers to, if a session can enter it. It uses the task's
 // newest round, unless an exec request gives the id of a task whose directory was kept by
 // -keep-failed.
-func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequest) (*schema.TaskStatus, error) {
+func (s *Service) find(ctx context.Context, id tasks.ID, wish api.SessionRequest) (*api.TaskStatus, error) {
 	deadline := time.Now().Add(startPatience)
 	for {
 		job, err := s.Jobs.Get(ctx, jobs.Job(id))
@@ -53,7 +53,7 @@ func (s *Service) find(ctx context.Context, id tasks.ID, wish schema.SessionRequ
 
 // findKept returns the task with exactly this id if its work directory is still being kept, and nil
 // otherwise.
-func (s *Service) findKept(ctx context.Context, id tasks.ID) (*schema.TaskStatus, error) {
+func (s *Service) findKept(ctx context.Context, id tasks.ID) (*api.TaskStatus, error) {
 	round, err := s.Jobs.Get(ctx, jobs.Ref{ID: id})
 	if err != nil {
 		return nil, err
@@ -67,14 +67,14 @@ func (s *Service) findKept(ctx context.Context, id tasks.ID) (*schema.TaskStatus
 	return nil, nil
 }
 
-func isStillKept(task *schema.TaskStatus) bool {
+func isStillKept(task *api.TaskStatus) bool {
 	kept := time.Duration(task.Cause.OrZero().KeptSeconds) * time.Second
 	return kept > 0 && task.FinishedAt != nil && time.Since(task.FinishedAt.Time) < kept
 }
 
 // choose returns the one task that id refers to in job, or an error that explains why a session
 // can't enter it.
-func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*schema.TaskStatus, error) {
+func choose(id tasks.ID, job *api.RunOverview, wish api.SessionRequest) (*api.TaskStatus, error) {
 	hasOthers := id == job.Run && job.Count > 1
 	if hasOthers || len(job.Tasks) != 1 {
 		return nil, listChoices(job, wish)
@@ -85,20 +85,20 @@ func choose(id tasks.ID, job *schema.RunOverview, wish schema.SessionRequest) (*
 	case canEnter(task, wish):
 		return task, nil
 	case task.State == tasks.StateQueued:
-		return nil, refusal(schema.CodeNotRunning, "task %s hasn't started yet; hint: see why with: scagent status %[1]s", task.ID)
+		return nil, refusal(api.CodeNotRunning, "task %s hasn't started yet; hint: see why with: scagent status %[1]s", task.ID)
 	case task.State == tasks.StateFailed && wish.Exec != nil:
 		return nil, notKept(task.ID, job)
 	}
 	return nil, ended(task.ID)
 }
 
-func canEnter(task *schema.TaskStatus, wish schema.SessionRequest) bool {
+func canEnter(task *api.TaskStatus, wish api.SessionRequest) bool {
 	wasKept := task.Cause.OrZero().KeptSeconds > 0
 	return task.State == tasks.StateRunning || wasKept && wish.Exec != nil
 }
 
 // listChoices returns the error for a job that does not have exactly one task.
-func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
+func listChoices(job *api.RunOverview, wish api.SessionRequest) error {
 	var choices []string
 	for _, task := range job.Tasks {
 		if canEnter(&task, wish) {
@@ -110,17 +110,17 @@ func listChoices(job *schema.RunOverview, wish schema.SessionRequest) error {
 		if job.Failed > 0 && wish.Exec != nil {
 			return notKept(job.Run, job)
 		}
-		return refusal(schema.CodeNotRunning, "job %s has no running tasks; hint: see its state with: scagent status %[1]s", job.Run)
+		return refusal(api.CodeNotRunning, "job %s has no running tasks; hint: see its state with: scagent status %[1]s", job.Run)
 	}
 
 	list := strings.Join(choices[:min(len(choices), maxChoices)], ", ")
 	if len(choices) > maxChoices {
 		list += fmt.Sprintf("; hint: see the rest with: scagent status %s", job.Run)
 	}
-	return refusal(schema.CodeSeveralTasks, "the job has %d tasks; hint: use the ID of one of them: %s", job.Count, list)
+	return refusal(api.CodeSeveralTasks, "the job has %d tasks; hint: use the ID of one of them: %s", job.Count, list)
 }
 
-func describe(task *schema.TaskStatus) string {
+func describe(task *api.TaskStatus) string {
 	id := cmp.Or(task.Retry, task.ID)
 	if task.Input == "" {
 		return fmt.Sprintf("%s (%s on %s)", id, task.State, task.Worker)
@@ -128,18 +128,18 @@ func describe(task *schema.TaskStatus) string {
 	return fmt.Sprintf("%s (%s, %s on %s)", id, tasks.Shorten(task.Input, 30), task.State, task.Worker)
 }
 
-func ended(task tasks.ID) *schema.Error {
-	return refusal(schema.CodeNotRunning, "task %s has already finished; hint: see the result with: scagent status %[1]s", task)
+func ended(task tasks.ID) *api.Error {
+	return refusal(api.CodeNotRunning, "task %s has already finished; hint: see the result with: scagent status %[1]s", task)
 }
 
 // notKept returns the error for a failed task whose directory is gone. It suggests -keep-failed,
 // unless a worker has already declined to keep the directory.
-func notKept(id tasks.ID, job *schema.RunOverview) *schema.Error {
+func notKept(id tasks.ID, job *api.RunOverview) *api.Error {
 	for _, task := range job.Tasks {
 		if why := task.Cause.OrZero().NotKept; why != "" {
-			return refusal(schema.CodeNotRunning, "the directory of task %s wasn't kept on %s: %s", task.ID, task.Worker, schema.WhyNotKept(why))
+			return refusal(api.CodeNotRunning, "the directory of task %s wasn't kept on %s: %s", task.ID, task.Worker, api.WhyNotKept(why))
 		}
 	}
 
-	return refusal(schema.CodeNotRunning, "%s isn't running, and no worker kept its directory; hint: run it again with: scagent retry -keep-failed 1h %[1]s", id)
+	return refusal(api.CodeNotRunning, "%s isn't running, and no worker kept its directory; hint: run it again with: scagent retry -keep-failed 1h %[1]s", id)
 }

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/host"
 )
@@ -38,7 +38,7 @@ func (s *Service) serveForward(ctx context.Context, w http.ResponseWriter, req *
 	select {
 	case <-taskEnded:
 		f.drain(ctx, conn)
-		finish(conn, schema.SessionEnd{})
+		finish(conn, api.SessionEnd{})
 	case <-conn.Done():
 	}
 	return nil

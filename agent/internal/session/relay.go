@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -21,7 +21,7 @@ const (
 )
 
 // relay copies between the client and the worker of a task, until either is gone.
-func (s *Service) relay(ctx context.Context, w http.ResponseWriter, req *request, task *schema.TaskStatus) error {
+func (s *Service) relay(ctx context.Context, w http.ResponseWriter, req *request, task *api.TaskStatus) error {
 	ctx, hangUp := s.whileExpected(ctx, task.WorkerID)
 	defer hangUp()
 
@@ -53,7 +53,7 @@ func (s *Service) relay(ctx context.Context, w http.ResponseWriter, req *request
 }
 
 // connect starts a session at the worker of a task.
-func (s *Service) connect(ctx context.Context, req *request, task *schema.TaskStatus) (io.ReadWriteCloser, error) {
+func (s *Service) connect(ctx context.Context, req *request, task *api.TaskStatus) (io.ReadWriteCloser, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout+s.Conns.TravelTime(task.WorkerID))
 	defer cancel()
 
@@ -71,7 +71,7 @@ func (s *Service) connect(ctx context.Context, req *request, task *schema.TaskSt
 
 	res, err := s.Conns.Client.Transport.RoundTrip(post)
 	if err != nil {
-		return nil, refusal(schema.CodeWorkerAway, "the task is on worker %s, which isn't responding; hint: find the cause with: scagent doctor", task.Worker)
+		return nil, refusal(api.CodeWorkerAway, "the task is on worker %s, which isn't responding; hint: find the cause with: scagent doctor", task.Worker)
 	}
 
 	conn, ok := duplex.Upgraded(res)
@@ -84,15 +84,15 @@ func (s *Service) connect(ctx context.Context, req *request, task *schema.TaskSt
 
 // errorOf returns the error in the answer of a worker.
 func errorOf(res *http.Response, worker string) error {
-	var e schema.Error
-	json.NewDecoder(io.LimitReader(res.Body, maxErrorBytes)).Decode(&schema.ErrorBody{Error: &e}) // may fail, since the port sends some errors as plain text
+	var e api.Error
+	json.NewDecoder(io.LimitReader(res.Body, maxErrorBytes)).Decode(&api.ErrorBody{Error: &e}) // may fail, since the port sends some errors as plain text
 
 	lacksRoute := res.StatusCode == http.StatusNotFound || res.StatusCode == http.StatusMethodNotAllowed
 	switch {
 	case lacksRoute || e.UnknownField != "":
-		return refusal(schema.CodeUnsupported, "this command needs a newer scagent on worker %s; hint: upgrade and restart its agent", worker)
+		return refusal(api.CodeUnsupported, "this command needs a newer scagent on worker %s; hint: upgrade and restart its agent", worker)
 	case e.Message == "":
-		return refusal(schema.CodeWorkerAway, "worker %s responded with %s; hint: find the cause with: scagent doctor", worker, res.Status)
+		return refusal(api.CodeWorkerAway, "worker %s responded with %s; hint: find the cause with: scagent doctor", worker, res.Status)
 	}
-	return &schema.Error{Code: e.Code, Message: tasks.Clean(e.Message), Status: res.StatusCode}
+	return &api.Error{Code: e.Code, Message: tasks.Clean(e.Message), Status: res.StatusCode}
 }

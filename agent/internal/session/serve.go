@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/tasks"
@@ -26,7 +26,7 @@ func (s *Service) ServeNode(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	var req request
-	if err := schema.Unmarshal(body, &req); err != nil {
+	if err := api.Unmarshal(body, &req); err != nil {
 		return err
 	}
 	if err := check(r, req.SessionRequest); err != nil {
@@ -51,7 +51,7 @@ func (s *Service) serve(ctx context.Context, w http.ResponseWriter, req *request
 
 	visitor := host.Visitor{Task: req.idOnWorker(), Owner: tasks.Line(req.Caller), Node: node}
 	if err := s.admit(visitor, req); err != nil {
-		return refusal(schema.CodeNotAllowed, "%s: %v", s.Name, err)
+		return refusal(api.CodeNotAllowed, "%s: %v", s.Name, err)
 	}
 
 	if req.Exec != nil {
@@ -69,7 +69,7 @@ func (s *Service) admit(visitor host.Visitor, req *request) error {
 
 // finish sends the last message, and waits until the client hangs up. If the worker closed first, a late frame of the
 // client could reset the connection, and with it the end of the output.
-func finish(conn *duplex.Conn, end schema.SessionEnd) {
+func finish(conn *duplex.Conn, end api.SessionEnd) {
 	if err := json.NewEncoder(conn.Control).Encode(end); err == nil {
 		<-conn.Done()
 	}

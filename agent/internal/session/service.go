@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/duplex"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/jobs"
@@ -31,7 +31,7 @@ type Service struct {
 
 // request is the body of a request to Path.
 type request struct {
-	schema.SessionRequest
+	api.SessionRequest
 	Task   tasks.ID `json:"task"`
 	Retry  tasks.ID `json:"retry,omitzero"` // the task's ID in its latest retry, if it was retried
 	Caller string   `json:"caller"`         // USER@HOST
@@ -46,20 +46,20 @@ func (r *request) idOnWorker() tasks.ID {
 }
 
 // ServeClient serves a session of the local API until it ends. If it returns an error, it has written nothing.
-func (s *Service) ServeClient(w http.ResponseWriter, r *http.Request, id tasks.ID, wish schema.SessionRequest) error {
+func (s *Service) ServeClient(w http.ResponseWriter, r *http.Request, id tasks.ID, wish api.SessionRequest) error {
 	if err := check(r, wish); err != nil {
 		return err
 	}
 	if !s.Conns.Submits() {
-		return schema.ErrWorkerToken
+		return api.ErrWorkerToken
 	}
 
 	task, err := s.find(r.Context(), id, wish)
 	if err != nil {
 		return err
 	}
-	w.Header().Set(schema.TaskHeader, task.ID.String())
-	w.Header().Set(schema.WorkerHeader, url.QueryEscape(task.Worker))
+	w.Header().Set(api.TaskHeader, task.ID.String())
+	w.Header().Set(api.WorkerHeader, url.QueryEscape(task.Worker))
 
 	req := &request{SessionRequest: wish, Task: task.ID, Retry: task.Retry, Caller: jobs.CallerOf(r.Context())}
 	if task.WorkerID == s.Conns.ID {
@@ -69,22 +69,22 @@ func (s *Service) ServeClient(w http.ResponseWriter, r *http.Request, id tasks.I
 }
 
 // check returns an error if a request is not a valid start of a session.
-func check(r *http.Request, wish schema.SessionRequest) error {
+func check(r *http.Request, wish api.SessionRequest) error {
 	if !duplex.HasUpgrade(r.Header) {
-		return schema.BadRequest("this route requires a protocol upgrade; hint: send the headers Connection: Upgrade and Upgrade: %s", duplex.Protocol)
+		return api.BadRequest("this route requires a protocol upgrade; hint: send the headers Connection: Upgrade and Upgrade: %s", duplex.Protocol)
 	}
 	return wish.Check()
 }
 
 // statuses has the HTTP status for each code of this package.
 var statuses = map[string]int{
-	schema.CodeSeveralTasks: http.StatusConflict,
-	schema.CodeNotRunning:   http.StatusConflict,
-	schema.CodeUnsupported:  http.StatusConflict,
-	schema.CodeNotAllowed:   http.StatusForbidden,
-	schema.CodeWorkerAway:   http.StatusServiceUnavailable,
+	api.CodeSeveralTasks: http.StatusConflict,
+	api.CodeNotRunning:   http.StatusConflict,
+	api.CodeUnsupported:  http.StatusConflict,
+	api.CodeNotAllowed:   http.StatusForbidden,
+	api.CodeWorkerAway:   http.StatusServiceUnavailable,
 }
 
-func refusal(code, format string, a ...any) *schema.Error {
-	return &schema.Error{Code: code, Status: statuses[code], Message: tasks.Clean(fmt.Sprintf(format, a...))}
+func refusal(code, format string, a ...any) *api.Error {
+	return &api.Error{Code: code, Status: statuses[code], Message: tasks.Clean(fmt.Sprintf(format, a...))}
 }

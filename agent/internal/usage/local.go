@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -49,12 +49,12 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // local measures the given tasks on this host. It leaves out tasks without a process here.
-func (s *Service) local(ctx context.Context, ids []tasks.ID) []schema.TaskUsage {
+func (s *Service) local(ctx context.Context, ids []tasks.ID) []api.TaskUsage {
 	if runtime.GOOS != "linux" {
-		return unmeasured(ids, schema.UnmeasuredPlatform)
+		return unmeasured(ids, api.UnmeasuredPlatform)
 	}
 
-	list := []schema.TaskUsage{}
+	list := []api.TaskUsage{}
 	attempts := s.newestAttempts(ids)
 	if len(attempts) == 0 {
 		return list
@@ -67,7 +67,7 @@ func (s *Service) local(ctx context.Context, ids []tasks.ID) []schema.TaskUsage 
 			continue
 		}
 
-		list = append(list, schema.TaskUsage{
+		list = append(list, api.TaskUsage{
 			ID:          id,
 			CPUPercent:  math.Round(100 * u.CPUs),
 			CPUSeconds:  u.CPUTime.Seconds(),
@@ -94,10 +94,10 @@ func (s *Service) newestAttempts(ids []tasks.ID) map[tasks.ID]worker.Listed {
 	return attempts
 }
 
-func unmeasured(ids []tasks.ID, why schema.Unmeasured) []schema.TaskUsage {
-	list := make([]schema.TaskUsage, len(ids))
+func unmeasured(ids []tasks.ID, why api.Unmeasured) []api.TaskUsage {
+	list := make([]api.TaskUsage, len(ids))
 	for i, id := range ids {
-		list[i] = schema.TaskUsage{ID: id, Unmeasured: why}
+		list[i] = api.TaskUsage{ID: id, Unmeasured: why}
 	}
 	return list
 }

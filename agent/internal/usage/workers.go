@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/membercall"
 	"github.com/scagent/scagent/tasks"
 )
@@ -25,28 +25,28 @@ const (
 type jobIDs map[tasks.ID]tasks.ID
 
 // Of measures the running tasks of a list, and orders the result by id.
-func (s *Service) Of(ctx context.Context, list []schema.TaskStatus) []schema.TaskUsage {
+func (s *Service) Of(ctx context.Context, list []api.TaskStatus) []api.TaskUsage {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 
 	workers := runningByWorker(list)
-	answers := make(chan []schema.TaskUsage)
+	answers := make(chan []api.TaskUsage)
 	for node, ids := range workers {
 		go func() { answers <- ids.translate(s.ofWorker(ctx, node, slices.Collect(maps.Keys(ids)))) }()
 	}
 
-	var all []schema.TaskUsage
+	var all []api.TaskUsage
 	for range workers {
 		all = append(all, <-answers...)
 	}
 
-	slices.SortFunc(all, func(a, b schema.TaskUsage) int { return a.ID.Compare(b.ID) })
+	slices.SortFunc(all, func(a, b api.TaskUsage) int { return a.ID.Compare(b.ID) })
 	return all
 }
 
 // runningByWorker groups the tasks whose programs are running by worker. It includes only the first
 // maxWorkers workers.
-func runningByWorker(list []schema.TaskStatus) map[string]jobIDs {
+func runningByWorker(list []api.TaskStatus) map[string]jobIDs {
 	workers := map[string]jobIDs{}
 	for i := range list {
 		t := &list[i]
@@ -67,8 +67,8 @@ func runningByWorker(list []schema.TaskStatus) map[string]jobIDs {
 
 // translate replaces the task ids in a worker's response with their ids in the job. It drops tasks
 // that the worker wasn't asked about.
-func (ids jobIDs) translate(answer []schema.TaskUsage) []schema.TaskUsage {
-	var list []schema.TaskUsage
+func (ids jobIDs) translate(answer []api.TaskUsage) []api.TaskUsage {
+	var list []api.TaskUsage
 	for _, u := range answer {
 		if id, asked := ids[u.ID]; asked {
 			u.ID = id
@@ -79,19 +79,19 @@ func (ids jobIDs) translate(answer []schema.TaskUsage) []schema.TaskUsage {
 }
 
 // ofWorker returns the usage of tasks on one worker, or why it is unknown.
-func (s *Service) ofWorker(ctx context.Context, node string, ids []tasks.ID) []schema.TaskUsage {
+func (s *Service) ofWorker(ctx context.Context, node string, ids []tasks.ID) []api.TaskUsage {
 	if node == s.Self {
 		return s.local(ctx, ids)
 	}
 
-	var list []schema.TaskUsage
+	var list []api.TaskUsage
 	call := membercall.Call{Method: http.MethodPost, Node: node, Path: Path, Body: ids, MaxAnswerBytes: maxBodyBytes}
 
 	switch err := call.Do(ctx, s.Client, &list); {
 	case membercall.LacksRoute(err):
-		return unmeasured(ids, schema.UnmeasuredOldWorker)
+		return unmeasured(ids, api.UnmeasuredOldWorker)
 	case err != nil:
-		return unmeasured(ids, schema.UnmeasuredNoAnswer)
+		return unmeasured(ids, api.UnmeasuredNoAnswer)
 	}
 	return list
 }

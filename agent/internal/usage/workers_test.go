@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -33,9 +33,9 @@ func (fakeWorkers) RoundTrip(r *http.Request) (*http.Response, error) {
 		ids = []tasks.ID{{1}}
 	}
 
-	var list []schema.TaskUsage
+	var list []api.TaskUsage
 	for _, id := range ids {
-		list = append(list, schema.TaskUsage{ID: id, MemoryBytes: int64(id[0])})
+		list = append(list, api.TaskUsage{ID: id, MemoryBytes: int64(id[0])})
 	}
 	json.NewEncoder(w).Encode(list)
 	return w.Result(), nil
@@ -45,7 +45,7 @@ var service = Service{Self: "self", Client: &http.Client{Transport: fakeWorkers{
 
 func TestEachRunningTaskHasFiguresOrAReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got := service.Of(t.Context(), []schema.TaskStatus{
+		got := service.Of(t.Context(), []api.TaskStatus{
 			{ID: tasks.ID{1}, State: tasks.StateRunning, WorkerID: "good"},
 			{ID: tasks.ID{2}, State: tasks.StateRunning, WorkerID: "good", Retry: tasks.ID{20}},
 			{ID: tasks.ID{3}, State: tasks.StateRunning, WorkerID: "silent"},
@@ -54,11 +54,11 @@ func TestEachRunningTaskHasFiguresOrAReason(t *testing.T) {
 			{ID: tasks.ID{6}, State: tasks.StateDone, WorkerID: "good"},
 		})
 
-		want := []schema.TaskUsage{
+		want := []api.TaskUsage{
 			{ID: tasks.ID{1}, MemoryBytes: 1},
 			{ID: tasks.ID{2}, MemoryBytes: 20},
-			{ID: tasks.ID{3}, Unmeasured: schema.UnmeasuredNoAnswer},
-			{ID: tasks.ID{4}, Unmeasured: schema.UnmeasuredOldWorker},
+			{ID: tasks.ID{3}, Unmeasured: api.UnmeasuredNoAnswer},
+			{ID: tasks.ID{4}, Unmeasured: api.UnmeasuredOldWorker},
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("Of = %v, want %v", got, want)
@@ -68,9 +68,9 @@ func TestEachRunningTaskHasFiguresOrAReason(t *testing.T) {
 
 func TestLargeJobIsMeasuredOnItsFirstWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var list []schema.TaskStatus
+		var list []api.TaskStatus
 		for i := range byte(200) {
-			list = append(list, schema.TaskStatus{ID: tasks.ID{i}, State: tasks.StateRunning, WorkerID: fmt.Sprint("n", i%100)})
+			list = append(list, api.TaskStatus{ID: tasks.ID{i}, State: tasks.StateRunning, WorkerID: fmt.Sprint("n", i%100)})
 		}
 
 		if got := service.Of(t.Context(), list); len(got) != 2*maxWorkers {

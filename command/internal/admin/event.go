@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/agentcmd"
@@ -77,7 +78,7 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 }
 
 // eventData parses the DATA operand, which is JSON or text, @FILE, or - for standard input.
-func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
+func eventData(s string, stdin io.Reader) (d message.Data, err error) {
 	source, content := "DATA", []byte(s)
 	if path, ok := strings.CutPrefix(s, "@"); ok {
 		source = path
@@ -94,7 +95,7 @@ func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 		return d, err
 	}
 
-	d, err = bus.FromJSON(agentcmd.JsonValue(string(content)))
+	d, err = message.FromJSON(agentcmd.JsonValue(string(content)))
 	if err == nil && d.Len() > api.MaxEventDataBytes {
 		err = fmt.Errorf("%s is too large: an event can carry at most %d bytes", source, api.MaxEventDataBytes)
 	}

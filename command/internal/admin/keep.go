@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -99,7 +98,7 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 
 // noteRetention prints how long the keepers retain finished jobs. A change of these limits can
 // delete jobs, so it is printed as a warning, even with -q.
-func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
+func noteRetention(e *cmdutil.Env, before, after api.KeeperRetention) {
 	was, is := formatRetention(before), formatRetention(after)
 	switch {
 	case is == "":
@@ -111,8 +110,8 @@ func noteRetention(e *cmdutil.Env, before, after schema.KeeperRetention) {
 }
 
 // formatRetention describes the keepers' retention limits. It returns "" if they are unknown.
-func formatRetention(r schema.KeeperRetention) string {
-	if r == (schema.KeeperRetention{}) {
+func formatRetention(r api.KeeperRetention) string {
+	if r == (api.KeeperRetention{}) {
 		return ""
 	}
 

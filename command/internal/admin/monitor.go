@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	busmessage "github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -23,14 +23,14 @@ import (
 // MonitorCommand is "scagent monitor".
 var MonitorCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(checkPatterns), runMonitor)
 
-func checkPatterns(patterns []string) error { return cmdflag.ParseAll(patterns, bus.ParsePattern) }
+func checkPatterns(patterns []string) error { return cmdflag.ParseAll(patterns, busmessage.ParsePattern) }
 
 // runMonitor prints the events of the pool.
 func runMonitor(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, patterns []string) (int, error) {
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
 
-	if err := printEvents(ctx, e, cl, o.JSON, lists.Convert[bus.Pattern](patterns)); !errors.Is(err, cmdutil.ErrInterrupted) {
+	if err := printEvents(ctx, e, cl, o.JSON, lists.Convert[busmessage.Pattern](patterns)); !errors.Is(err, cmdutil.ErrInterrupted) {
 		return 0, err
 	}
 	return cmdutil.ExitOK, nil
@@ -38,7 +38,7 @@ func runMonitor(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdut
 
 // printEvents prints events until ctx ends. If the agent closes the stream because printEvents was too
 // slow, it continues after the last event.
-func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON bool, patterns []bus.Pattern) error {
+func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON bool, patterns []busmessage.Pattern) error {
 	var last uint64
 	for {
 		stream, err := cl.Events(ctx, last, patterns...)

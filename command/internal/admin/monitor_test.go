@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 )
 
 func TestMonitorPrintsBusEvents(t *testing.T) {
 	at := api.Time{Time: time.Date(2026, 3, 4, 5, 6, 7, 8e6, time.UTC)}
-	data, err := bus.Pack(json.RawMessage(`{"text": "<hi>", "to": ["all"]}`))
+	data, err := message.Pack(json.RawMessage(`{"text": "<hi>", "to": ["all"]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	big, err := bus.Pack(strings.Repeat("b", 2*maxEventData))
+	big, err := message.Pack(strings.Repeat("b", 2*maxEventData))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
@@ -65,7 +64,7 @@ func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Opt
 		return nil
 	}
 
-	spec := schema.OptionsSpecOf(*all)
+	spec := api.OptionsSpecOf(*all)
 	probe.Options.Need = spec.Need
 	probe.Options.Slots = spec.Slots
 	return s.findWorker(ctx, demand{all.Need, all.Slots}, probe)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/release"
@@ -99,7 +98,7 @@ func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError,
 	if field := UnknownField(rejected); field != "" {
 		return cmp.Or(optionOf(field), OldAgentError{What: fmt.Sprintf("the field %q", field), Forwarded: true}), true
 	}
-	if parameter := schema.UnknownParameter(rejected); parameter != "" {
+	if parameter := api.UnknownParameter(rejected); parameter != "" {
 		return cmp.Or(optionOf(parameter), whole), true
 	}
 

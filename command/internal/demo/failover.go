@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -96,7 +96,7 @@ func (f *failover) awaitProgress(ctx context.Context) (int, error) {
 	}
 	defer cl.Close()
 
-	var job schema.RunOverview
+	var job api.RunOverview
 	if !wake.Until(ctx, 20*time.Millisecond, timeout, func() bool {
 		job, err = cl.Run(ctx, f.job)
 		return err != nil || job.Done > 0 || job.FinishedAt != nil
@@ -134,7 +134,7 @@ func (f *failover) newLeader(ctx context.Context) (name string, _ error) {
 	w2 := f.pool.agents[2]
 	if !wake.Until(ctx, 20*time.Millisecond, timeout, func() bool {
 		for _, k := range w2.Keepers(ctx).Keepers {
-			if k.State == schema.KeeperLeader && k.Name != "w1" {
+			if k.State == api.KeeperLeader && k.Name != "w1" {
 				name = k.Name
 			}
 		}

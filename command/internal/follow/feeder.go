@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/tasks"
@@ -180,7 +179,7 @@ func (f *Feeder) rejoin(ctx context.Context) (jobstream.Stream, error) {
 		had = open[0].position
 	}
 	r := f.request
-	r.Rejoin = &schema.Rejoin{Run: f.Run, Had: had}
+	r.Rejoin = &api.Rejoin{Run: f.Run, Had: had}
 
 	b, err := f.client.OpenBatch(ctx, r)
 	if err != nil {

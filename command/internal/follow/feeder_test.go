@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/tasks"
@@ -31,7 +30,7 @@ func TestBatchThatEndedDuringRestartIsComplete(t *testing.T) {
 				panic(http.ErrAbortHandler)
 			}
 			events.Encode(api.StreamEvent{Type: api.StreamResult, Result: &api.TaskStatus{State: tasks.StateDone}})
-			events.Encode(api.StreamEvent{Type: api.StreamError, Error: schema.ErrorOf(tasks.ErrSealed)})
+			events.Encode(api.StreamEvent{Type: api.StreamError, Error: api.ErrorOf(tasks.ErrSealed)})
 		}))
 		defer c.Close()
 

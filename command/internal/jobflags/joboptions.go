@@ -5,7 +5,6 @@ import (
 	"reflect"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -42,7 +41,7 @@ func (o *Job) specOfFlags() api.OptionsSpec {
 	all.Start = &tasks.Start{After: o.IDsOf(o.after), AfterAny: o.IDsOf(o.afterAny), Every: o.Every}
 	all.Pace = &tasks.Pace{Limit: o.AtOnce, Share: o.AtOnceShare, Pause: o.Pause, Halt: o.Halt}
 
-	s := schema.OptionsSpecOf(all)
+	s := api.OptionsSpecOf(all)
 	s.At = o.At // the agent interprets the time, using its own clock
 	s.Keep = o.keepAt
 	return s

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -181,8 +180,8 @@ func positionOf(e *api.StreamEvent) int { return inputOf(e).Position }
 
 // inputOf returns the map input that a result belongs to. Tasks of other commands, and results from
 // older agents, have no input, so it derives one from the task's index.
-func inputOf(e *api.StreamEvent) *schema.StreamInput {
-	return cmp.Or(e.Input, &schema.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
+func inputOf(e *api.StreamEvent) *api.StreamInput {
+	return cmp.Or(e.Input, &api.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }
 
 var errFilesRemoved = errors.New("the agent no longer has some of the job's files; hint: use the copies that you downloaded earlier, if any, or rerun the job")

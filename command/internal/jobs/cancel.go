@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -141,7 +140,7 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 		return ids, nil
 	}
 
-	others := render.Prefixed(", including jobs owned by ", otherOwners(runs, schema.IdentityOf(&info)))
+	others := render.Prefixed(", including jobs owned by ", otherOwners(runs, api.IdentityOf(&info)))
 	question := fmt.Sprintf("Cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "job", "jobs"), open, tasks.Plural(open, "task", "tasks"), others)
 	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")

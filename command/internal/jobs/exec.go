@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -66,7 +66,7 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 		run = execOnTerminal
 	}
 
-	result, err := run(ctx, e, cl, id, schema.ExecRequestOf(o.argv))
+	result, err := run(ctx, e, cl, id, api.ExecRequestOf(o.argv))
 	if errors.Is(err, context.Canceled) || errors.Is(err, cmdutil.ErrInterrupted) {
 		return cmdutil.ExitCancelled, nil
 	}
@@ -78,13 +78,13 @@ func runExec(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *execOpti
 		e.Messages().Advise(message.Error, "%s", printable.Text(result.Error))
 	}
 
-	status := schema.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}
+	status := api.TaskStatus{State: tasks.StateDone, Reason: result.Reason, ExitCode: result.ExitCode, Signal: result.Signal}
 	return outcome.ExitStatus(&status), nil
 }
 
 // execOnTerminal runs a command in the task, connected to the user's terminal. Ctrl-C is passed on
 // as a key press, and a signal to this process kills the command.
-func execOnTerminal(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req schema.ExecRequest) (none schema.ExecResult, _ error) {
+func execOnTerminal(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req api.ExecRequest) (none api.ExecResult, _ error) {
 	con, err := console.Open(e)
 	if err != nil {
 		return none, err
@@ -112,10 +112,10 @@ func execOnTerminal(ctx context.Context, e *cmdutil.Env, cl *client.Client, id t
 }
 
 // execPlain runs a command without a terminal.
-func execPlain(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req schema.ExecRequest) (schema.ExecResult, error) {
+func execPlain(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, req api.ExecRequest) (api.ExecResult, error) {
 	x, err := cl.Exec(ctx, id, req)
 	if err != nil {
-		return schema.ExecResult{}, err
+		return api.ExecResult{}, err
 	}
 	defer x.Close()
 

@@ -8,7 +8,6 @@ import (
 	"path"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
@@ -63,7 +62,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 
-	cl = cl.WithView(schema.ViewInputs) // rowForResume needs the inputs
+	cl = cl.WithView(api.ViewInputs) // rowForResume needs the inputs
 	stream, err := cl.Results(ctx, id)
 	if err != nil {
 		return 0, err
@@ -102,7 +101,7 @@ type fetchRun struct {
 	delivery.Fetch
 	env      *cmdutil.Env
 	client   *client.Client
-	before   *schema.RunOverview // the job's state when the command started
+	before   *api.RunOverview // the job's state when the command started
 	patterns []string
 
 	status int

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -49,7 +48,7 @@ func (f *finder) findName(ctx context.Context, word string) (tasks.ID, error) {
 		return tasks.ID{}, removedError(word, chosen.Removed)
 	}
 
-	isElsewhere := func(j schema.NamedJob) bool { return j.Directory != "" && j.Directory != chosen.Directory }
+	isElsewhere := func(j api.NamedJob) bool { return j.Directory != "" && j.Directory != chosen.Directory }
 	if word != lastJob && slices.ContainsFunc(named, isElsewhere) {
 		dir := cmp.Or(printable.Text(chosen.Directory), "an unknown directory")
 		f.e.Warn("jobs from several directories are named %q; note: using job %s, submitted from %s", word, chosen.ID.Short(), dir)
@@ -68,8 +67,8 @@ func removedError(word string, removal *tasks.Removal) error {
 }
 
 // choose picks one of the jobs in named, according to f.purpose.
-func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, error) {
-	open := slices.DeleteFunc(slices.Clone(named), func(j schema.NamedJob) bool { return !j.Open })
+func (f *finder) choose(word string, named []api.NamedJob) (api.NamedJob, error) {
+	open := slices.DeleteFunc(slices.Clone(named), func(j api.NamedJob) bool { return !j.Open })
 	switch {
 	case f.purpose == ToRead, word == lastJob, len(open) == 0:
 		return named[len(named)-1], nil
@@ -77,8 +76,8 @@ func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, 
 		return open[0], nil
 	}
 
-	choices := lists.Map(open, func(j schema.NamedJob) string { return j.ID.String() })
-	return schema.NamedJob{}, &api.Error{
+	choices := lists.Map(open, func(j api.NamedJob) string { return j.ID.String() })
+	return api.NamedJob{}, &api.Error{
 		Code:    api.CodeSeveralIDs,
 		Status:  http.StatusConflict,
 		Message: fmt.Sprintf("several unfinished jobs are named %q; hint: use one of their IDs (oldest first): %s", word, strings.Join(choices, ", ")),
@@ -88,7 +87,7 @@ func (f *finder) choose(word string, named []schema.NamedJob) (schema.NamedJob, 
 // jobsNamed returns the user's jobs that word can refer to, oldest first. The list includes at
 // least the newest of them and all unfinished ones. For a schedule, it includes the schedule itself
 // rather than its runs.
-func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob, error) {
+func (f *finder) jobsNamed(ctx context.Context, word string) ([]api.NamedJob, error) {
 	mine, err := onlyMine(ctx, f.cl)
 	if err != nil {
 		return nil, err
@@ -103,11 +102,11 @@ func (f *finder) jobsNamed(ctx context.Context, word string) ([]schema.NamedJob,
 	// Agents and keepers before release 7 have no index of names, so search their lists of jobs.
 	listed, err := searchLists(ctx, mine, word)
 	for _, r := range listed {
-		named = append(named, schema.NamedJob{ID: r.ShownID(), Open: r.FinishedAt == nil})
+		named = append(named, api.NamedJob{ID: r.ShownID(), Open: r.FinishedAt == nil})
 	}
 
-	slices.SortStableFunc(named, func(a, b schema.NamedJob) int { return a.ID.CompareAge(b.ID) })
-	return slices.CompactFunc(named, func(a, b schema.NamedJob) bool { return a.ID == b.ID }), err
+	slices.SortStableFunc(named, func(a, b api.NamedJob) int { return a.ID.CompareAge(b.ID) })
+	return slices.CompactFunc(named, func(a, b api.NamedJob) bool { return a.ID == b.ID }), err
 }
 
 // searchLists finds the jobs that word can refer to by listing the user's jobs. It is jobsNamed's

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	api "github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 

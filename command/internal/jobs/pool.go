@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/message"
@@ -31,10 +30,10 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		if err != nil {
 			return err
 		}
-		all.Jobs = slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !isMine(&j, &info) })
+		all.Jobs = slices.DeleteFunc(all.Jobs, func(j api.PoolJob) bool { return !isMine(&j, &info) })
 	}
 
-	list := slices.DeleteFunc(all.Jobs, func(j schema.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
+	list := slices.DeleteFunc(all.Jobs, func(j api.PoolJob) bool { return !o.filter.hasOwner(j.Owner) })
 	if len(list) > o.limit {
 		e.Note(listCut+"; note: slots in use by all jobs: %s"+listCutHint, o.limit, tasks.Plural(o.limit, "job", "jobs"), render.SlotsByOwner(list))
 		list = list[:o.limit]
@@ -50,7 +49,7 @@ func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	return e.WriteTable(poolTable(list, &TaskTable{Now: time.Now(), Width: e.Columns()}).Within(e.Columns()))
 }
 
-func poolTable(list []schema.PoolJob, like *TaskTable) render.Table {
+func poolTable(list []api.PoolJob, like *TaskTable) render.Table {
 	table := render.Table{{"OWNER", "NAME", "SLOTS", "RUNNING", "WAITING", "AGE", "ID"}}
 	for _, j := range list {
 		table = append(table, []string{
@@ -75,9 +74,9 @@ func pointToPool(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 }
 
 // isMine reports whether a job belongs to the current user, whom info identifies.
-func isMine(j *schema.PoolJob, info *api.Info) bool {
+func isMine(j *api.PoolJob, info *api.Info) bool {
 	if j.ID.IsZero() { // a job of another agent, such as a temporary one on this host
 		return j.Owner == info.Owner
 	}
-	return schema.IdentityOf(info).Owns(j.Owner, j.From)
+	return api.IdentityOf(info).Owns(j.Owner, j.From)
 }

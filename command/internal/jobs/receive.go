@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -28,7 +27,7 @@ func NewReceiver(ctx context.Context, cl *client.Client, o *FetchOptions, id tas
 	c.Dir = o.OutDir
 	c.DirIsChosen = o.Flags.IsSet("out-dir")
 
-	c.Job = delivery.Job{ID: id, Submitted: s, User: schema.IdentityOf(&info), JoblogRow: rowForResume}
+	c.Job = delivery.Job{ID: id, Submitted: s, User: api.IdentityOf(&info), JoblogRow: rowForResume}
 	c.Job.IsFromHere = strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID
 	if !c.Job.IsFromHere { // a former name of this host may now belong to another host
 		c.Job.User.Hosts = nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -17,7 +17,7 @@ import (
 
 // reportOf fetches the report on a finished job or a schedule. For any other job, it returns the
 // zero Report. run is the overview for id.
-func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.RunOverview) (report schema.Report) {
+func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *api.RunOverview) (report api.Report) {
 	if run.FinishedAt != nil || run.Schedule != nil {
 		report, _ = cl.Report(ctx, id) // an older agent lacks the route, and the status is useful without it
 	}
@@ -25,7 +25,7 @@ func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *schema.R
 }
 
 // showFailedRunsAsListed gives each failed run of a schedule the ID under which scagent tasks lists it.
-func showFailedRunsAsListed(ctx context.Context, cl *client.Client, r *schema.Report) {
+func showFailedRunsAsListed(ctx context.Context, cl *client.Client, r *api.Report) {
 	for i, f := range r.Failures {
 		if f.Run.IsZero() {
 			continue
@@ -38,10 +38,10 @@ func showFailedRunsAsListed(ctx context.Context, cl *client.Client, r *schema.Re
 
 // addReport adds the status fields from a job's report: a schedule's failed runs, where the time
 // went, and the peak memory.
-func addReport(b *render.Fields, r *schema.Report, several bool) {
+func addReport(b *render.Fields, r *api.Report, several bool) {
 	for _, f := range r.Failures {
 		id := render.If(!f.Run.IsZero(), f.Run.Short()+" ")
-		b.Add("Failed run", fmt.Sprintf("%sat %s%s: %s", id, render.Time(schema.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
+		b.Add("Failed run", fmt.Sprintf("%sat %s%s: %s", id, render.Time(api.TimeOf(f.At)), render.Prefixed(" on ", f.Host), f.Reason))
 	}
 
 	if r.OnlyLast {
@@ -68,7 +68,7 @@ func addReport(b *render.Fields, r *schema.Report, several bool) {
 // maxSlowestShown is how many of the slowest tasks and hosts "scagent status" lists.
 const maxSlowestShown = 3
 
-func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
+func addSlowest(b *render.Fields, r *api.Report, ofSample string) {
 	if r.Measured > 1 && len(r.Slowest) > 0 {
 		b.Add("Task time", fmt.Sprintf("median %s%s, longest %s", runTimeText(r.MedianSeconds), ofSample, runTimeText(r.Slowest[0].Seconds)))
 	}
@@ -86,7 +86,7 @@ func addSlowest(b *render.Fields, r *schema.Report, ofSample string) {
 	}
 }
 
-func peakText(t *schema.TaskReport) string {
+func peakText(t *api.TaskReport) string {
 	size := humanize.IBytes(uint64(t.PeakMemoryBytes))
 	if t.PeakIsSum {
 		return size + " in all processes"
@@ -94,11 +94,11 @@ func peakText(t *schema.TaskReport) string {
 	return size + " in the largest process"
 }
 
-func taskText(t *schema.TaskReport) string {
+func taskText(t *api.TaskReport) string {
 	return cmp.Or(render.Prefixed("input ", t.Input), "task "+t.ID.Short()) + " on " + t.Worker
 }
 
-func timeSpentText(s schema.TimeSpent) string {
+func timeSpentText(s api.TimeSpent) string {
 	return fmt.Sprintf("waiting %s, fetching %s, setup %s, running %s",
 		runTimeText(s.WaitingSeconds), runTimeText(s.FetchingSeconds), runTimeText(s.SetupSeconds), runTimeText(s.RunningSeconds))
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -97,7 +96,7 @@ func jobLabel(width int) string {
 }
 
 // formatTask returns all fields of a task except its output. usage may be nil.
-func formatTask(t *api.TaskStatus, run *api.RunOverview, report *schema.Report, usage *api.TaskUsage, now time.Time, width int) string {
+func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usage *api.TaskUsage, now time.Time, width int) string {
 	b := &render.Fields{}
 	if isWholeJob := t.ID == run.Run || t.Index == 0 && !run.Several; width > 0 && isWholeJob {
 		b.Add("Job", t.ID.String()) // the ID that submit printed
@@ -221,7 +220,7 @@ const maxShown = 20
 
 // formatRun formats the status of a job with several tasks: its progress, the reasons for failures,
 // and a table of tasks. saved contains the tasks that have checkpoints.
-func formatRun(r *api.RunOverview, report *schema.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
+func formatRun(r *api.RunOverview, report *api.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add(jobLabel(width), r.Run.String())
 	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/delivery"
@@ -33,7 +32,7 @@ type Watch struct {
 // NewWatch opens the event stream of a job or task. files configures the downloads, and NewWatch
 // fills in the rest of it. The caller must call Run.
 func NewWatch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, id tasks.ID, files delivery.Config) (*Watch, error) {
-	cl = cl.WithView(schema.ViewInputs)
+	cl = cl.WithView(api.ViewInputs)
 	stream, err := cl.FollowRun(ctx, id)
 	if err != nil {
 		return nil, err

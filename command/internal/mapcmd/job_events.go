@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/label"
@@ -289,12 +288,12 @@ func (m *mapper) notice(e *api.StreamEvent) {
 		return
 	}
 	switch e.Detach {
-	case schema.DetachBegun:
+	case api.DetachBegun:
 		m.handsOver = true
-	case schema.DetachDone:
+	case api.DetachDone:
 		m.handsOver = true
 		m.Stop.Detach()
-	case schema.DetachOff:
+	case api.DetachOff:
 		if !m.handsOver {
 			return
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/sender"
@@ -164,7 +164,7 @@ func (m *mapper) describeGroup(ctx context.Context, in replacement.Input, more <
 	}
 
 	batch := m.o.batch()
-	err := m.o.reuser.Find(ctx, m.Sender, schema.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
+	err := m.o.reuser.Find(ctx, m.Sender, api.ReusableRequest{Target: batch.Target, Options: batch.Options}, asked...)
 	for _, c := range asked {
 		m.sayUnseen(c)
 	}

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/membership/wake"
@@ -142,7 +141,7 @@ func (m *mapper) startLister(ctx context.Context, l *lister) (stop func()) {
 }
 
 func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error) {
-	var list schema.ListRequest
+	var list api.ListRequest
 	if list.Common, err = json.Marshal(api.TaskSpec{Task: l.template.common}); err != nil {
 		return 0, err
 	}
@@ -162,7 +161,7 @@ func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error
 	})
 }
 
-// write writes the list as gzipped lines of JSON, which is the blob format of schema.ListRequest.
+// write writes the list as gzipped lines of JSON, which is the blob format of api.ListRequest.
 // It returns the number of tasks.
 func (l *lister) write(ctx context.Context, w io.Writer) (count int, _ error) {
 	packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
@@ -194,6 +193,6 @@ func (l *lister) line(in *replacement.Input) ([]byte, error) {
 		return nil, err
 	}
 
-	own := schema.WithoutCommon(t, &l.template.common)
+	own := api.WithoutCommon(t, &l.template.common)
 	return api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: own}}.MarshalJSON()
 }

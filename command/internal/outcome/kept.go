@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -23,7 +22,7 @@ func describeKept(t *api.TaskStatus, now time.Time) (text, hint string) {
 	cause := t.Cause.OrZero()
 	worker := printable.Text(cmp.Or(t.Worker, "its worker"))
 	if why := cause.NotKept; why != "" {
-		return fmt.Sprintf("not kept on %s: %s", worker, printable.Text(schema.WhyNotKept(why))), ""
+		return fmt.Sprintf("not kept on %s: %s", worker, printable.Text(api.WhyNotKept(why))), ""
 	}
 
 	left := time.Duration(cause.KeptSeconds) * time.Second

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // PoolJobOwner returns the owner of a job. Older releases don't record one, so it then returns "?@"
 // and the agent's name.
-func PoolJobOwner(j *schema.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
+func PoolJobOwner(j *api.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
 
 // waitNotes are appended to the names of jobs that are waiting for one of these reasons.
 var waitNotes = map[tasks.WaitCode]string{
@@ -26,11 +26,11 @@ var waitNotes = map[tasks.WaitCode]string{
 
 // PoolJobName returns the name of a job, with a note if it is a schedule, starts later, is held,
 // or has reached a shared limit.
-func PoolJobName(j *schema.PoolJob) string { return cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait] }
+func PoolJobName(j *api.PoolJob) string { return cmp.Or(j.Name, j.Command, "-") + waitNotes[j.Wait] }
 
 // SlotsByOwner says how many slots each owner's jobs use, starting with the owner who uses the
 // most.
-func SlotsByOwner(jobs []schema.PoolJob) string {
+func SlotsByOwner(jobs []api.PoolJob) string {
 	slots := map[string]int{}
 	for _, j := range jobs {
 		slots[PoolJobOwner(&j)] += j.Slots
@@ -45,7 +45,7 @@ func SlotsByOwner(jobs []schema.PoolJob) string {
 
 // UnlistedAgents returns warnings about the agents whose jobs are missing from the list, because
 // they didn't respond or are too old.
-func UnlistedAgents(all *schema.PoolJobs) (lines []string) {
+func UnlistedAgents(all *api.PoolJobs) (lines []string) {
 	if len(all.Silent) > 0 {
 		lines = append(lines, "the list omits jobs on agents that didn't respond: "+firstNames(all.Silent))
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -18,7 +17,7 @@ import (
 // packDrafts uploads the files for the tasks of a map that never received them. The paths come from
 // the agent, so it reads them only if retry is running on the map's host, in its directory and as
 // its user. The agent has already checked the user.
-func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]schema.DraftFiles, error) {
+func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint32]tasks.Draft) (map[uint32]api.DraftFiles, error) {
 	if len(drafts) == 0 {
 		return nil, nil
 	}
@@ -30,7 +29,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 	isOfThisHost := strings.HasPrefix(info.ID, job.Owner()) // a job with drafts never leaves the agent that it was submitted to
 
 	here := sender.CurrentPlace()
-	all := map[uint32]schema.DraftFiles{}
+	all := map[uint32]api.DraftFiles{}
 	elsewhere := ""
 
 	for index, d := range drafts {
@@ -54,7 +53,7 @@ func (r *retrier) packDrafts(ctx context.Context, job tasks.ID, drafts map[uint3
 
 // packDraft uploads the files of one draft task. It returns an error only if an upload fails. A
 // file that can't be read makes just that task fail.
-func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent schema.DraftFiles, _ error) {
+func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent api.DraftFiles, _ error) {
 	t := &tasks.Task{Stdin: &tasks.Content{}, Callee: &tasks.Callee{}}
 	item := taskbuild.Item{Task: t, Files: lists.Map(d.Files, inputFileOf), StdinFile: rawtext.Unescape(d.Stdin), ByHash: true}
 
@@ -62,7 +61,7 @@ func (r *retrier) packDraft(ctx context.Context, d *tasks.Draft) (sent schema.Dr
 	case err != nil && item.WasRead:
 		return sent, err
 	case err != nil:
-		return schema.DraftFiles{Reason: printable.Text(err.Error())}, nil
+		return api.DraftFiles{Reason: printable.Text(err.Error())}, nil
 	}
 
 	sent.StdinBlob = t.Stdin.Blob

@@ -6,7 +6,6 @@ import (
 	"path"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -62,7 +61,7 @@ func (r *retrier) openBuilder(ctx context.Context, j *retried, preview *api.Retr
 	sender.NoteProject(r.env, r.builder)
 
 	request.Argv = rawtext.EscapeAll(jobflags.NewSpeller(r.builder.Listing, r.env.NoteOf).Command(r.o.Operands))
-	request.Project = schema.RetryProjectOf(&r.builder.Task)
+	request.Project = api.RetryProjectOf(&r.builder.Task)
 	r.o.Inputs = append(r.o.Inputs, r.builder.RenewCovers(preview.Files)...)
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/taskbuild"
@@ -92,10 +91,10 @@ func (o *retryOptions) cleared() (names []string) {
 		}
 	}
 
-	add("timeout", schema.ClearTimeout, o.RunOptions.Timeout == 0)
-	add("setup-timeout", schema.ClearSetupTimeout, o.Setup.Timeout == 0)
-	add("retry", schema.ClearRetry, o.RunOptions.Retry == 0)
-	add("priority", schema.ClearPriority, o.RunOptions.Priority == 0)
+	add("timeout", api.ClearTimeout, o.RunOptions.Timeout == 0)
+	add("setup-timeout", api.ClearSetupTimeout, o.Setup.Timeout == 0)
+	add("retry", api.ClearRetry, o.RunOptions.Retry == 0)
+	add("priority", api.ClearPriority, o.RunOptions.Priority == 0)
 	return names
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -24,7 +23,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		return nil
 	}
 
-	withInputs := f.client.WithView(schema.ViewInputs)
+	withInputs := f.client.WithView(api.ViewInputs)
 	stream, err := withInputs.Results(ctx, j.id)
 	if err != nil {
 		return err

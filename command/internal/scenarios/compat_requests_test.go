@@ -23,7 +23,6 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -104,9 +103,9 @@ func (r *recorder) recording(next http.Handler) http.Handler {
 		req.Body = io.NopCloser(io.TeeReader(req.Body, &body))
 		next.ServeHTTP(w, req)
 
-		sources, _ := url.QueryUnescape(req.Header.Get(schema.SourcesHeader))
-		head := fmt.Sprintf("sources %q, packing %q\n", sources, req.Header.Get(schema.PackingHeader))
-		if syntax := req.Header.Get(schema.SyntaxHeader); syntax != "" {
+		sources, _ := url.QueryUnescape(req.Header.Get(api.SourcesHeader))
+		head := fmt.Sprintf("sources %q, packing %q\n", sources, req.Header.Get(api.PackingHeader))
+		if syntax := req.Header.Get(api.SyntaxHeader); syntax != "" {
 			head += "syntax " + syntax + "\n"
 		}
 		r.add(&r.requests, head+strings.TrimSpace(body.String()))

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/agent/secret"
@@ -258,7 +257,7 @@ func TestLayersComeFromTheKeepersInPlaceOfTheRegistry(t *testing.T) {
 // awaitKeepers waits until the agent knows the member that the keepers run.
 func (u *imageUser) awaitKeepers() {
 	for range 600 {
-		pool, kept := server.PoolOf(u.agent().Members())
+		pool, kept := keepersMember(u.agent().Members())
 		if kept && pool.Status == membership.Alive {
 			return
 		}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -39,7 +39,7 @@ func TestQuietFetchBringsRemadeTempFileToOutDirOfJob(t *testing.T) {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusGone)
-		json.NewEncoder(w).Encode(schema.ErrorBody{Error: &schema.Error{Code: schema.CodeTempLost, Message: "lost"}})
+		json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeTempLost, Message: "lost"}})
 	})
 	mux.HandleFunc("/v1/tasks/{id}/remake", func(w http.ResponseWriter, r *http.Request) {
 		answer := map[string]any{"job": r.PathValue("id")}

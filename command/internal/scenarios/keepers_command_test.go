@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
@@ -24,8 +23,8 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 	t.Parallel()
 	copying := api.Keepers{Majority: true, Running: true, Keepers: []api.Keeper{{Name: "nas", State: "joining", Lacks: "3 files"}}}
 	day, hour := cmdtest.OneKeeper, cmdtest.OneKeeper
-	day.Retention = schema.KeeperRetention{Seconds: 86400, Tasks: 9, Bytes: 1 << 30}
-	hour.Retention = schema.KeeperRetention{Seconds: 3600, Tasks: 9, Bytes: 1 << 30}
+	day.Retention = api.KeeperRetention{Seconds: 86400, Tasks: 9, Bytes: 1 << 30}
+	hour.Retention = api.KeeperRetention{Seconds: 3600, Tasks: 9, Bytes: 1 << 30}
 	recovered := []api.Keepers{cmdtest.NoMajority, cmdtest.OneKeeper}
 	for _, c := range []struct {
 		name, line, typed string

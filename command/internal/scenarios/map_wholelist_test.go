@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 )
 
@@ -103,7 +103,7 @@ func TestRetryReadsUnsentFilesOnlyForTheirPlace(t *testing.T) {
 		"user": func(p *savingPool) {
 			own := p.api
 			p.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				own.ServeHTTP(w, r.WithContext(schema.WithUser(r.Context(), namedCaller("other"))))
+				own.ServeHTTP(w, r.WithContext(api.WithUser(r.Context(), namedCaller("other"))))
 			})
 		},
 	} {

@@ -22,7 +22,6 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/agent/secret"
@@ -128,7 +127,7 @@ func (p *pool) awaitKeepers() {
 
 func (p *pool) keepersAreReady() bool {
 	a := p.Agent(submitter)
-	if member, kept := server.PoolOf(a.Members()); !kept || member.Status != membership.Alive {
+	if member, kept := keepersMember(a.Members()); !kept || member.Status != membership.Alive {
 		return false
 	}
 
@@ -248,4 +247,14 @@ func readFiles(t *testing.T, dir string) map[string]string {
 		t.Error(err)
 	}
 	return files
+}
+
+// keepersMember returns the member "pool", which the keepers' leader runs.
+func keepersMember(members []membership.Member) (pool membership.Member, kept bool) {
+	for _, m := range members {
+		if m.Traits.Has(membership.Replicated) && m.Status != membership.Left && !pool.Status.Present() {
+			pool, kept = m, true
+		}
+	}
+	return pool, kept
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
@@ -102,8 +102,8 @@ func TestEventReportsUndelivered(t *testing.T) {
 func TestEventRequestPrintsReplies(t *testing.T) {
 	t.Parallel()
 	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
-	data := func(v any) bus.Data {
-		d, err := bus.Pack(v)
+	data := func(v any) message.Data {
+		d, err := message.Pack(v)
 		if err != nil {
 			t.Fatal(err)
 		}

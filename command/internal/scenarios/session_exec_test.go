@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -213,7 +213,7 @@ func TestExecEndsWithItsClient(t *testing.T) {
 			cl := client.ForHandler(p.Agent(node).APIHandler())
 			defer cl.Close()
 
-			x, err := cl.Exec(t.Context(), p.status(p.id).ID, schema.ExecRequest{Argv: []string{"idle"}})
+			x, err := cl.Exec(t.Context(), p.status(p.id).ID, api.ExecRequest{Argv: []string{"idle"}})
 			p.must(err)
 			time.AfterFunc(time.Second, x.Close)
 			x.Attach(rand.Reader, io.Discard, io.Discard)

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/message"
@@ -30,7 +29,7 @@ type Candidate struct {
 }
 
 // Find asks the agent which candidates have a reusable result, and records the answers in them.
-func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest, list ...*Candidate) error {
+func (r *Reuser) Find(ctx context.Context, s *Sender, req api.ReusableRequest, list ...*Candidate) error {
 	if err := r.checkAgent(s); err != nil || len(list) == 0 {
 		return err
 	}
@@ -64,7 +63,7 @@ func (r *Reuser) Find(ctx context.Context, s *Sender, req schema.ReusableRequest
 
 // renewElsewhere applies -renew to the other place that may store results for these tasks. The
 // keepers store the results of detached jobs, and this host those of foreground jobs.
-func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Candidate) {
+func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req api.ReusableRequest, list []*Candidate) {
 	if r.missesKeepers {
 		return
 	}
@@ -89,7 +88,7 @@ func (r *Reuser) checkAgent(s *Sender) error {
 	return nil
 }
 
-func ask(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Candidate) (none schema.Reusable, _ error) {
+func ask(ctx context.Context, s *Sender, req api.ReusableRequest, list []*Candidate) (none api.Reusable, _ error) {
 	for _, c := range list {
 		text, err := api.TaskSpec{Task: *c.Task}.MarshalJSON()
 		if err != nil {
@@ -102,7 +101,7 @@ func ask(ctx context.Context, s *Sender, req schema.ReusableRequest, list []*Can
 
 // applyMiss records why the agent found no result for c. If the agent offers a result whose files
 // all exist locally, it claims that result.
-func (r *Reuser) applyMiss(c *Candidate, miss *schema.ReuseMiss, isDetached bool) {
+func (r *Reuser) applyMiss(c *Candidate, miss *api.ReuseMiss, isDetached bool) {
 	c.isExplained = true
 	c.Reason = cmp.Or(reuse.Reason(miss.Reason), c.Reason)
 	if miss.Claim == "" {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/sums"
@@ -101,12 +101,12 @@ func presentResults(ctx context.Context, e *cmdutil.Env, c *client.Client, id ta
 		}
 
 		t := event.Result
-		if t == nil || !schema.IdentityOf(&info).Owns(t.Owner, job.From) {
+		if t == nil || !api.IdentityOf(&info).Owns(t.Owner, job.From) {
 			continue
 		}
 
-		if schema.HasReuse(t) && t.State == tasks.StateDone { // without -reuse, the agent needs all of the job's files
-			t.Outputs = slices.DeleteFunc(t.Outputs, func(f schema.OutputStatus) bool { return !mayTake(patterns, f.FullName(), event.Index) })
+		if api.HasReuse(t) && t.State == tasks.StateDone { // without -reuse, the agent needs all of the job's files
+			t.Outputs = slices.DeleteFunc(t.Outputs, func(f api.OutputStatus) bool { return !mayTake(patterns, f.FullName(), event.Index) })
 		}
 		files = append(files, delivery.FindPresent(&job, &event, known.Of)...)
 	}

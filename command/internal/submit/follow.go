@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/agent/files/delivery"
@@ -178,7 +177,7 @@ func (f *follower) newReceiver() *delivery.Receiver {
 func (f *follower) inspect(e *api.StreamEvent) bool {
 	f.bar.Clear()
 	f.tty.event(e, f.Out)
-	if e.Detach == schema.DetachDone {
+	if e.Detach == api.DetachDone {
 		f.Stop.Detach()
 	}
 
@@ -308,5 +307,5 @@ func (f *follower) owns(ctx context.Context, t *api.TaskStatus) bool {
 	}
 
 	info, err := f.Client.Info(ctx)
-	return err == nil && schema.IdentityOf(&info).Owns(t.Owner, f.from)
+	return err == nil && api.IdentityOf(&info).Owns(t.Owner, f.from)
 }

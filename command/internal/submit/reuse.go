@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
@@ -23,7 +22,7 @@ func prepareReuse(ctx context.Context, s *sender.Sender, o *Options, req *api.Su
 	if err != nil {
 		return err
 	}
-	if err := o.reuser.Find(ctx, s, schema.ReusableRequest{Target: req.Target, Options: req.Options}, c); err != nil {
+	if err := o.reuser.Find(ctx, s, api.ReusableRequest{Target: req.Target, Options: req.Options}, c); err != nil {
 		return err
 	}
 

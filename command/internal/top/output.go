@@ -13,7 +13,6 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
 	"github.com/scagent/scagent/command/internal/message"
@@ -272,7 +271,7 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 	}
 	defer c.Close()
 
-	s, err := c.WithView(schema.ViewAbridged).FollowRun(ctx, id)
+	s, err := c.WithView(api.ViewAbridged).FollowRun(ctx, id)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
@@ -63,7 +63,7 @@ func (w *watcher) requestPoolJobs(ctx context.Context, c *client.Client) {
 }
 
 // store stores the outcome of a request.
-func (p *poolJobs) store(all *schema.PoolJobs, err error, now time.Time) {
+func (p *poolJobs) store(all *api.PoolJobs, err error, now time.Time) {
 	p.asking = false
 	p.answeredAt = now
 
@@ -78,12 +78,12 @@ func (p *poolJobs) store(all *schema.PoolJobs, err error, now time.Time) {
 }
 
 func poolJobsErrorText(err error) string {
-	var refusal *schema.Error
+	var refusal *api.Error
 	if errors.As(err, &refusal) {
 		switch refusal.Code {
-		case schema.CodeNotFound:
+		case api.CodeNotFound:
 			return "this agent needs an upgrade to list the pool's jobs"
-		case schema.CodeWorkerToken:
+		case api.CodeWorkerToken:
 			return "this host has only a worker token, so list the pool's jobs on a host that can submit"
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/gdamore/tcell/v3"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
@@ -24,8 +24,8 @@ import (
 func sharedPool(own tasks.ID) *model {
 	m := busyPool()
 	m.handleKey("o", noon)
-	m.pool.store(&schema.PoolJobs{
-		Jobs: []schema.PoolJob{
+	m.pool.store(&api.PoolJobs{
+		Jobs: []api.PoolJob{
 			{Agent: "n2", Owner: "ann@n2", Name: "train\x1b", Slots: 6, Running: 3, Waiting: 120, QueuedAt: *ago(time.Hour)},
 			{ID: own, Agent: "n1", Owner: "bob@n1", Command: "backup /data", Waiting: 1, Wait: tasks.WaitHeld, QueuedAt: *ago(time.Minute)},
 		},
@@ -76,12 +76,12 @@ func TestPoolJobsFitTheLeastScreen(t *testing.T) {
 
 func TestPoolJobsExplainErrors(t *testing.T) {
 	for want, err := range map[string]error{
-		"only a worker token": schema.ErrWorkerToken,
-		"needs an upgrade":    &schema.Error{Code: schema.CodeNotFound},
+		"only a worker token": api.ErrWorkerToken,
+		"needs an upgrade":    &api.Error{Code: api.CodeNotFound},
 		"jobs: broken":        errors.New("broken"),
 	} {
 		m := sharedPool(id(2, 0))
-		m.pool.store(&schema.PoolJobs{}, err, noon)
+		m.pool.store(&api.PoolJobs{}, err, noon)
 		pressKeys(m, "Down", "Enter")
 		wantOnScreen(t, m, want, "no unfinished jobs found")
 	}
@@ -131,10 +131,10 @@ func TestPoolJobsAreRequestedOnlyWhileVisibleAndBlockNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var forJobs, forMembers atomic.Int32
 		agent := server.NewHandler(apitest.NewDurable(t, nil), server.Options{
-			PoolJobs: func(context.Context) (schema.PoolJobs, error) {
+			PoolJobs: func(context.Context) (api.PoolJobs, error) {
 				forJobs.Add(1)
 				time.Sleep(40 * time.Second)
-				return schema.PoolJobs{}, nil
+				return api.PoolJobs{}, nil
 			},
 		})
 		c := client.ForHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -6,19 +6,19 @@ import (
 
 	"github.com/gdamore/tcell/v3"
 
-	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
 // poolJob is a row of the view of the pool's jobs.
 type poolJob struct {
-	*schema.PoolJob
+	*api.PoolJob
 	key string
 }
 
 // poolJobsOf returns the rows of jobs. Jobs without an id may look alike, so their keys are numbered.
-func poolJobsOf(jobs []schema.PoolJob) (rows []row) {
+func poolJobsOf(jobs []api.PoolJob) (rows []row) {
 	seen := map[string]int{}
 	for _, j := range jobs {
 		key := fmt.Sprintln(j.ID, j.Agent, j.Owner, j.Name, j.QueuedAt.Unix())

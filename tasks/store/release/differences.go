@@ -68,7 +68,7 @@ package release
 //   - With release 5 on either end, exec and forward stop as soon as the peer is declared failed.
 //   - A command of release 4 sends no ENTRYPOINT, CMD, WORKDIR or USER, so its retry -image of an -entrypoint job is refused.
 //   - In Python, need, slots, timeout and retry of pool.options require release 6 on the caller's host.
-//   - Agents up to release 4 give only the fields reason and code. schema.FillOlder derives the others from the text, except
+//   - Agents up to release 4 give only the fields reason and code. api.FillOlder derives the others from the text, except
 //     left_out_workers, and most reasons for waiting become "other".
 //
 // After a downgrade:

@@ -109,12 +109,12 @@ func (h *Host) Freeze() (_ *tasks.Image, addedBytes int) {
 	return image, h.added - before
 }
 
-// HasLayer implements schema.LayerStore.
+// HasLayer implements api.LayerStore.
 func (h *Host) HasLayer(_ context.Context, hash string) (bool, error) {
 	return h.Blob(hash) != nil, nil
 }
 
-// PutLayer implements schema.LayerStore.
+// PutLayer implements api.LayerStore.
 func (h *Host) PutLayer(_ context.Context, r io.Reader, _ int64) (string, error) {
 	b, err := io.ReadAll(r)
 	hash := fmt.Sprintf("%x", sha256.Sum256(b))

@@ -56,7 +56,7 @@ type Run struct {
 }
 
 // List is the stored form of a master.List. Lines refers to a blob with all tasks of a followed
-// batch, in the format of schema.ListRequest.
+// batch, in the format of api.ListRequest.
 //
 // The list is removed if the batch ends with all of these tasks. Otherwise one retry round gets the
 // remaining tasks, at the positions from Round.FirstNew on.

@@ -1,0 +1,13 @@
+package api
+
+// SizeHeader gives the size of an upload that has no Content-Length. When the disk is full, the
+// agent removes ended jobs to make space only if it knows that the upload will then fit.
+const SizeHeader = "Scagent-Size"
+
+// CacheHeader, with the value 1, keeps an upload in the cache after the tasks that use it have
+// ended. Older agents ignore it.
+const CacheHeader = "Scagent-Cache"
+
+// IncompleteHeader is set on a list response that is missing the keepers' jobs, because the keepers
+// didn't answer.
+const IncompleteHeader = "Scagent-Incomplete"
