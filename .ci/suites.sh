@@ -8,7 +8,7 @@ waiting=(hosts chaos versions page mine python environments service platforms sn
 # These start real processes too, but keep the processors busy.
 busy=(packages shuffled container unprivileged race release)
 # These only compute, so they can run at the lowest priority.
-computed=(worlds transfers keepers model crossing nights scale api tracing vet workflows)
+computed=(worlds transfers keepers model crossing nights scale tracing vet workflows)
 # These run only on request, and alone. The gate has compat.
 extra=(compat fuzz million seeds thousand machine repeat)
 
@@ -152,14 +152,6 @@ suite_crossing() { crossing 500; }
 suite_scale() { scale 10,100; }
 suite_tracing() { cd docs/examples/tracing && go test ./... && go run .; }
 
-# The program in test/compat stands for the first release. `test/lint/apicheck.sh` compares with the last one.
-suite_api() {
-  local commit
-  for commit in $(sed '1d;$d' test/releases.txt); do
-    RELEASE=$commit test/lint/apicheck.sh || return
-  done
-}
-
 suite_vet() {
   local os module
   export GOGC=400
@@ -168,7 +160,7 @@ suite_vet() {
   for os in darwin windows; do
     GOOS=$os go build -o /dev/null . && GOOS=$os go vet ./... || return
   done
-  for module in test/tools/apicheck test/measure/bench test/page docs/examples/tracing; do
+  for module in test/measure/bench test/page docs/examples/tracing; do
     (cd "$module" && go mod tidy -diff && go vet ./...) || return
   done
 }

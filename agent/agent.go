@@ -117,8 +117,9 @@ type Agent struct {
 
 	// For Config.IdleExit.
 	transfers     openTransfers
-	metMember     atomic.Bool // the agent has seen another member
-	gaveUpJoining atomic.Bool // the idle exit came before any member was found; Err reports this
+	metMember     atomic.Bool                         // the agent has seen another member
+	tooOld        membership.Recent[string, struct{}] // the members that the log has named as too old
+	gaveUpJoining atomic.Bool                         // the idle exit came before any member was found; Err reports this
 
 	opened chan struct{} // closed when Start has finished opening parts, even after a failure
 	done   chan struct{} // closed by Leave

@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
@@ -97,9 +96,6 @@ func (a *Agent) apiOptions() server.Options {
 		ResolveImage: a.cfg.ResolveImage,
 	}
 }
-
-// ReleaseOf implements jobs.Extensions.
-func (b backend) ReleaseOf(run tasks.ID) release.Number { return b.master.ReleaseOf(run) }
 
 // Named implements jobs.Extensions.
 func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob {

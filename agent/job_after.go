@@ -3,14 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // otherJobs implements master.Jobs, through which the master learns about jobs that it waits for.
@@ -35,7 +33,6 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 		Search:      r.Search,
 		Found:       r.Found,
 		RetryOf:     r.RetryOf,
-		Release:     release.Number(r.NeedsRelease),
 	}, keepAwaiting(err)
 }
 
@@ -58,15 +55,4 @@ func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
 		longest = max(longest, j.a.conns.TravelTime(node))
 	}
 	return longest
-}
-
-// ownerRelease returns the release of the member that stores job id, or release.Any if that member
-// isn't present.
-func (j otherJobs) ownerRelease(id tasks.ID) release.Number {
-	for m := range j.a.pool.Present() {
-		if strings.HasPrefix(m.ID, id.Owner()) {
-			return jobs.ReleaseOf(m)
-		}
-	}
-	return release.Any
 }

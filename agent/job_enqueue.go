@@ -17,7 +17,6 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -54,29 +53,11 @@ func (a *Agent) submitDetached(ctx context.Context, req api.SubmitRequest) (api.
 		for try := 1; ; try++ {
 			answer, err := a.service.Submit(ctx, jobs.Submission{SubmitRequest: req})
 			if try == maxTries || req.Options.Key == "" || !a.siblings.mayRepeat(err) || ctx.Err() != nil {
-				return answer.Value, explainOldKeepers(err)
+				return answer.Value, err
 			}
 		}
 	})
 	return s, a.cfg.withFields(err)
-}
-
-// explainOldKeepers rewrites err to advise an upgrade if the keepers' leader has rejected a field
-// that it doesn't know.
-func explainOldKeepers(err error) error {
-	var rejected *api.Error
-	if !errors.As(err, &rejected) {
-		return err
-	}
-
-	feature := release.InRequest(rejected.UnknownField)
-	if feature == nil {
-		return err
-	}
-
-	explained := *rejected // withJobs would drop the text of a wrapping error
-	explained.Message = feature.Name + " needs a newer scagent on the keepers; hint: upgrade the hosts listed by: scagent keep"
-	return &explained
 }
 
 // jobRequest builds the request that submits t as a job. The caller must call done after the
@@ -278,13 +259,6 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitRequest) (tasks.ID, error) {
 	for {
 		s, err := a.submitDetached(ctx, req)
-
-		// Older releases reject the Program field, so try again without it.
-		var rejected *api.Error
-		if errors.As(err, &rejected) && release.InRequest(rejected.UnknownField) == release.SchedulePrograms && req.Options.Program != "" {
-			req.Options.Program = ""
-			continue
-		}
 		if err != nil || !s.Duplicate {
 			return s.Run, err
 		}

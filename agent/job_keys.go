@@ -13,8 +13,7 @@ import (
 )
 
 // All functions share one namespace for job keys and schedule names. The submitter itself checks
-// that an existing job with the same key calls the same function, so the check also works if
-// keepers or copies of the program run an older release.
+// that an existing job with the same key calls the same function.
 
 // checkDuplicate returns an error if job id, which already has the key, runs something other than
 // the function of t.

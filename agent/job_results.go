@@ -158,10 +158,7 @@ func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *jobstream.Ev
 		j.warnAbout(c.Task.ID, c.Notes)
 		first = cmp.Or(first, c.Err)
 	})
-	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an older agent lacks this route, and has no checkpoints
-		return cmp.Or(first, err)
-	}
-	return first
+	return cmp.Or(first, err)
 }
 
 func (j Jobs) warnAbout(task tasks.ID, notes []note.Note) {

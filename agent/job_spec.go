@@ -121,14 +121,14 @@ type RetrySpec struct {
 	// Files and SetupFiles replace the job's files that have the same names. The job's Exclude,
 	// Gitignore and CopyLinks settings apply to them.
 	Files, SetupFiles []File
-	// Exclude adds to the job's patterns of files to leave out. If older agents store the job, its
-	// own patterns may be unknown. A retry that uploads a directory then fails if Exclude is nil;
-	// use an empty, non-nil list to upload everything.
+	// Exclude adds to the job's patterns of files to leave out. If the job's record lacks its own
+	// patterns, a retry that uploads a directory fails if Exclude is nil. Use an empty, non-nil
+	// list to upload everything.
 	Exclude []string
 }
 
 // filter returns the filter for the directories that a retry uploads. job records how the job's own
-// directories were packed. That record can be incomplete, for example with keepers of release 4.
+// directories were packed. That record can be incomplete.
 func (s *RetrySpec) filter(job omit.Record, dirs []omit.Dir) (*omit.Filter, error) {
 	if err := omit.CheckPatterns(s.Exclude); err != nil {
 		return nil, fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -52,7 +51,6 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Cluster:       a.cfg.Cluster,
 		Lead:          a.runPool,
 		Release:       release.Current,
-		ReleaseOf:     a.releaseOf,
 		OwnRetention:  a.chosenRetention,
 	})
 }
@@ -85,15 +83,6 @@ func (a *Agent) isAlive(node string) bool {
 	return ok && m.Status == membership.Alive
 }
 
-// releaseOf returns the release that a member runs, or release.Any if node isn't a member.
-func (a *Agent) releaseOf(node string) release.Number {
-	m, ok := a.pool.Member(node)
-	if !ok {
-		return release.Any
-	}
-	return jobs.ReleaseOf(&m)
-}
-
 // knownKeepers returns the members that say that they are keepers. While none of them is present, it adds the
 // keepers that this host remembers.
 func (a *Agent) knownKeepers() (hosts []keeper.Host) {
@@ -108,11 +97,10 @@ func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 	return withHosts(hosts, a.keeperMemory.hosts())
 }
 
-// keeperCandidates returns the other live members whose release supports keepers, and which may
-// therefore have been keepers.
+// keeperCandidates returns the other live members, which may have been keepers.
 func (a *Agent) keeperCandidates() (hosts []keeper.Host) {
 	for _, m := range a.pool.Others() {
-		mayKeep := jobs.ReleaseOf(m).Has(release.Keepers) && !m.Traits.Has(membership.Replicated)
+		mayKeep := !m.Traits.Has(membership.Replicated)
 		if mayKeep && m.Status == membership.Alive {
 			hosts = append(hosts, keeper.Host{Node: m.ID, Name: m.Name})
 		}
@@ -211,18 +199,12 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 		return nil, err
 	}
 
-	var old []string
 	for _, m := range members {
 		switch {
 		case !m.Status.Present() || m.Traits.Has(membership.Replicated):
 		case m.Name == keeper.Name:
 			return nil, fmt.Errorf("the host at %s is named %s, which is reserved for the keepers; hint: restart its agent with another -name", m.AddrPort.Addr(), keeper.Name)
-		case !jobs.ReleaseOf(&m).Has(release.Keepers):
-			old = append(old, m.Name)
 		}
-	}
-	if len(old) > 0 {
-		return nil, fmt.Errorf("keepers need a newer scagent on some hosts; hint: upgrade %s", strings.Join(old, ", "))
 	}
 
 	for _, name := range names {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
@@ -41,27 +40,5 @@ func TestFenceRejectsOlderBootOfPool(t *testing.T) {
 		if err := f.check(wire.Hello{Node: step.node, Name: keeper.Name, Boot: step.boot}, &step.member); (err != nil) != step.rejected {
 			t.Errorf("%s: check = %v; want rejected: %v", step.name, err, step.rejected)
 		}
-	}
-}
-
-func TestKeepNamesMembersOfOlderVersions(t *testing.T) {
-	t.Parallel()
-	members := []membership.Member{
-		{ID: "a", Name: "nas", Status: membership.Alive, Traits: membership.KnowsKeepers},
-		{ID: "b", Name: "pi", Status: membership.Alive},
-		{ID: "c", Name: "gone", Status: membership.Left},
-		{ID: "d", Name: "laptop", Status: membership.Alive},
-	}
-	if _, err := keeperHosts(members, []string{"nas"}); err == nil || !strings.HasSuffix(err.Error(), "upgrade pi, laptop") {
-		t.Errorf("keeperHosts = %v; want an error that names pi and laptop", err)
-	}
-}
-
-func TestJobForOldKeepersNamesUpgrade(t *testing.T) {
-	rejected := &api.Error{Code: api.CodeBadRequest, Message: "unknown field", UnknownField: "arg_in_blob"}
-
-	err := api.ErrorOf(explainOldKeepers(rejected)) // as withJobs returns it
-	if err.Code != rejected.Code || !strings.Contains(err.Error(), "above 512 KiB needs a newer scagent on the keepers") {
-		t.Errorf("the error is %q, want the feature and the remedy", err)
 	}
 }

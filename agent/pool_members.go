@@ -11,13 +11,11 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
-	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Members returns a copy of the member list, sorted by name, or nil if the agent isn't running. The
@@ -83,6 +81,7 @@ func (a *Agent) onEvent(e membership.Event) {
 		a.metMember.Store(true)
 		a.noteSharedSecret(&e.Member)
 		a.neighbours.noteMember()
+		a.warnIfTooOld(&e.Member)
 	}
 
 	m := &e.Member
@@ -137,8 +136,7 @@ func changeOf(m *membership.Member) (e history.Event, ok bool) {
 	return e, !m.Self && m.Status != membership.Suspect && m.Status != membership.External
 }
 
-// workerOf converts a member to the master's view of a worker. Release is 0 for members that run a
-// release before 6.
+// workerOf converts a member to the master's view of a worker.
 func workerOf(m *membership.Member) tasks.Worker {
 	return tasks.Worker{
 		ID:           m.ID,
@@ -161,8 +159,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Images:       m.Document.Images,
 		NoImages:     m.Document.NoImages,
 		OnlyImages:   m.Document.OnlyImages,
-		Checkpoints:  m.Document.Checkpoints,
-		Release:      m.Document.Release,
+		TooOld:       checkRelease(m) != nil,
 		Roles:        words[string](m.Roles),
 		Kinds:        words[tasks.Kind](m.Document.Kinds),
 	}
@@ -307,11 +304,4 @@ func (a *Agent) JoinError() error {
 		return fmt.Errorf("can't join %s (still trying): %s; hint: find the cause with: scagent doctor %s", f.Seed, cause, tasks.QuoteWord(f.Seed))
 	}
 	return nil
-}
-
-// hasWorkerWithout reports whether a present worker is too old for a feature.
-func (a *Agent) hasWorkerWithout(f *release.Feature) bool {
-	return slices.ContainsFunc(a.pool.Members(), func(m membership.Member) bool {
-		return m.Status.Present() && m.Has(membership.RoleWorker) && !jobs.ReleaseOf(&m).Has(f)
-	})
 }

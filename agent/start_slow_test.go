@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,7 +18,6 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -121,7 +119,7 @@ func (s *slowStarts) storeJobs() {
 	foreign, err := s.Agent(2).Jobs().Submit(s.T.Context(), specWith("long", withTemp, func(j *agent.JobSpec) { j.KeepHere = true }))
 	s.must(err)
 
-	running := s.submitEach(s.running, jobChanges{
+	s.submitEach(s.running, jobChanges{
 		"files of an ended job":   takingFilesOf(ended),
 		"files of an open job":    takingFilesOf(open),
 		"files of another master": takingFilesOf(foreign.Run),
@@ -144,8 +142,7 @@ func (s *slowStarts) storeJobs() {
 		"renew":       func(j *agent.JobSpec) { j.Options.Reuse, j.Options.Renew = true, true },
 		"trusted":     func(j *agent.JobSpec) { j.Target.Trusted = true },
 	})
-	waiting := s.submitEach(s.waiting, s.jobsThatWait())
-	s.checkEachFeatureIsUsed(slices.Concat(running, waiting))
+	s.submitEach(s.waiting, s.jobsThatWait())
 	s.storeRoundAndChange()
 
 	time.Sleep(30 * time.Second)
@@ -237,10 +234,9 @@ func (s *slowStarts) submit(spec agent.JobSpec) tasks.ID {
 }
 
 // submitEach submits each job as a single task and as a list, and adds their ids to a map.
-func (s *slowStarts) submitEach(ids map[string]tasks.ID, jobs jobChanges) (specs []agent.JobSpec) {
+func (s *slowStarts) submitEach(ids map[string]tasks.ID, jobs jobChanges) {
 	for name, change := range jobs {
 		spec := specWith("long", change)
-		specs = append(specs, spec)
 
 		list, err := s.Agent(1).Jobs().SubmitBatch(s.T.Context(), spec, make([]agent.BatchItem, 2))
 		if err != nil {
@@ -250,22 +246,6 @@ func (s *slowStarts) submitEach(ids map[string]tasks.ID, jobs jobChanges) (specs
 
 		if !spec.Options.Hedge { // only lists have stragglers
 			ids["task with "+name] = s.submit(spec)
-		}
-	}
-	return specs
-}
-
-func (s *slowStarts) checkEachFeatureIsUsed(specs []agent.JobSpec) {
-	for f := range release.Features() {
-		if f.UsedBy == nil || f.Local { // a local feature needs its command, and so ends with a restart
-			continue
-		}
-
-		uses := func(j agent.JobSpec) bool {
-			return f.UsedBy(release.Job{Task: &j.Task, Target: &j.Target, Options: &j.Options})
-		}
-		if !slices.ContainsFunc(specs, uses) {
-			s.T.Errorf("no job of this test has %s; add one", f.Name)
 		}
 	}
 }

@@ -48,9 +48,8 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
 		Logger:  a.logger,
 
-		Fallbacks:        fallback.New(a.logger),
-		WhilePresent:     a.conns.WhilePresent,
-		HasWorkerWithout: a.hasWorkerWithout,
+		Fallbacks:    fallback.New(a.logger),
+		WhilePresent: a.conns.WhilePresent,
 	}
 
 	// The pool member stores its files and its clock on the keepers.
@@ -152,6 +151,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.NoMemoryLimit = a.runners.NoMemoryLimit
 
 	// The policy of this host.
+	cfg.CheckMaster = a.checkReleaseOf
 	cfg.Check = a.mounts.Check
 	cfg.CheckDir = a.cfg.Policy.CheckDir
 	cfg.MaxRun = a.cfg.Policy.Limits.Wall()
@@ -253,7 +253,6 @@ func (a *Agent) masterConfig() master.Config {
 	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Hints = &a.contents.Hints
-	mc.HashBlock = a.contents.HashBlock
 	mc.FetchVersion = a.contents.FetchVersion
 	mc.Changed = a.publishTask
 
@@ -265,7 +264,6 @@ func (a *Agent) masterConfig() master.Config {
 	mc.AskProjectPath = a.askProjectPath
 	mc.Offline = port.WatchOffline(a.cfg.Network, a.port.Addr().Addr())
 	mc.TravelTime = otherJobs{a}.travelTime
-	mc.OwnerRelease = otherJobs{a}.ownerRelease
 	mc.WasRemoved = func(node string) bool { return a.hostRemovals().WasRemoved(node) }
 	mc.Failed = func(node string) bool {
 		m, ok := a.pool.Member(node)
@@ -282,7 +280,6 @@ func (a *Agent) masterConfig() master.Config {
 	switch {
 	case a.term != nil:
 		mc.Journal = a.term
-		mc.CheckNeed = a.term.CheckNeed
 	case a.journal != nil && a.cfg.has(membership.RoleMaster):
 		mc.Journal = a.journal
 	}

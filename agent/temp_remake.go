@@ -21,5 +21,3 @@ func (f tempFiles) Remake(ctx context.Context, id tasks.ID, blobs []string, awai
 	})
 	return master.Remaking(state), keepAwaiting(err)
 }
-
-func (f tempFiles) Unsupplied(c *tasks.Content) *tasks.Cause { return f.a.contents.Unsupplied(c) }

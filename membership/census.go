@@ -28,8 +28,7 @@ import (
 //	...   sender's busy GPUs, see figures.go; may be missing
 //
 // In a pool of up to eight members, the figures are always 1, 0, 0, 0, 0. If the XOR of the
-// versions is 0 or missing, only the names are compared. Releases up to 4 don't compare versions,
-// so they get missed metadata only with the next periodic push/pull.
+// versions is 0 or missing, only the names are compared.
 type census struct {
 	names    nameSum
 	versions uint32 // XOR of the metadata checksums, or 0 if unknown
@@ -145,8 +144,7 @@ func (c census) encode(sender [8]byte, f figures) []byte {
 	return appendBusyGPUs(b, f.busyGPUs)
 }
 
-// decodeCensus decodes the payload of an ack. Older releases send no versions, or no payload at
-// all.
+// decodeCensus decodes the payload of an ack.
 func decodeCensus(b []byte) (c census, sender [8]byte, ok bool) {
 	if len(b) < censusBytes {
 		return c, sender, false
@@ -178,7 +176,7 @@ func (p *Pool) receiveCensus(b []byte) {
 	}
 }
 
-// askCensus pings a member for its census. ok is false if the member does not answer, or runs an older version.
+// askCensus pings a member for its census. ok is false if the member does not answer.
 func (p *Pool) askCensus(m *Member) (c census, ok bool) {
 	tag := TagOf(m.ID)
 	p.tally.others.Forget(tag)

@@ -18,7 +18,8 @@ type delegate struct{ pool *Pool }
 // NodeMeta returns this node's metadata for an announcement.
 func (d *delegate) NodeMeta(int) []byte {
 	about := d.pool.local.about.Load()
-	d.pool.local.announced.Store(&announcedFigures{about.figures(), time.Now()})
+	announced := about.figures()
+	d.pool.local.announced.Store(&announced)
 	return about.encode()
 }
 

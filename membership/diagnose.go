@@ -60,18 +60,13 @@ func CheckSeed(text string) error {
 
 // CheckCluster is for scagent's own use. It checks whether the node at an address belongs to this
 // cluster, without joining it. It returns [ErrCluster] if the node closes the connection, as nodes
-// of other clusters do, or an error that wraps [ErrVersion] if the node runs an incompatible
-// version.
+// of other clusters do.
 func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
-	if err, found := p.incompatible.Get(at, versionRetryDelay); found {
-		return err
-	}
-
 	answers, err := p.answersPushPull(ctx, at, p.transport.guard.Label)
 	if answers || err != nil {
 		return err
 	}
-	return cmp.Or(p.askVersion(at), ErrCluster)
+	return ErrCluster
 }
 
 // hasSecret reports whether the node at an address, which closed the connection, belongs to a pool with a

@@ -17,8 +17,7 @@ func TestCheckClusterJoinsNobody(t *testing.T) {
 		n := l.start(0, nil)
 		l.start(1, nil)
 		l.start(2, func(c *Config) { c.Cluster = "other" })
-		startOldNode(t, l, "10.5.5.5", []byte("\x01\x01\x03\x04\x00\x03old\x04v0.9\x01\x00"))
-		for ip, want := range map[string]error{testIP(1): nil, testIP(2): ErrCluster, "10.5.5.5": ErrVersion} {
+		for ip, want := range map[string]error{testIP(1): nil, testIP(2): ErrCluster} {
 			if err := n.CheckCluster(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(ip), DefaultPort)); !errors.Is(err, want) {
 				t.Errorf("CheckCluster(%s) = %v, want %v", ip, err, want)
 			}

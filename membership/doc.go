@@ -60,7 +60,6 @@
 //   - surge.go, overload.go and lull.go: saving work when the pool grows quickly, the host is
 //     overloaded, or there is no news
 //   - message.go: scagent's own messages inside gossip
-//   - versions.go: agents that speak an older, incompatible protocol
 //
 // In a pool with a secret, packets are encrypted as described in package seal.
 //

@@ -56,7 +56,7 @@ type Document struct {
 	// Images is the platform of the container images that the member runs, or empty if it runs
 	// none.
 	Images string `json:"images,omitempty"`
-	// NoImages says in a few words why Images is empty. Older agents leave it empty too.
+	// NoImages says in a few words why Images is empty.
 	NoImages string `json:"no_images,omitempty"`
 	// OnlyImages is true if the member's policy lets no program run outside a container image.
 	OnlyImages bool `json:"only_images,omitempty"`
@@ -68,7 +68,7 @@ type Document struct {
 	Pythons []string `json:"pythons,omitempty"`
 
 	// Release is for scagent's own use. It is the number of the scagent release that the member
-	// runs, or 0 for older agents, which don't announce it.
+	// runs.
 	Release uint8 `json:"release,omitempty"`
 }
 
@@ -124,8 +124,7 @@ func (d Document) encode() ([]byte, error) {
 	return b, nil
 }
 
-// decodeDocument decodes a document from JSON. Agents before release 6 don't send Document.Release,
-// so it is 0 for them.
+// decodeDocument decodes a document from JSON.
 func decodeDocument(encoded []byte) (*Document, error) {
 	d := &Document{}
 	if err := json.Unmarshal(encoded, d); err != nil {

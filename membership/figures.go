@@ -20,11 +20,6 @@ import (
 //
 // The figures with the highest version win, whichever way they arrived, even against the metadata.
 //
-// Older agents have no version for their figures, and can't ask for them. While one of them is
-// present, a pool of more than eight announces changes too, and each of its n members waits n/16
-// seconds between two announcements. This continues for 10 minutes after the last older agent has
-// gone (see olderMemory).
-//
 // In an answer and within a census, the figures have this layout. Varints are unsigned.
 //
 //	size    field
@@ -37,7 +32,7 @@ import (
 //	varint  busy GPUs; 0 if missing
 //	...     fields of later versions; ignored
 type figures struct {
-	version  uint64 // grows with each change; 0 for older agents, which neither ask nor answer
+	version  uint64 // grows with each change
 	busy     int
 	busyGPUs int
 	load     Load
@@ -46,15 +41,6 @@ type figures struct {
 // smallPool is the size of the largest pool whose members gossip changes to their figures. At this
 // size, gossip costs a member about 2 KB a second, and nobody has to wait for answers.
 const smallPool = 8
-
-// announcementsPerSecond limits how often all members together announce their figures. It applies
-// in a large pool that includes older agents, which can't ask for figures.
-const announcementsPerSecond = 16
-
-// olderMemory is how long a large pool keeps announcing figures after the last older agent, which
-// can't ask for them, has gone. This serves older scagent commands on hosts without an agent: each
-// is a member for only a second, and sees only the figures that were announced before it joined.
-const olderMemory = 10 * time.Minute
 
 // censusVersionsBytes is the size of the census's versions, which lie between the load and the busy GPUs.
 const censusVersionsBytes = 4
@@ -206,8 +192,7 @@ func (p *Pool) changeFigures(edit func(*meta)) {
 }
 
 // gossipFigures triggers an announcement of this node's figures if one is due. Besides being called
-// for each change, it is called once a second, because the pool may have shrunk or gained an older
-// agent that can't ask for figures.
+// for each change, it is called once a second, because the pool may have shrunk.
 func (p *Pool) gossipFigures() {
 	if p.figuresAreDue() {
 		p.local.figuresChanged.Send()
@@ -223,19 +208,5 @@ func (p *Pool) figuresAreDue() bool {
 	// directly in the meantime.
 	superseded := p.local.reportedVersion.Load() > last.version
 
-	switch {
-	case !changed && !superseded:
-		return false
-	case p.isSmall():
-		return true
-	case !p.view.hadOlder(olderMemory):
-		return false
-	}
-	return time.Since(last.at) >= time.Duration(p.view.numPresent.Load())*time.Second/announcementsPerSecond
-}
-
-// announcedFigures are the figures in the last announcement of this node.
-type announcedFigures struct {
-	figures
-	at time.Time
+	return (changed || superseded) && p.isSmall()
 }

@@ -143,57 +143,6 @@ func TestNodeThatHasJustJoinedWaitsUntilWorkersKnowIt(t *testing.T) {
 	})
 }
 
-func TestOlderMemberGetsFiguresByGossip(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		nodes := l.largePool()
-		nodes[1].SetBusy(3)
-		time.Sleep(5 * time.Second)
-
-		older := l.prepare(len(nodes), func(c *Config) { c.Seeds = []string{testIP(0)} })
-		older.local.update(func(m *meta) { m.figuresVersion = 0 })
-		older.start(t)
-
-		announces := func(busy int) func() bool {
-			return func() bool {
-				proc, known := older.currentProcess(testID(1))
-				return known && proc.meta.busy == busy
-			}
-		}
-		within(t, time.Minute, "the figures from before its start arrive", announces(3))
-		nodes[1].SetBusy(2)
-		within(t, time.Minute, "a change arrives", announces(2))
-	})
-}
-
-func TestGossipOfFiguresOutlastsOlderMember(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		nodes := l.largePool()
-		announced := func() int {
-			proc, _ := nodes[0].currentProcess(testID(1))
-			return proc.meta.busy
-		}
-
-		older := l.prepare(len(nodes), func(c *Config) { c.Seeds = []string{testIP(0)} })
-		older.local.update(func(m *meta) { m.figuresVersion = 0 })
-		older.start(t)
-		within(t, time.Minute, "the older member joins", func() bool { return allSee(nodes, len(nodes)+1) })
-		older.Leave(t.Context())
-		older.Close()
-		within(t, time.Minute, "the older member leaves", func() bool { return allSee(nodes, len(nodes)) })
-
-		nodes[1].SetBusy(3)
-		within(t, time.Minute, "a change is announced", func() bool { return announced() == 3 })
-
-		time.Sleep(olderMemory)
-		nodes[1].SetBusy(1)
-		during(t, 10*time.Second, "a later change is not announced", func() bool { return announced() == 3 })
-	})
-}
-
 func TestPoolThatShrinksGossipsFiguresAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -63,10 +63,6 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 		if slices.Contains(own, t) {
 			continue
 		}
-		if err, found := p.incompatible.Get(t, versionRetryDelay); found {
-			errs = errors.Join(errs, err)
-			continue
-		}
 
 		if !wake.Put(ctx, slots, struct{}{}) {
 			return 0, ctx.Err()
@@ -183,12 +179,6 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 		if p.config.Allow != nil {
 			if err := p.config.Allow(at.Addr()); err != nil {
 				return &NotAllowedError{err}
-			}
-		}
-		if name == unknownName && closedByPeer(err) {
-			if older := p.askVersion(at); older != nil {
-				p.noteVersion(at, "not joined", older)
-				return older
 			}
 		}
 		if closedByPeer(err) && p.config.GossipKeys == nil && p.hasSecret(at) {

@@ -25,7 +25,7 @@ type local struct {
 	changed        wake.Signal // metadata must be announced
 	figuresChanged wake.Signal // the figures may have to be announced
 
-	announced       atomic.Pointer[announcedFigures]
+	announced       atomic.Pointer[figures]
 	reportedVersion atomic.Uint64 // version of the last figures that were sent to a member directly
 
 	mu    sync.Mutex // serializes changes of about
@@ -52,7 +52,8 @@ func newLocal(c *Config) (*local, error) {
 
 		figuresVersion: 1,
 	}})
-	l.announced.Store(&announcedFigures{figures: l.about.Load().figures()})
+	announced := l.about.Load().figures()
+	l.announced.Store(&announced)
 	return l, l.setDocument(c.Document)
 }
 

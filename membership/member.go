@@ -89,8 +89,7 @@ type Member struct {
 	// Busy is the number of slots in use. It is about a second old in the result of Agent.Members,
 	// and in any pool of up to eight members. Otherwise it can be older.
 	Busy int
-	// BusyGPUs is the number of GPUs in use, and is as recent as Busy. Older agents always report
-	// 0.
+	// BusyGPUs is the number of GPUs in use, and is as recent as Busy.
 	BusyGPUs int
 	// Version is the version of scagent that the member runs, at most 32 bytes.
 	Version string
@@ -108,7 +107,6 @@ type Member struct {
 
 	digest  digest // identifies the document
 	removed bool   // removed with ForceLeave or Expel, and therefore not listed
-	answers bool   // it runs a version that asks for figures and answers such questions
 }
 
 // Load describes how busy a member's host is. The values can be up to about a minute older than

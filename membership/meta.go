@@ -38,8 +38,7 @@ import (
 //	8 each   tag of a relay through which others reach the node
 //	varint+n the document if it is small enough, preceded by its length, and deflated with the
 //	         dictionary in dictionary.go; if 0 or missing, fetch the document by its digest
-//	varint   version of the busy slots and the load, see figures.go; missing for older agents,
-//	         which neither ask for figures nor answer
+//	varint   version of the busy slots and the load, see figures.go
 //	varint   busy GPUs, under the same version; 0 if missing
 //	...      fields of later versions; ignored
 const (

@@ -59,10 +59,9 @@ type Pool struct {
 	counters  guard.Counters
 
 	joins, joinErrors atomic.Uint64
-	twin              atomic.Bool                   // another process has run with this node's id
-	incompatible      Recent[netip.AddrPort, error] // addresses of nodes with incompatible versions
-	tcpOnly           Recent[string, tcpOnly]       // processes that don't answer over UDP, by memberlist name
-	tcpSlots          chan struct{}                 // semaphore for messages being sent over TCP, of size maxTCPMessages
+	twin              atomic.Bool             // another process has run with this node's id
+	tcpOnly           Recent[string, tcpOnly] // processes that don't answer over UDP, by memberlist name
+	tcpSlots          chan struct{}           // semaphore for messages being sent over TCP, of size maxTCPMessages
 	// answers maps addresses that this node has joined to the tag of the node that proved its id
 	// there. That node may not know the address itself, because a cloud or a VPN translates it.
 	answers Recent[netip.AddrPort, [8]byte]
@@ -163,21 +162,17 @@ func New(c Config) (*Pool, error) {
 
 // newGuard returns the guard for the input of p.gossip.
 func (p *Pool) newGuard() *guard.Guard {
-	c := &p.config
 	return &guard.Guard{
-		Label:           guard.LabelHeader(p.gossip.Label),
-		Versions:        p.gossip.BuildVsnArray(),
-		MaxStreamNodes:  MaxMembers * 5 / 4, // includes nodes that died recently
-		AddrOf:          GossipAddr,
-		IsMember:        p.isAlive,
-		WasCutOff:       p.wasCutOff,
-		OnPing:          func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
-		OnAck:           p.receiveCensus,
-		OnState:         p.observe,
-		OnFirstSent:     p.announceDirectly,
-		OldLabel:        oldLabel(c.Cluster),
-		OldVersionReply: fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version),
-		OnOldVersion:    p.noteOldVersion,
+		Label:          guard.LabelHeader(p.gossip.Label),
+		Versions:       p.gossip.BuildVsnArray(),
+		MaxStreamNodes: MaxMembers * 5 / 4, // includes nodes that died recently
+		AddrOf:         GossipAddr,
+		IsMember:       p.isAlive,
+		WasCutOff:      p.wasCutOff,
+		OnPing:         func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
+		OnAck:          p.receiveCensus,
+		OnState:        p.observe,
+		OnFirstSent:    p.announceDirectly,
 	}
 }
 

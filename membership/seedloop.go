@@ -91,9 +91,6 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		wait := backoff.Jitter(seedRecheckInterval)
 		if !answered || p.numAlive() == 0 { // also if this node has rejected the members at the seed
 			pause = seedPauses.Next(pause)
-			if errors.Is(err, ErrVersion) {
-				pause = seedPauses.Max
-			}
 			wait = backoff.Jitter(pause)
 		}
 

@@ -102,7 +102,7 @@ func (p *Pool) survey() {
 
 	var workers []*Member
 	for m := range p.Present() {
-		if !m.Self && m.answers && m.Has(RoleWorker) {
+		if !m.Self && m.Has(RoleWorker) {
 			workers = append(workers, m)
 		}
 	}

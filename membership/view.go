@@ -21,12 +21,9 @@ type view struct {
 	replaced []*Member      // updates that haven't been applied to sorted yet, and don't change its order
 	byStatus map[Status]int // number of listed members with each status
 
-	olderGone time.Time // when numOlder last decreased
-
 	watchers map[*watcher]struct{} // one for each running Pool.Watch
 
 	numPresent atomic.Int32 // number of present members, including this node
-	numOlder   atomic.Int32 // number of present members that are too old to ask for figures
 }
 
 func newView() *view {
@@ -74,21 +71,8 @@ func (v *view) set(id string, m *Member) bool {
 
 	// Add only the difference. Readers take no lock, so the counts must not change even briefly for
 	// a member that stays present.
-	present, older := countsOf(m)
-	wasPresent, wasOlder := countsOf(old)
-	v.numPresent.Add(present - wasPresent)
-	v.numOlder.Add(older - wasOlder)
-	if wasOlder > older {
-		v.olderGone = time.Now()
-	}
+	v.numPresent.Add(presence(m) - presence(old))
 	return true
-}
-
-// hadOlder reports whether a member that cannot ask for figures is present, or was present less than d ago.
-func (v *view) hadOlder(d time.Duration) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.numOlder.Load() > 0 || time.Since(v.olderGone) < d
 }
 
 // recordLocked updates the sorted list and the counts by status after m has replaced old. Either
@@ -124,15 +108,12 @@ func (v *view) countByStatus() map[Status]int {
 	return counts
 }
 
-// countsOf returns what a member adds to view.numPresent and view.numOlder. m may be nil.
-func countsOf(m *Member) (present, older int32) {
-	switch {
-	case m == nil || !m.Status.Present():
-		return 0, 0
-	case m.answers:
-		return 1, 0
+// presence returns what a member adds to view.numPresent. m may be nil.
+func presence(m *Member) int32 {
+	if m == nil || !m.Status.Present() {
+		return 0
 	}
-	return 1, 1
+	return 1
 }
 
 // members returns the members, sorted. The slice is shared and must only be read.
@@ -183,7 +164,6 @@ func equalMembers(a, b *Member) bool {
 		a.DocumentKnown == b.DocumentKnown &&
 		a.digest == b.digest &&
 		a.removed == b.removed &&
-		a.answers == b.answers &&
 		slices.Equal(a.Roles, b.Roles)
 }
 
@@ -341,7 +321,6 @@ func (m *Member) setMeta(about *meta) {
 	m.Busy = about.busy
 	m.BusyGPUs = about.busyGPUs
 	m.Load = about.load
-	m.answers = about.figuresVersion > 0
 
 	m.Endpoints = about.endpoints
 	m.Closed = about.closed

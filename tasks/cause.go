@@ -55,6 +55,17 @@ type Cause struct {
 	// run, because of earlier attempts. Outcome.Text begins with it.
 	Omission string `json:"omission,omitempty"`
 
+	// JoinedOutput says that the task's output begins with the output of earlier attempts, so lines
+	// that it printed again after resuming appear twice. Omission mentions it too.
+	JoinedOutput bool `json:"joined_output,omitempty"`
+
+	// FailedOn lists the workers that failed to prepare the task with PrepareError, as in "n1, n2
+	// and 3 more". It is set if no other worker is left. FailedOtherwiseOn lists the workers that
+	// had another error. Outcome.Text consists of these three.
+	FailedOn          string `json:"failed_on,omitempty"`
+	FailedOtherwiseOn string `json:"failed_otherwise_on,omitempty"`
+	PrepareError      string `json:"prepare_error,omitempty"`
+
 	// DiscardedFile is the first file that a successful task created or changed, although it had no
 	// output patterns to return it. Outcome.Text doesn't mention it.
 	DiscardedFile string `json:"discarded_file,omitempty"`
@@ -76,6 +87,13 @@ type Cause struct {
 	// NoProjectPath says why the task's Project wasn't mounted at the same path as on the
 	// submitter's host. Outcome.Text doesn't mention it.
 	NoProjectPath string `json:"no_project_path,omitempty"`
+	// ProjectPathReason is NoProjectPath without the remark about ProjectPathFile.
+	ProjectPathReason string `json:"project_path_reason,omitempty"`
+	// ProjectPathFile is a file of the project that contains the path at which it wasn't mounted.
+	ProjectPathFile string `json:"project_path_file,omitempty"`
+	// ProjectPathExposed says that a task that follows the path in ProjectPathFile can change the
+	// user's real files.
+	ProjectPathExposed bool `json:"project_path_exposed,omitempty"`
 
 	// NoMemoryLimit says why the memory in Options.Need was only reserved, and not enforced as a
 	// limit. Outcome.Text doesn't mention it.

@@ -46,7 +46,7 @@ type CheckpointCopy struct {
 	Ran     time.Duration // the total running time of the attempts that led to this copy
 
 	// Results holds the output that the task had produced by then. It is nil if that is unknown, as
-	// for copies saved by older agents.
+	// for copies that were saved without it.
 	Results *CheckpointResults `codec:",omitempty" json:"-"`
 }
 

@@ -2,12 +2,8 @@ package tasks
 
 import "slices"
 
-// A master of release 5 keeps only the text of an outcome, so it records missing results only as
-// EarlierResultsMissingText. Copies saved by release 5 have no Results, and those saved by release 6
-// have no LayerFiles.
-
 // EarlierResultsMissingText is for scagent's own use. It is part of Cause.Omission if
-// CheckpointResults.LacksFiles is set. Older agents keep only this text.
+// CheckpointResults.LacksFiles is set. Some stored results have it only in their text.
 const EarlierResultsMissingText = "it has continued from a checkpoint that lacks files or output of earlier attempts; logs -attempt prints their output"
 
 // CheckpointResults is for scagent's own use. It holds the output files and the printed output that
@@ -28,7 +24,7 @@ type CheckpointResults struct {
 	Output SavedOutput
 
 	// LayerFiles lists the files, but not the directories, that each of Layers provides. It is
-	// missing in copies saved by older agents.
+	// missing in some stored copies.
 	LayerFiles []FileNames `codec:",omitempty"`
 	// Lost lists the output files that belong to the checkpoint but are in no layer. The task fails
 	// unless it creates them again.

@@ -3,7 +3,7 @@ package tasks
 import "time"
 
 // Cost reports what an attempt used besides its running time; see Outcome.Cost. Most short attempts
-// have no Cost, nor do attempts on older agents.
+// have no Cost.
 type Cost struct {
 	Fetching time.Duration // the time spent fetching inputs and the image before the program started
 	Setup    time.Duration // the time spent on the setup before the program started
@@ -21,7 +21,6 @@ type Cost struct {
 
 // OrZero returns a copy of c, or the zero value if c is nil.
 func (c *Cost) OrZero() Cost {
-	// Workers up to release 5 never report a Cost.
 	if c == nil {
 		return Cost{}
 	}

@@ -219,7 +219,7 @@ type Fault uint8
 
 // The values of Fault. These numbers are sent over the network, so never change one; only append.
 const (
-	FaultUnknown Fault = 0 // can't be determined, or the worker is too old to report it
+	FaultUnknown Fault = 0 // can't be determined
 	FaultTask    Fault = 1 // the task is to blame, and would fail on other workers too
 	FaultWorker  Fault = 2 // the worker failed after the task had started
 	FaultStart   Fault = 3 // the worker couldn't start the task, so none of it has run

@@ -34,7 +34,7 @@ type Origin struct {
 	OutputsAlways []string `json:"outputs_always,omitempty"`
 	// Sent is the value of Task.Sent. It is set only in results.
 	Sent *Sent `json:"sent,omitempty"`
-	// OutputsTemp is copied from the Task. It is set only in results, and not by older agents.
+	// OutputsTemp is copied from the Task. It is set only in results.
 	OutputsTemp []string `json:"outputs_temp,omitempty" codec:",omitempty"`
 
 	// Project is copied from the Task. It is set only in results.
@@ -42,8 +42,6 @@ type Origin struct {
 	// Always is copied from the Task. It is set only in results.
 	Always bool `json:"always,omitempty" codec:",omitempty"`
 }
-
-// Results from agents up to release 5 lack Origin.OutputsTemp.
 
 // MarshalJSON encodes o, escaping the strings that aren't valid UTF-8.
 func (o *Origin) MarshalJSON() ([]byte, error) {

@@ -66,7 +66,7 @@ type Outcome struct {
 	// Temp lists the files and symbolic links that match Task.OutputsTemp. Their contents stay on
 	// the worker. It is set only after a success.
 	Temp []OutputFile `json:",omitempty"`
-	// TempDirs lists the directories that match Task.OutputsTemp. Older agents report none.
+	// TempDirs lists the directories that match Task.OutputsTemp.
 	TempDirs []OutputFile `json:",omitempty"`
 	// TempUsed is for scagent's own use. It identifies the temporary files of earlier jobs on
 	// which this result, or the task's checkpoint, is based.

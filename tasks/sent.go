@@ -23,8 +23,7 @@ type Source struct {
 	Path string `json:"path"` // its absolute path on the submitter's host
 }
 
-// sentKey is the key in Task.Metadata under which a Sent is stored as JSON. Metadata is used
-// because older agents reject unknown fields in a task, but keep its metadata.
+// sentKey is the key in Task.Metadata under which a Sent is stored as JSON.
 const sentKey = taskmeta.Sent
 
 // SetSent is for scagent's own use. It records in t's metadata when and where its inputs were read.

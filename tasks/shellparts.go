@@ -17,8 +17,7 @@ type ShellPart struct {
 }
 
 // valuesKey is the key in Task.Metadata that lists the byte ranges of the quoted values in
-// Task.Shell, such as "5-10 14-20". Metadata is used because older agents reject unknown fields in
-// a task, but keep its metadata.
+// Task.Shell, such as "5-10 14-20".
 const valuesKey = "scagent-shell-values"
 
 // SetShell builds t.Shell from parts, quoting the values for sh. It also records where the values

@@ -30,10 +30,6 @@ type Start struct {
 
 	Schedule ID // set only by scagent: the schedule that started this job
 
-	// Releases is set only by scagent. For each job in After and then AfterAny, it gives the oldest
-	// release of scagent that can read that job.
-	Releases []uint8 `codec:",omitempty"`
-
 	// Program is set only by agent.Every. It is the Config.Program of the Go program that created
 	// the schedule.
 	Program string `codec:",omitempty"`

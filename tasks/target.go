@@ -168,9 +168,9 @@ type Options struct {
 	// It is only a label, and grants no rights. Default: the user of the agent's process, and the
 	// agent's name.
 	Owner string `codec:",omitempty"`
-	// ClientHalt is set only for older versions of `scagent map`; other clients use Pace. It is a
-	// condition on which the client itself halts a batch. The agent doesn't enforce it, but learns
-	// from it that the batch may be a search (see Options.Search).
+	// ClientHalt is a condition on which the client itself halts a batch. Some stored jobs have it
+	// instead of Pace. The agent doesn't enforce it, but learns from it that the batch may be a
+	// search (see Options.Search).
 	ClientHalt *Halt `codec:",omitempty"`
 	// Sources is set only by scagent. It is the result of Sources.String for the job's files, so
 	// that a retry can report which of them have changed.
@@ -249,7 +249,7 @@ func DefaultOptions() Options {
 // Search is for scagent's own use. If the job halts after a number of successes, as a search does,
 // it returns that condition. Otherwise it returns nil.
 func (o Options) Search() *Halt {
-	// The map command of release 4 sets ClientHalt instead of Pace.
+	// Some stored jobs have ClientHalt instead of Pace.
 	halt := o.ClientHalt
 	if o.Pace != nil && o.Pace.Halt.What != "" {
 		halt = &o.Pace.Halt

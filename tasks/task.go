@@ -87,7 +87,7 @@ type Task struct {
 	// binary if the task has none.
 	Ship string `json:"ship,omitempty"`
 	// Metadata is passed to the task. The agent adds the metadata of the submitter's context (see
-	// WithMetadata). Older workers ignore it.
+	// WithMetadata).
 	Metadata map[string]string `json:"metadata,omitempty"`
 
 	Content     *Content `json:"-"`                     // the script of a File task, or a function's large argument
@@ -175,7 +175,7 @@ type Task struct {
 	UsesSlot bool `json:"uses_slot,omitempty"`
 	// PackOutputs returns the output files packed into a tree, which is a single output with the
 	// mode TreeMode. Large files are still separate outputs. A tree can hold any number of files,
-	// and preserves their metadata. Older agents ignore PackOutputs, and send each file separately.
+	// and preserves their metadata.
 	PackOutputs bool `json:"pack_outputs,omitempty"`
 	// NoSubmodules skips the submodules of a git repository. (It is declared apart from the other
 	// git fields to keep Task small, because tasks are copied.)
@@ -192,8 +192,8 @@ type Task struct {
 	// By is set only by scagent. It is the user on the submitting host who submitted the task, if
 	// that is known, as one line of at most MaxLineBytes. The worker logs it.
 	By string `json:"-"`
-	// Owner is set only by scagent, which copies Options.Owner for the worker. It is empty in tasks
-	// from older agents.
+	// Owner is set only by scagent, which copies Options.Owner for the worker. It is empty if the
+	// job's record has no owner.
 	Owner string `json:"-"`
 	// RunName is set only by scagent. It is a copy of Options.Name, which the worker shows to the
 	// user of its host.

@@ -58,7 +58,7 @@ func (t *Task) Validate() error {
 }
 
 // Runnable is for scagent's own use. It repeats on the worker the checks of Validate that are
-// needed to run t. It allows fields that don't apply to t.Kind, because tasks from older agents may
+// needed to run t. It allows fields that don't apply to t.Kind, because stored tasks may
 // have them.
 func (t *Task) Runnable() error {
 	if err := t.checkKind(); err != nil {

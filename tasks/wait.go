@@ -52,7 +52,7 @@ const (
 	WaitAttempts    WaitCode = "attempts"    // a worker is silent, or several attempts are running; Detail lists them
 	WaitFiles       WaitCode = "files"       // the task has run, but its files don't fit on the disk of Host
 
-	// WaitOther is a reason that an older agent gives only as text.
+	// WaitOther is a reason that has no code of its own.
 	WaitOther WaitCode = "other"
 )
 

@@ -30,10 +30,8 @@ type Worker struct {
 
 	Setups     bool   // the worker runs tasks with a Setup
 	Images     string // the Platform of the images that it runs, or empty if it runs none
-	NoImages   string // a short reason why Images is empty; empty if the worker predates images
+	NoImages   string // a short reason why Images is empty
 	OnlyImages bool   // its policy allows programs to run only in images
 
-	Checkpoints bool // the worker runs tasks with a Checkpoint
-
-	Release uint8 // the scagent release that it runs; 0 for older agents, which don't announce it
+	TooOld bool // its release is too old for this pool, so it gets no tasks
 }

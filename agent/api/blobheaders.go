@@ -1,6 +1,6 @@
 package api
 
-// These headers of /v1/blobs avoid copying data. Agents before release 7 don't support them.
+// These headers of /v1/blobs avoid copying data.
 const (
 	// BlockHeader allows the agent to keep an upload in memory. client.PutBlock sets it.
 	BlockHeader = "Scagent-Block"

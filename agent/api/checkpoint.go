@@ -12,7 +12,7 @@ import (
 const maxCheckpointSeconds = 1e9
 
 // checkpointBody is the JSON form of a tasks.Checkpoint. A task without a checkpoint omits all
-// these fields, so older agents still accept it.
+// these fields.
 type checkpointBody struct {
 	CheckpointPaths        []string `json:"checkpoint,omitempty"`
 	CheckpointEverySeconds float64  `json:"checkpoint_every_seconds,omitempty"` // default: 300

@@ -18,13 +18,11 @@ type Error struct {
 	Code    string `json:"code"` // one of the Code constants
 	Message string `json:"message"`
 	Status  int    `json:"-"` // the HTTP status
-	// Node is the name of the member that rejected a forwarded request, for example because it runs
-	// an older release. It is empty if the agent itself rejected the request, or if the agent
-	// doesn't report the name.
+	// Node is the name of the member that rejected a forwarded request. It is empty if the agent
+	// itself rejected the request.
 	Node string `json:"node,omitempty"`
 
-	// These fields identify the part of the request that the agent didn't recognize, perhaps
-	// because the agent is older than the client.
+	// These fields identify the part of the request that the agent didn't recognize.
 	UnknownField     string `json:"unknown_field,omitempty"`
 	UnknownParameter string `json:"unknown_parameter,omitempty"`
 	UnknownRoute     bool   `json:"unknown_route,omitempty"` // the path or the method is unknown
@@ -94,6 +92,9 @@ const CodeWorkerToken = "worker_token"
 // CodeOwnerOnly is the error code for a request that is allowed only over the unix socket, and only
 // for the agent's user or root.
 const CodeOwnerOnly = "owner_only"
+
+// CodeTooOld is the code with which a command refuses an agent whose release is too old for it.
+const CodeTooOld = "too_old"
 
 // ErrWorkerToken is returned when a node has only a worker token, or a certificate with the same
 // rights, and tries to submit a job or do something else that needs the right to submit.
@@ -180,8 +181,7 @@ func BadRequest(format string, a ...any) *Error {
 	return &Error{Code: CodeBadRequest, Message: tasks.Clean(fmt.Sprintf(format, a...)), Status: http.StatusBadRequest}
 }
 
-// RejectParameter returns the error for an unknown query parameter. Older clients parse the
-// beginning of the message, so it must not change.
+// RejectParameter returns the error for an unknown query parameter.
 func RejectParameter(name, remedy string) *Error {
 	e := BadRequest("unknown parameter %.80q; %s", name, remedy)
 	e.UnknownParameter = tasks.Shorten(name, 80)

@@ -5,7 +5,7 @@ package api
 const SizeHeader = "Scagent-Size"
 
 // CacheHeader, with the value 1, keeps an upload in the cache after the tasks that use it have
-// ended. Older agents ignore it.
+// ended.
 const CacheHeader = "Scagent-Cache"
 
 // IncompleteHeader is set on a list response that is missing the keepers' jobs, because the keepers

@@ -29,7 +29,7 @@ type HostTask struct {
 	GPUs string `json:"gpus,omitempty"`
 }
 
-// AvailableRequest is the body of PUT /v1/available. Older agents reject all fields but Available.
+// AvailableRequest is the body of PUT /v1/available.
 type AvailableRequest struct {
 	Available *bool `json:"available"`
 

@@ -94,7 +94,7 @@ func ImageSpecOf(image *tasks.Image) *ImageSpec {
 }
 
 // WithoutConfig returns a copy of s without Entrypoint, Cmd, WorkDir and User, for tasks that don't
-// use them. Agents of release 4 reject those fields. It returns nil if s is nil.
+// use them. It returns nil if s is nil.
 func (s *ImageSpec) WithoutConfig() *ImageSpec {
 	if s == nil {
 		return nil

@@ -39,7 +39,7 @@ type Info struct {
 	Counters    map[string]uint64 `json:"counters"`
 	Goroutines  int               `json:"goroutines"`
 
-	// Release is the agent's release number. Agents before release 6 report 0.
+	// Release is the agent's release number.
 	Release uint8 `json:"release,omitempty"`
 
 	// Owner is the USER@HOST that will own the jobs this client submits. It is set only in the
@@ -114,7 +114,7 @@ type Member struct {
 	Temporary bool `json:"temporary,omitempty"`
 
 	// BusyGPUs is the number of the member's GPUs that tasks have reserved. It is nil if the member
-	// has no GPUs, or runs an older release that doesn't report the number.
+	// has no GPUs.
 	BusyGPUs *int `json:"busy_gpus,omitempty"`
 }
 

@@ -1,10 +1,7 @@
 package api
 
 import (
-	"cmp"
-
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // A job consists of its first run (the original submission) and its retries. By default, the routes
@@ -15,26 +12,8 @@ import (
 // of single runs.
 const JobParameter = "job"
 
-// RejectsJobParameter reports whether err comes from an older agent that doesn't support
-// JobParameter.
-func RejectsJobParameter(err error) bool { return UnknownParameter(err) == JobParameter }
-
 // OwnerParameter is the query parameter that restricts a list of runs or tasks to one owner.
 const OwnerParameter = "owner"
-
-// RejectsOwnerParameter reports whether err comes from an older agent that doesn't support
-// OwnerParameter.
-func RejectsOwnerParameter(err error) bool { return UnknownParameter(err) == OwnerParameter }
-
-// UnknownParameter returns the name of the query parameter that err rejects as unknown, or "" for
-// any other error.
-func UnknownParameter(err error) string {
-	if err == nil {
-		return ""
-	}
-
-	return cmp.Or(ErrorOf(err).UnknownParameter, oldtext.UnknownParameter(err.Error()))
-}
 
 // Schedule contains the fields of a RunOverview that apply only to schedules, including cancelled
 // ones.

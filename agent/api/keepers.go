@@ -20,7 +20,7 @@ type Keepers struct {
 
 	SetAside []CopyAside `json:"set_aside,omitempty"` // copies on this host, the keepers, and former keepers that the leader knows
 
-	Retention KeeperRetention `json:"retention,omitzero"` // zero if there are no keepers, or before release 7
+	Retention KeeperRetention `json:"retention,omitzero"` // zero if there are no keepers
 }
 
 // KeeperRetention contains the limits up to which the keepers retain ended jobs.

@@ -6,10 +6,8 @@ import "github.com/scagent/scagent/tasks"
 type PoolJobs struct {
 	Jobs []PoolJob `json:"jobs"` // sorted by slots, highest first
 
-	// Silent and TooOld name the agents whose jobs are missing, because they didn't answer or are
-	// too old.
+	// Silent names the agents whose jobs are missing, because they didn't answer.
 	Silent []string `json:"silent,omitempty"`
-	TooOld []string `json:"too_old,omitempty"`
 }
 
 // PoolJob describes an unfinished job on any agent in the pool.

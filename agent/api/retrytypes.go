@@ -112,7 +112,7 @@ type RetryPreview struct {
 }
 
 // Fit prepares a new image for the retry. It removes the image's configuration unless the tasks use
-// it, because older agents reject those fields. image may be nil.
+// it. image may be nil.
 func (p *RetryPreview) Fit(image *ImageSpec) *ImageSpec {
 	if p.UsesImageConfig {
 		return image
@@ -138,15 +138,15 @@ type RetryInput struct {
 }
 
 // SourcesHeader says where the files of a submission or a retry are on the submitting host. Its
-// value becomes tasks.Options.Sources. Older agents ignore it.
+// value becomes tasks.Options.Sources.
 const SourcesHeader = "Scagent-Sources"
 
 // PackingHeader says how the directories of a submission or a retry were packed. Its value becomes
-// tasks.Options.Packing. Older agents ignore it.
+// tasks.Options.Packing.
 const PackingHeader = "Scagent-Packing"
 
 // SyntaxHeader gives the syntax of a batch's replacement strings. Its value becomes
-// tasks.Options.Syntax. Older agents ignore it.
+// tasks.Options.Syntax.
 const SyntaxHeader = "Scagent-Syntax"
 
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.

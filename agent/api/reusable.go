@@ -24,8 +24,7 @@ type ReusableRequest struct {
 type Reusable struct {
 	Found []bool `json:"found"` // one element for each task in the request
 
-	// Misses describes the tasks for which no result was found, in the order of the request. Agents
-	// before release 7 leave it empty.
+	// Misses describes the tasks for which no result was found, in the order of the request.
 	Misses []ReuseMiss `json:"misses,omitempty"`
 }
 

@@ -166,7 +166,6 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 	wantSameFields(t, got.Task.Task, want)
 }
 
-// Agents of release 4 reject the fields of the configuration.
 func TestImageConfigTravelsOnlyWhereItCounts(t *testing.T) {
 	var configured tasks.ImageVariant
 	fill(t, &configured, "Layers")

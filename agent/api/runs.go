@@ -105,9 +105,6 @@ type RunOverview struct {
 	// didn't include job=1.
 	Retried bool `json:"retried,omitempty"`
 
-	// NeedsRelease is the oldest release that can read the stored job. It is 0 for release 3 and earlier.
-	NeedsRelease uint8 `json:"needs_release,omitempty"`
-
 	// Removed says when the agent last removed any of the job's files, values or output.
 	Removed *tasks.Removal `json:"removed,omitempty"`
 
@@ -118,7 +115,7 @@ type RunOverview struct {
 	// LeftOut names the workers that got no task, and why, as in Submitted. It refers to the same
 	// moment as Missing.
 	LeftOut string `json:"left_out,omitempty"`
-	// LeftOutWorkers is the structured form of LeftOut. Older agents send only the text.
+	// LeftOutWorkers is the structured form of LeftOut.
 	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
 }
 

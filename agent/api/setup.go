@@ -16,8 +16,7 @@ import (
 // maxSetupSeconds bounds the timeout of a setup, so that it fits into a time.Duration.
 const maxSetupSeconds = 1e9
 
-// setupBody is the JSON form of a tasks.Setup. A task without a setup omits all these fields, so
-// older agents still accept it.
+// setupBody is the JSON form of a tasks.Setup. A task without a setup omits all these fields.
 type setupBody struct {
 	SetupLine       *string      `json:"setup,omitempty"`
 	SetupBase64     []byte       `json:"setup_base64,omitempty"` // used instead of setup if that isn't valid UTF-8

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
@@ -140,7 +141,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Error:          text,
 		Notice:         notice,
 		Reused:         r.Reused,
-		Cause:          r.Cause,
+		Cause:          oldtext.CompleteCause(r.Cause, r.Text),
 		Attempt:        r.Attempt,
 		EarlierStarts:  earlierStarts(r),
 		Waits:          r.Waits,

@@ -14,11 +14,10 @@ type SubmitRequest struct {
 
 	// Wait limits how long this request waits for workers, or is 0 for no limit. It is for callers
 	// that repeat the request until Options.WaitWorkersSeconds have passed. It is sent in
-	// WaitHeader, which older agents ignore.
+	// WaitHeader.
 	Wait time.Duration `json:"-"`
 	// Unmatched tells the agent to queue a detached task even if no worker matches yet. It has no
-	// effect if the job names its workers, or expects several. It is sent in UnmatchedHeader, which
-	// older agents ignore.
+	// effect if the job names its workers, or expects several. It is sent in UnmatchedHeader.
 	Unmatched bool `json:"-"`
 }
 
@@ -63,8 +62,7 @@ type BatchRequest struct {
 	// Ordered asks the clients that follow the batch to show its output in task order.
 	Ordered bool `json:"ordered,omitempty"`
 
-	// Command is the command as the user typed it. It is sent in CommandHeader, which older agents
-	// ignore.
+	// Command is the command as the user typed it. It is sent in CommandHeader.
 	Command string `json:"-"`
 	// ClientHalt tells the agent the condition on which the client will halt the batch, in the
 	// syntax of OptionsSpec.Halt. To have the agent halt the batch, use Options.Halt instead. It is
@@ -72,7 +70,7 @@ type BatchRequest struct {
 	ClientHalt string `json:"-"`
 }
 
-// ClientHaltHeader carries BatchRequest.ClientHalt. Older agents ignore it.
+// ClientHaltHeader carries BatchRequest.ClientHalt.
 const ClientHaltHeader = "Scagent-Client-Halt"
 
 // ProjectFileHeader is set when downloading one of a project's output files, and carries the
@@ -93,11 +91,8 @@ type Submitted struct {
 	// LeftOut names the workers that match the target but get no task, and says why: they are too
 	// old, can't provide the setup, the mounts or the image, or require an image.
 	LeftOut string `json:"left_out,omitempty"`
-	// LeftOutWorkers is the structured form of LeftOut. Older agents send only the text.
+	// LeftOutWorkers is the structured form of LeftOut.
 	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
-	// OlderWorkers names the older workers that may get tasks of this detached job. They stop those
-	// tasks 10 minutes after losing contact with the agent that manages the job.
-	OlderWorkers string `json:"older_workers,omitempty"`
 	// BacklogLimit is set if the owner's other unfinished jobs have one of this job's limits with
 	// a different number. It is the limit as those jobs have it.
 	BacklogLimit tasks.Limit `json:"backlog_limit,omitzero"`
@@ -110,8 +105,7 @@ type Submitted struct {
 	Duplicate bool `json:"duplicate,omitempty"`
 	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
 	From string `json:"from,omitempty"`
-	// TakesInputText is set if the agent accepts input_text in the tasks of this batch. Older
-	// agents reject that field.
+	// TakesInputText is set if the agent accepts input_text in the tasks of this batch.
 	TakesInputText bool `json:"takes_input_text,omitempty"`
 	// InBatch is set when following a single task that belongs to a batch.
 	InBatch bool `json:"in_batch,omitempty"`

@@ -60,7 +60,7 @@ type TaskStatus struct {
 	Reused bool `json:"reused,omitempty"`
 
 	// TrustedWorker is set if the output files, and any Python return value, come from a host that
-	// has more rights than a worker token gives. Releases up to 5 never set it.
+	// has more rights than a worker token gives.
 	TrustedWorker bool `json:"trusted_worker,omitempty"`
 
 	Name     string          `json:"name,omitempty"`      // the job's name

@@ -24,7 +24,6 @@ type Unmeasured string
 
 // The reasons why a worker may report no usage for a task.
 const (
-	UnmeasuredNoAnswer  Unmeasured = "no_answer"
-	UnmeasuredOldWorker Unmeasured = "old_worker"
-	UnmeasuredPlatform  Unmeasured = "platform" // the worker doesn't run Linux
+	UnmeasuredNoAnswer Unmeasured = "no_answer"
+	UnmeasuredPlatform Unmeasured = "platform" // the worker doesn't run Linux
 )

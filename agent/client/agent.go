@@ -14,7 +14,7 @@ import (
 )
 
 // Keepers reports the state of the pool's keepers, the always-on hosts that store its detached
-// jobs. Older agents return an error with the code not_found.
+// jobs.
 func (c *Client) Keepers(ctx context.Context) (api.Keepers, error) {
 	return ask[api.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
 }
@@ -48,7 +48,7 @@ func (c *Client) ChangeAvailability(ctx context.Context, r api.AvailableRequest)
 }
 
 // TasksHere returns the tasks on the agent's worker, oldest first, no matter which node submitted
-// them. Older agents return an error with the code not_found.
+// them.
 func (c *Client) TasksHere(ctx context.Context) ([]api.HostTask, error) {
 	return ask[[]api.HostTask](ctx, c, http.MethodGet, "/v1/here", nil, nil)
 }
@@ -101,7 +101,7 @@ func (c *Client) Leave(ctx context.Context) error {
 }
 
 // Remove shuts hosts out of a pool that has a secret, by giving all other known members a new
-// secret. Older agents return an error with the code not_found.
+// secret.
 func (c *Client) Remove(ctx context.Context, r api.RemoveRequest) (api.Removal, error) {
 	return ask[api.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
 }
@@ -174,30 +174,28 @@ func (c *Client) PutCachedBlob(ctx context.Context, r io.Reader) (hash string, s
 
 // PutBlock is for scagent's own commands. It is like PutBlob, but uploads the standard input of one
 // task in a batch with InMemory. The agent may keep the data in memory, under a name that isn't a
-// hash. Older workers get the data as an ordinary blob.
+// hash.
 func (c *Client) PutBlock(ctx context.Context, r io.Reader) (name string, size int64, err error) {
-	// Workers accept such names from release 7 on.
 	return c.withHeader(api.BlockHeader, "1").PutBlob(ctx, r)
 }
 
 // PutBlobAgain has the effect of PutCachedBlob for a blob that the agent already has, without
-// uploading the data again. It returns an error if the agent lacks the blob, and on older agents.
+// uploading the data again. It returns an error if the agent lacks the blob.
 func (c *Client) PutBlobAgain(ctx context.Context, hash string) (size int64, err error) {
-	// Agents have this route from release 7 on.
 	out, err := ask[api.Blob](ctx, c, http.MethodPost, "/v1/blobs/"+hash, nil, nil)
 	return out.Size, err
 }
 
 // DropBlob undoes one PutBlob, so that the agent removes the blob once the last task that uses it
-// has ended. Older agents reject the request, and keep the blob for a few minutes.
+// has ended.
 func (c *Client) DropBlob(ctx context.Context, hash string) error {
 	return c.call(ctx, http.MethodDelete, "/v1/blobs/"+hash, nil)
 }
 
 // DropOutputs deletes the output files of an ended task from the agent. Call it after downloading
-// them. Older agents reject the request, and keep the files as long as they keep the task.
+// them.
 func (c *Client) DropOutputs(ctx context.Context, id tasks.ID) error {
-	_, err := askAboutJob[struct{}](ctx, c, id, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", nil, nil)
+	_, err := askAboutJob[struct{}](ctx, c, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", nil, nil)
 	return err
 }
 

@@ -24,9 +24,7 @@ func (c *Client) AttemptOutput(ctx context.Context, id tasks.ID, attempt uint32,
 	q := attemptQuery(attempt)
 	q.Set("stream", stream)
 
-	return inJobView(ctx, c, id, q, func(q url.Values) (io.ReadCloser, error) {
-		return c.open(ctx, "/v1/tasks/"+id.String()+"/output", q)
-	})
+	return c.open(ctx, "/v1/tasks/"+id.String()+"/output", c.inJobView(q))
 }
 
 func attemptQuery(attempt uint32) url.Values {

@@ -70,7 +70,6 @@ func (s *EventStream) Next() (api.Event, error) {
 			return e, fmt.Errorf("the agent at %s sent an invalid event: %w", s.c.addr, err)
 		}
 
-		api.FillOlder(&e)
 		return e, nil
 	}
 

@@ -8,9 +8,8 @@ import (
 )
 
 // ChangeData sets and removes individual keys in the node's data. The agent merges concurrent
-// changes, so none of them is lost. Older agents return an error with the code bad_method.
+// changes, so none of them is lost.
 func (c *Client) ChangeData(ctx context.Context, change api.DataChange) error {
-	// Agents up to release 9 don't support PATCH on this route.
 	return c.call(ctx, http.MethodPatch, "/v1/data", change)
 }
 

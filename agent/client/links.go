@@ -58,11 +58,7 @@ func (c *Client) PutLinkedBlob(ctx context.Context, path string) (hash string, s
 	}
 	defer os.Remove(link) // fails harmlessly if the agent has taken the link
 
-	hash, size, err = c.withHeader(api.LinkHeader, filepath.Base(link)).PutBlob(ctx, http.NoBody)
-	if err == nil && size == 0 { // an older agent ignored the link, and stored the empty body
-		err = errNoLink
-	}
-	return hash, size, err
+	return c.withHeader(api.LinkHeader, filepath.Base(link)).PutBlob(ctx, http.NoBody)
 }
 
 // KeepPack is for scagent's own commands, and implements api.PackStore. It reports whether the

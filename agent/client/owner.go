@@ -8,8 +8,7 @@ import (
 )
 
 // OwnedBy returns a client whose Runs and Tasks methods list only the jobs of one owner, written as
-// USER@HOST like the Owner field of Info. Older agents reject these requests. Both clients share
-// their connections.
+// USER@HOST like the Owner field of Info. Both clients share their connections.
 func (c *Client) OwnedBy(owner string) *Client {
 	own := *c
 	own.owner = &ownership.Identity{Owner: owner}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -39,7 +38,7 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 	}
 
 	skip := int64(1)
-	if resp.StatusCode != http.StatusPartialContent { // older agents ignore the range
+	if resp.StatusCode != http.StatusPartialContent { // HTTP allows a server to ignore the range
 		skip = offset
 	}
 	if _, err := io.CopyN(io.Discard, resp.Body, skip); err != nil {
@@ -66,26 +65,12 @@ func (c *Client) GetProjectFile(ctx context.Context, task tasks.ID, hash, name s
 
 // requestFile requests a file of a task. part is nil, a byteRange or a projectFile.
 func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, part any) (*http.Response, error) {
-	resp, err := c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, part)
-
-	var rejected *api.Error
-	lacksRoute := errors.As(err, &rejected) && rejected.Code == api.CodeNotFound
-	if !lacksRoute {
-		return resp, err
-	}
-
-	// The oldest agents serve the files of their own tasks as blobs.
-	resp, blobErr := c.do(ctx, http.MethodGet, "/v1/blobs/"+hash, nil, part)
-	if blobErr != nil {
-		return nil, err
-	}
-	return resp, nil
+	return c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, part)
 }
 
 // GetSelection is for scagent's own commands. It downloads a task's output tree (see package
-// tasks/tree), with the contents of only the selected files. Older agents reject the request.
+// tasks/tree), with the contents of only the selected files.
 func (c *Client) GetSelection(ctx context.Context, task tasks.ID, r api.SelectionRequest) (io.ReadCloser, error) {
-	// Agents up to release 5 lack this route.
 	resp, err := c.do(ctx, http.MethodPost, "/v1/tasks/"+task.String()+"/selection", nil, r)
 	if err != nil {
 		return nil, err

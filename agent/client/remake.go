@@ -18,9 +18,8 @@ func (c *Client) Remake(ctx context.Context, id tasks.ID, blobs []string, awaite
 
 // GetTempTree is for scagent's own commands. It downloads several small temporary files of one task
 // at once, as a tree whose entries are named by their hashes. Any file may be missing from the
-// tree; GetFile then returns the file or says why it can't. Older agents reject the request.
+// tree; GetFile then returns the file or says why it can't.
 func (c *Client) GetTempTree(ctx context.Context, task tasks.ID, hashes []string) (io.ReadCloser, error) {
-	// Agents up to release 5 lack this route.
 	resp, err := c.do(ctx, http.MethodPost, "/v1/tasks/"+task.String()+"/temp", nil, api.TempTreeRequest{Blobs: hashes})
 	if err != nil {
 		return nil, err

@@ -144,8 +144,7 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 		header.Set("Content-Type", "application/json")
 	}
 
-	// Send these fields as headers, because older agents reject unknown JSON fields but ignore
-	// unknown headers.
+	// These fields are sent as headers.
 	if s, ok := body.(api.SubmitRequest); ok {
 		if s.Wait > 0 {
 			header.Set(api.WaitHeader, s.Wait.String())
@@ -234,8 +233,6 @@ func ask[T any](ctx context.Context, c *Client, method, path string, query url.V
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer); err != nil {
 		return answer, c.failed(ctx, err)
 	}
-
-	api.FillOlder(&answer)
 	return answer, nil
 }
 
@@ -262,7 +259,6 @@ func askEach[T any](ctx context.Context, c *Client, path string, body any) iter.
 				err = c.failed(ctx, err)
 			}
 
-			api.FillOlder(&v)
 			more := yield(v, err)
 			if !more || err != nil {
 				return

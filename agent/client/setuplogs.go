@@ -8,7 +8,7 @@ import (
 )
 
 // SetupLogs returns the output that the setup commands of a job or task have written so far, oldest
-// first. Older agents return an error with the code not_found.
+// first.
 func (c *Client) SetupLogs(ctx context.Context, id tasks.ID) ([]tasks.SetupLog, error) {
 	return ask[[]tasks.SetupLog](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/setups", nil, nil)
 }

@@ -62,8 +62,6 @@ func (s *Stream) Next() (api.StreamEvent, error) {
 	case e.Type == api.StreamError && e.Error != nil:
 		return e, e.Error
 	}
-
-	api.FillOlder(&e)
 	return e, nil
 }
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -61,7 +60,7 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	}
 
 	if f.After.IsZero() { // a caller that asks for later tasks wants those of retries too
-		return askAboutJob[[]api.TaskStatus](ctx, c, tasks.ID{}, http.MethodGet, "/v1/tasks", q, nil)
+		return askAboutJob[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 	}
 	return ask[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 }
@@ -80,13 +79,13 @@ func join[S ~string](words []S) string {
 func (c *Client) Runs(ctx context.Context, limit int) ([]api.RunSummary, error) {
 	q := c.listQuery()
 	q.Set("limit", strconv.Itoa(limit))
-	return askAboutJob[[]api.RunSummary](ctx, c, tasks.ID{}, http.MethodGet, "/v1/runs", q, nil)
+	return askAboutJob[[]api.RunSummary](ctx, c, http.MethodGet, "/v1/runs", q, nil)
 }
 
 // Run returns the state of a job, which may belong to any agent in the pool. If id is a task, the
-// result describes a job with only that task. Older agents return an error with the code not_found.
+// result describes a job with only that task.
 func (c *Client) Run(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
-	return askAboutJob[api.RunOverview](ctx, c, id, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
+	return askAboutJob[api.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
 // FindID expands a short ID. It searches the tasks and jobs of the agent and of the pool's keepers,
@@ -108,7 +107,7 @@ type found struct {
 // code owner_away if the agent that issued id isn't in the pool, and unknown_task if that agent
 // doesn't know the task or id is a job.
 func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) {
-	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
+	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
 		return api.TaskStatus{}, err
 	}
@@ -126,11 +125,10 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) 
 // RunTasks returns the tasks of a job, ordered by index. If id is a task, it returns only that
 // task.
 func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (api.RunStatus, error) {
-	out, err := askAboutJob[found](ctx, c, id, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
+	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
 		return api.RunStatus{}, err
 	}
-	api.FillOlder(&out.Tasks)
 
 	if out.ID.IsZero() {
 		return api.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
@@ -164,9 +162,7 @@ func (c *Client) AwaitRun(ctx context.Context, id tasks.ID) (*Stream, error) {
 }
 
 func (c *Client) runEvents(ctx context.Context, id tasks.ID, q url.Values) (*Stream, error) {
-	return inJobView(ctx, c, id, q, func(q url.Values) (*Stream, error) {
-		return c.stream(ctx, http.MethodGet, "/v1/runs/"+id.String()+"/events", q, nil)
-	})
+	return c.stream(ctx, http.MethodGet, "/v1/runs/"+id.String()+"/events", c.inJobView(q), nil)
 }
 
 // Output returns the stored output of a task. stream is "stdout" or "stderr". If follow is true,
@@ -178,9 +174,7 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 		q.Set("follow", "1")
 	}
 
-	return inJobView(ctx, c, id, q, func(q url.Values) (io.ReadCloser, error) {
-		return c.open(ctx, "/v1/tasks/"+id.String()+"/output", q)
-	})
+	return c.open(ctx, "/v1/tasks/"+id.String()+"/output", c.inJobView(q))
 }
 
 // Retry reruns a job's unsuccessful tasks, and returns the IDs of the new run and, unless the job
@@ -191,11 +185,11 @@ func (c *Client) Retry(ctx context.Context, id tasks.ID, r api.RetryRequest) (ap
 	var body any = r
 	isUnchanged := reflect.DeepEqual(r, api.RetryRequest{RoundOnly: r.RoundOnly})
 	if isUnchanged {
-		body = nil // the oldest agents reject any body
+		body = nil // a retry without changes needs no body
 	}
 
 	if r.RoundOnly {
-		return askAboutJob[api.Submitted](ctx, c.ByJob(), id, http.MethodPost, path, nil, body)
+		return askAboutJob[api.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, body)
 	}
 	return ask[api.Submitted](ctx, c, http.MethodPost, path, nil, body)
 }
@@ -207,7 +201,7 @@ func (c *Client) DryRetry(ctx context.Context, id tasks.ID, r api.RetryRequest) 
 	query := url.Values{"dry_run": {"1"}}
 
 	if r.RoundOnly {
-		return askAboutJob[api.DryRun](ctx, c.ByJob(), id, http.MethodPost, path, query, r)
+		return askAboutJob[api.DryRun](ctx, c.ByJob(), http.MethodPost, path, query, r)
 	}
 	return ask[api.DryRun](ctx, c, http.MethodPost, path, query, r)
 }
@@ -235,11 +229,6 @@ func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.
 // the job.
 func (c *Client) CancelUnlessDetached(ctx context.Context, id tasks.ID, reason tasks.StopReason) (detached bool, _ error) {
 	out, err := c.postCancel(ctx, id, api.CancelRequest{Reason: reason.String(), UnlessDetached: true})
-
-	var rejected *api.Error
-	if errors.As(err, &rejected) && rejected.Status == http.StatusBadRequest { // an older agent cannot detach jobs
-		_, err = c.Cancel(ctx, id, reason)
-	}
 	return out.Detached, err
 }
 
@@ -249,5 +238,5 @@ func (c *Client) cancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (
 }
 
 func (c *Client) postCancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (api.Stopped, error) {
-	return askAboutJob[api.Stopped](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
+	return askAboutJob[api.Stopped](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
 }

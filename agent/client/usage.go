@@ -9,8 +9,7 @@ import (
 )
 
 // Usage measures the CPU and memory use of a job's running tasks, or of a single task, on at most
-// 32 workers. That takes a quarter of a second, or two seconds if a worker doesn't answer. Older
-// agents return an error with the code not_found.
+// 32 workers. That takes a quarter of a second, or two seconds if a worker doesn't answer.
 func (c *Client) Usage(ctx context.Context, id tasks.ID) ([]api.TaskUsage, error) {
 	return ask[[]api.TaskUsage](ctx, c, http.MethodGet, "/v1/runs/"+id.String()+"/usage", nil, nil)
 }

@@ -273,8 +273,6 @@ func (h *Here) blocked(p *Peer) api.Finding {
 	isUnheardNode := !p.Member && p.Answer.What == Node && p.Heard == 0
 
 	switch {
-	case errors.Is(p.Cluster, membership.ErrVersion):
-		return finding(api.CauseVersion, h.sameVersion(), "%s", reason(p.Cluster))
 	case p.MTU > 0 && p.MTU < GossipBytes:
 		f := finding(api.CauseMTU, "lower the MTU on both hosts to the largest size that gets through", "packets over %d bytes don't reach %s, but gossip sends up to %d bytes", p.MTU, p, GossipBytes)
 		if p.NIC != "" {

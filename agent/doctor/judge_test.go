@@ -32,7 +32,6 @@ func TestJudgeFindsCause(t *testing.T) {
 		{"a certificate that is not valid", Here{}, Peer{Answer: Answer{What: Expired}}, api.CauseClock},
 		{"a clock two minutes ahead", Here{Others: 1}, Peer{Member: true, Answer: Answer{What: Node, Dated: true, Ahead: 2 * time.Minute}}, api.CauseClock},
 		{"a clock seconds ahead", Here{Others: 1}, Peer{Member: true, Answer: Answer{What: Node, Dated: true, Ahead: 3 * time.Second}}, ""},
-		{"another version", Here{}, Peer{Answer: node, Cluster: membership.ErrVersion}, api.CauseVersion},
 		{"another cluster", Here{}, Peer{Answer: node, Cluster: membership.ErrCluster}, api.CauseCluster},
 		{"a worker with a full disk", Here{Others: 1}, Peer{Member: true, Answer: node, Reason: "disk-full"}, "disk-full"},
 		{"a secret there", Here{}, Peer{Answer: Answer{What: Secured}}, api.CauseSecretHere},

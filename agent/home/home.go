@@ -64,7 +64,6 @@ type Announcement struct {
 	SecretFile string    `json:"secret_file,omitempty"`
 	StartedAt  time.Time `json:"started_at"`
 	// Program is the name of the program that embeds the agent, or Command for scagent itself.
-	// Releases up to 8 leave it empty.
 	Program string `json:"program,omitempty"`
 }
 
@@ -213,7 +212,7 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 //	keepers.json           the keepers that the node knows
 //	keepers-ended.json     the last 32 sets of keepers that ended on this node:
 //	                       [{"pool":"NODE","epoch":0,"boot":1798588800000}]. An entry doesn't apply to a replica
-//	                       in which the member "pool" has a later boot. Older releases omit "boot"
+//	                       in which the member "pool" has a later boot. "boot" may be missing
 //	backup-incomplete      marks a backup that hasn't finished
 //	api-token              the token for the API over TCP, if the agent serves that
 //	hook-positions         for each hook and sender, the last event that started the hook (package hook)
@@ -261,8 +260,8 @@ func (h *Home) writeAnnouncement() (written bool, err error) {
 // a restart and after a failed task, so a task may run into the damage first. To limit the cost,
 // the next count comes only after 100 times as long as the last one took.
 //
-// Setups from release 4 have this format and are kept, though setups for -git run again. That
-// release's images (images/KEY) and mirrors (git/own, git/uid-N) are removed.
+// Images in images/KEY and mirrors in git/own or git/uid-N have an obsolete layout, and are
+// removed. The setups beside them are kept, though setups for -git run again.
 func (h *Home) Path(name string) string { return filepath.Join(h.StateDir, name) }
 
 // Release gives up the number and the state directory, and removes the socket and the announcement.

@@ -51,7 +51,7 @@ func HolderOf(stateDir string) (h Holder, ok bool, err error) {
 	var leavingPid int
 	var deadline int64
 	fmt.Sscanf(string(content), "%d %s\nleaving %d %d", &h.Pid, &scope, &leavingPid, &deadline) // the second line is optional
-	if leavingPid == h.Pid && deadline > 0 {                                                    // an older release leaves its predecessor's second line in place
+	if leavingPid == h.Pid && deadline > 0 {                                                    // the line may be left over from a previous holder
 		h.LeavesBy = time.UnixMilli(deadline)
 	}
 	return h, scope == pidScope(), nil

@@ -108,7 +108,7 @@ func takeLock(path string) (*lock, error) {
 
 // holderGone reports whether the process that took the lock has ended. It returns false for a
 // process on another host, which is possible because hosts may share a home directory. A lock file
-// from an earlier version has no pidScope, and is assumed to be local.
+// without a pidScope is assumed to be local.
 func holderGone(path string) bool {
 	b, err := os.ReadFile(path)
 	fields := strings.Fields(string(b))

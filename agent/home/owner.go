@@ -17,7 +17,7 @@ import (
 const ownerName = "owner.json"
 
 // ownerVersion is the version of owner.json's format. Newer formats must keep "cluster" and "name",
-// so that an older binary can still tell a host's agents apart.
+// so that any binary can tell a host's agents apart.
 const ownerVersion = 1
 
 // Owner identifies the agent that a state directory belongs to. Agents use it to find their own
@@ -27,17 +27,16 @@ type Owner struct {
 	Name    string `json:"name"` // the configured name; empty if it comes from the host name
 
 	// Program is the name of the program that embeds the agent, or Command for scagent itself.
-	// Releases up to 7 leave it empty.
+	// It is empty if the directory doesn't record its program.
 	Program string `json:"program,omitempty"`
 }
 
-// ownerFile is the content of owner.json. An older release drops the fields that it doesn't know
-// when it gives the directory to another Owner.
+// ownerFile is the content of owner.json.
 type ownerFile struct {
 	Version int `json:"version"`
 	Owner
 
-	Service *service.Record `json:"service,omitempty"` // only for an embedded agent, from release 9 on
+	Service *service.Record `json:"service,omitempty"` // only for an embedded agent; may be missing
 	IsFirst bool            `json:"first,omitempty"`   // this directory has swapped numbers with directory 1
 }
 
@@ -49,7 +48,7 @@ func readOwnerFile(stateDir string) (f ownerFile) {
 }
 
 // ReadOwner returns the agent that a state directory belongs to. ok is false if the directory does
-// not name one, as with those of earlier versions.
+// not name one.
 func ReadOwner(stateDir string) (o Owner, ok bool) {
 	o = readOwnerFile(stateDir).Owner
 	return o, o.Cluster != ""

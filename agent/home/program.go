@@ -34,7 +34,7 @@ const (
 const yieldPatience = 10 * time.Second
 
 // Fit rates how well a state directory suits a program that embeds an agent. It is needed for
-// directories from release 7 or older, which don't record their program.
+// directories that don't record their program.
 type Fit int
 
 // The values of Fit, from best to worst.

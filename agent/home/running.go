@@ -30,18 +30,9 @@ func (e *Env) Programs() (programs []Agent) {
 	return programs
 }
 
-// isProgram reports whether the agent is embedded in a user's program. Release 8 records that only
-// in the state directory, not in the announcement.
+// isProgram reports whether the agent is embedded in a user's program.
 func (a *Agent) isProgram() bool {
-	if !a.Up {
-		return false
-	}
-	if a.Program != "" {
-		return a.Program != Command
-	}
-
-	was, _ := ReadOwner(a.StateDir)
-	return was.isProgram()
+	return a.Up && a.Program != "" && a.Program != Command
 }
 
 // Addr returns the address of the agent's API as a value of -addr, or "" if it serves none.

@@ -17,8 +17,7 @@ const (
 	// Path is the route on the inviting node at which an invited host redeems its code.
 	//
 	// The request is a POST over TLS. Its body is a form with the invitation's "key", the host's
-	// "name", the host's random "guest_key", and the SHA-256 of the guest key as "id". In a form
-	// without "guest_key", "id" is a node id or a name. The response is the text of a secret file.
+	// "name" and the host's random "guest_key". The response is the text of a secret file.
 	// A refused key gets status 403 and a one-line message.
 	Path = "/scagent/v1/invitation"
 	// NameHeader is the response header that gives the inviting node's name.

@@ -143,7 +143,6 @@ func (g *Guest) redeem(ctx context.Context, c *Code, guestKey string) (chain sec
 		"key":       {string(c.Key[:])},
 		"name":      {g.Name},
 		"guest_key": {guestKey},
-		"id":        {hashGuestKey(guestKey)}, // for nodes that ignore guest_key
 	}
 
 	err = fmt.Errorf("can't reach the inviting host at %s; hint: open its TCP port, or invite from a host that this one can reach", strings.Join(c.Addrs, " or "))

@@ -31,7 +31,7 @@ type Invitation struct {
 
 	// Secret is the public id of the secret that was current when the invitation was made. The
 	// invitation ends when the node no longer accepts that secret. The field is empty if the node
-	// had no secret or ran an older version (see List.Bind).
+	// had no secret, or if the stored invitation lacks it (see List.Bind).
 	Secret    string `json:"secret,omitempty"`
 	Withdrawn bool   `json:"withdrawn,omitempty"`
 
@@ -138,7 +138,7 @@ func (l *List) Withdraw(id string, chain secret.Chain) (was Invitation, ok bool)
 	i := &l.Invitations[n]
 	was = *i
 	i.Withdrawn = true
-	i.Until = time.Now() // older versions read only this
+	i.Until = time.Now() // it is forgotten keepFor after this
 	return was, true
 }
 

@@ -53,10 +53,8 @@ func (n *inviter) want(t *testing.T, r Request, why string) {
 
 func TestOnlyTheSameGuestMayAskAgain(t *testing.T) {
 	const used = "another host has already used"
-	node := testCode().Node
 	withKey := Request{GuestKey: "a", Name: "pi", Source: "10.0.0.2"}
-	olderAgent := Request{ID: node, Name: "pi", Source: "10.0.0.2"}
-	onlyName := Request{ID: "pi", Name: "pi", Source: "10.0.0.2"}
+	onlyName := Request{Name: "pi", Source: "10.0.0.2"}
 
 	for name, c := range map[string]struct {
 		first, second Request
@@ -64,10 +62,8 @@ func TestOnlyTheSameGuestMayAskAgain(t *testing.T) {
 	}{
 		"same key at another address": {withKey, Request{GuestKey: "a", Name: "pi", Source: "10.0.0.3"}, ""},
 		"namesake behind one router":  {withKey, Request{GuestKey: "b", Name: "pi", Source: "10.0.0.2"}, used},
-		"hash of the key":             {withKey, Request{ID: hashGuestKey("a"), Source: "10.0.0.2"}, used},
-		"older agent":                 {olderAgent, olderAgent, ""},
-		"its id at another address":   {olderAgent, Request{ID: node, Name: "pi", Source: "10.0.0.3"}, used},
-		"older host without an agent": {onlyName, onlyName, used},
+		"hash of the key":             {withKey, Request{GuestKey: hashGuestKey("a"), Source: "10.0.0.2"}, used},
+		"no guest key":                {onlyName, onlyName, used},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newInviter(time.Hour, 1)

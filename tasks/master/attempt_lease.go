@@ -6,7 +6,6 @@ import (
 
 	"github.com/scagent/scagent/tasks/master/internal/patience"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -28,14 +27,7 @@ func (t *task) single() patience.Single {
 // offeredLease returns the long lease to include in the next offer of t, or 0 if the usual lease
 // applies.
 func (t *task) offeredLease() time.Duration {
-	cfg := &t.run.m.cfg
-	if !t.run.Options.AtMostOnce() || cfg.FixedLease {
-		return 0
-	}
-
-	// An older keeper could become the next leader, and would declare the attempt lost while it is
-	// still running.
-	if cfg.CheckNeed(release.LongLeases.Need()) != nil {
+	if !t.run.Options.AtMostOnce() || t.run.m.cfg.FixedLease {
 		return 0
 	}
 	return t.single().LongLease()
@@ -43,12 +35,10 @@ func (t *task) offeredLease() time.Duration {
 
 // hasLongLease reports whether a may run with a long lease.
 func (a *attempt) hasLongLease() bool {
-	w := a.worker()
 	isGranted := a.t.run.Options.AtMostOnce() && a.seat.Step >= schedule.Granted
-	isOlderWorker := w.Info.Known && !w.Release().Has(release.LongLeases)
 
 	switch {
-	case !isGranted, isOlderWorker:
+	case !isGranted:
 		return false
 	case a.restored: // the journal doesn't store the lease, and the previous master may have had other settings
 		return a.t.single().LongLease() > 0

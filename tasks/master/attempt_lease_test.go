@@ -1,31 +1,21 @@
 package master
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func TestWorkerStopsSingleAttemptBeforeItIsLost(t *testing.T) {
 	const s = time.Second
 	fixedLease := func(cfg *Config) { cfg.FixedLease = true }
-	olderKeeper := func(cfg *Config) {
-		cfg.CheckNeed = func(need release.Need) error {
-			if need.Release > release.Five {
-				return errors.New("a keeper is too old")
-			}
-			return nil
-		}
-	}
 
 	for name, c := range map[string]struct {
-		followed, olderWorker bool
-		giveUp, grace         time.Duration
-		first, next           func(*Config) // of the master, and of its successor during the outage
-		stopped, lost         time.Duration // after the cut; 0: not checked
+		followed      bool
+		giveUp, grace time.Duration
+		first, next   func(*Config) // of the master, and of its successor during the outage
+		stopped, lost time.Duration // after the cut; 0: not checked
 	}{
 		"detached":                     {stopped: 123 * s, lost: 160 * s},
 		"grace":                        {grace: 60 * s, stopped: 123 * s, lost: 215 * s},
@@ -34,21 +24,13 @@ func TestWorkerStopsSingleAttemptBeforeItIsLost(t *testing.T) {
 		"successor with a fixed lease": {next: fixedLease, stopped: 123 * s, lost: 191 * s},
 		"followed":                     {followed: true, stopped: 6 * s, lost: 4 * s},
 		"fixed lease":                  {first: fixedLease, stopped: 6 * s, lost: 4 * s},
-		"older keeper":                 {first: olderKeeper, stopped: 6 * s, lost: 4 * s},
-		"older worker":                 {olderWorker: true, lost: 4 * s},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := &puppets{}
 			withJournals(t, 1, p.run, func(t *testing.T, b *cluster) {
 				w := b.workers["w1"]
-				info := w.info()
-				info.Checkpoints = true
-				if !c.olderWorker {
-					info.Release = release.Current
-				}
-
 				b.replaceMaster(c.first)
-				b.m.Update(info)
+				b.m.Update(w.info())
 				id := b.submit(cmd("x", tasks.Any(), func(o *tasks.Options) {
 					o.Attempts = 1
 					o.Detached = !c.followed

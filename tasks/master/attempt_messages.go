@@ -208,7 +208,6 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 		opaque.FailIfRaised(o)
 	}
 
-	a.addTempCause(o)
 	if missesTemp(o) {
 		if waits := a.awaitTemp(o); waits {
 			t.run.attempts.ack(t, l, a.key(), weigh(o))
@@ -235,8 +234,7 @@ func (a *attempt) handleResult(l *wire.Link, o *tasks.Outcome) {
 
 	t.dropUnwantedChangesLocked(o)
 
-	mayLackFiles := !a.untrackedFiles(o).Lost.IsEmpty()
-	if hasFiles(o) || a.needsTranscript() || mayLackFiles {
+	if hasFiles(o) || a.needsTranscript() {
 		c := *o
 		cloneBytes(&c)
 		a.startFetch(l, c)

@@ -11,8 +11,6 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/block"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -148,12 +146,9 @@ func (t *task) sendOffer() {
 		return
 	}
 
-	spec, err := t.offeredSpec(w)
+	spec, err := t.offeredSpec()
 	if err == nil {
-		spec, err = t.withCheckpoint(spec, w)
-	}
-	if err == nil && !w.Release().Has(release.Blocks) {
-		spec, err = t.run.m.withoutBlock(spec)
+		spec, err = t.withCheckpoint(spec)
 	}
 	if err != nil {
 		t.failUnscheduled(tasks.BadInput, err.Error())
@@ -203,18 +198,6 @@ func (t *task) sendOffer() {
 		Spec:       spec,
 		Terms:      terms,
 	})
-}
-
-// withoutBlock adapts a spec for workers that don't support -pipe blocks. If the task's standard
-// input is such a block, the returned spec refers to it as an ordinary blob.
-func (m *Master) withoutBlock(spec []byte) ([]byte, error) {
-	what, err := wire.DecodeTask(spec)
-	if err != nil || what.Stdin == nil || !block.IsName(what.Stdin.Blob) || m.cfg.HashBlock == nil {
-		return spec, nil
-	}
-
-	what.Stdin.Blob = m.cfg.HashBlock(what.Stdin.Blob)
-	return specOf(&what)
 }
 
 // addOffered records the offer of a in the history. It first records the silent attempts that made

@@ -13,7 +13,6 @@ import (
 // handleOutcome handles the outcome of a, whose files have arrived. It keeps no reference to o.
 func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	a.commitVersions(o)
-	a.noteOmissionOfOlderWorker(o)
 	a.t.nameRemedyForLostResults(o)
 	if o.Fault == tasks.FaultStart {
 		a.t.verifyCheckpoint()

@@ -89,7 +89,7 @@ func (b *Batch) admitLocked(t *tasks.Task, spec []byte) error {
 			return err
 		}
 	}
-	return b.admitSpecLocked(spec)
+	return nil
 }
 
 func (b *Batch) indexLocked(a *addition) uint32 {

@@ -15,7 +15,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // The journal stores the tasks of a durable batch in compressed blocks of up to 1,000. A block is
@@ -47,8 +46,7 @@ type storedTasks struct {
 	inputs  []*tasks.Content // held until that flush, since a restart may rerun tasks without results
 	known   uint32           // number of recorded results that clients may see
 	flushes lateFlushes
-	waiting int          // number of tasks that haven't been loaded into memory
-	need    release.Need // the oldest release that can run its tasks
+	waiting int // number of tasks that haven't been loaded into memory
 	lateRecords
 	reservation reservation
 	isCancelled bool // it was stopped, so it must not wait for its client after a restart

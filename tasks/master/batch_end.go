@@ -4,7 +4,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // The client of a batch receives results before they are in the journal. It only reports success
@@ -42,7 +41,7 @@ func (b *Batch) storeSummary() {
 		Limit:    b.limit,
 		Complete: true,
 	}
-	run := journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(release.StoredSummaries.Need())}
+	run := journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode()}
 
 	item := m.retention.Open(b.id)
 	item.EndedAt = m.clockTime()

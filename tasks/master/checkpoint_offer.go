@@ -5,13 +5,12 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/carried"
-	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
 // withCheckpoint returns spec with the saved copies added, from which an attempt of t on w should
 // continue.
-func (t *task) withCheckpoint(spec []byte, w *worker) ([]byte, error) {
+func (t *task) withCheckpoint(spec []byte) ([]byte, error) {
 	if !wire.HasCheckpoint(spec) {
 		return spec, nil
 	}
@@ -26,8 +25,6 @@ func (t *task) withCheckpoint(spec []byte, w *worker) ([]byte, error) {
 	if t.reuse() != nil {
 		what.Checkpoint.Work = t.wholeReuseKey().String()
 	}
-
-	t.adaptCheckpoint(what.Checkpoint, w)
 	return specOf(&what)
 }
 
@@ -69,12 +66,6 @@ func (t *task) verifyCheckpoint() {
 			})
 		}
 	})
-}
-
-// hasResults reports whether the best copy of a task has output files.
-func (cs *checkpoints) hasResults(t *schedule.Task) bool {
-	c := cs.byTask[t.ID]
-	return c != nil && len(c.Copies) > 0 && carried.HasFiles(c.Copies[0].Results)
 }
 
 // nameRemedyForLostResults appends the retry command to a worker's message about lost results. The

@@ -79,7 +79,7 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 		l.SendCheckpointAnswer(k, reported.Blob, answerTo(reported, c.Copies[0]))
 		return
 	}
-	if c == nil || !m.checkpoints.wants(c, reported) || m.store.attempt(l, k).hasPartedFromResults(reported) {
+	if c == nil || !m.checkpoints.wants(c, reported) {
 		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointUnwanted)
 		return
 	}
@@ -270,7 +270,6 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint, newest record.CheckpointC
 	newest.SavedAt = schedule.StampOf(time.Now())
 	newest.Attempt = x.key.N
 	newest.Worker = x.worker.Name
-	newest.Results = c.withUntracked(newest.Results, x.worker.Node)
 
 	before := c.bytes()
 	c.Copies = slices.Insert(kept, 0, newest)

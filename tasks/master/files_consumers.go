@@ -54,7 +54,7 @@ func (cs *consumers) forgetLocked(job tasks.ID) {
 	}
 }
 
-// readConsumers restores the consumers on other nodes. An earlier release may have removed their producer.
+// readConsumers restores the consumers on other nodes. Their producer may be gone.
 func (rs *restore) readConsumers() {
 	cs := &rs.m.consumers
 	for job, b := range rs.Records(record.KindConsumers, tasks.ID{}) {

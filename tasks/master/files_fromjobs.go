@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/reuse"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -77,7 +75,7 @@ func (st *start) setFilesLocked(taken jobfiles.Set) {
 }
 
 // offeredSpec returns the spec of t to send to w, with the files from earlier jobs added as inputs.
-func (t *task) offeredSpec(w *worker) ([]byte, error) {
+func (t *task) offeredSpec() ([]byte, error) {
 	rec := t.run.startRecordLocked()
 	hasJobFiles := rec != nil && len(rec.Files) > 0
 	hasResultFiles := t.reuse() != nil && t.reuse().hasResultFiles
@@ -102,21 +100,7 @@ func (t *task) offeredSpec(w *worker) ([]byte, error) {
 	if err := cmp.Or(reuse.CheckPresent(&what), what.Validate()); err != nil {
 		return nil, err
 	}
-
-	if w.Release() < release.Six {
-		shortenForOlderWorker(&what)
-	}
 	return specOf(&what)
-}
-
-// shortenForOlderWorker drops the times of the inputs if a task with temporary files would otherwise need compression.
-func shortenForOlderWorker(t *tasks.Task) {
-	if !hasTempInputs(t) || len(wire.AppendTask(nil, t)) <= tasks.MaxSpecBytes {
-		return
-	}
-	for i := range t.Inputs {
-		t.Inputs[i].ModTime = time.Time{}
-	}
 }
 
 // hasTempInputs reports whether any input of t is a temporary file stored on a worker. Such inputs

@@ -28,8 +28,7 @@ type outputFetch struct {
 	link    *wire.Link // the link that was up when the download began; Master.mu guards it
 	boot    string     // boot id of the worker's agent when it produced the files
 	outcome tasks.Outcome
-	lost    tasks.FileNames // earlier results that a success must have recreated (checkpoint_olderworkers.go)
-	arrived func()          // tells the scheduler that the download has ended
+	arrived func() // tells the scheduler that the download has ended
 
 	spec        []byte // the encoded task
 	workerSpeed int64
@@ -54,7 +53,6 @@ func (a *attempt) startFetch(l *wire.Link, o tasks.Outcome) {
 	f.isOwnValue = len(o.Outputs) == 1 && o.Outputs[0].Name == opaque.ResultName && !t.run.isDetachedLocked() && !t.run.Options.Reuse
 	f.spec = t.Spec
 	f.workerSpeed = f.w.speed()
-	f.lost = a.untrackedFiles(&o).Lost
 	f.arrived = func() {}
 	if !isBackgroundFetch(&o) {
 		f.arrived = m.sched.Returning(a.seat.Worker, t.Class, filesSize(o.Outputs))
@@ -85,9 +83,6 @@ func (f *outputFetch) run(ctx context.Context) {
 	}
 	eachFile(f.unsynced, f.w.m.cfg.Contents.Release)
 
-	if err == nil {
-		f.failIfFilesAreLost()
-	}
 	if err == nil && f.t.run.Options.Ephemeral {
 		err = f.loadValue()
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Tasks that are unfinished in a backup may have run since it was taken. So the first master that
@@ -42,7 +41,6 @@ func (rs *restore) preventRepetition(r *Run) {
 	}
 
 	r.setChangeLocked(c)
-	rs.m.need = rs.m.need.Max(release.Changes.Need())
 	rs.backupChanges = append(rs.backupChanges, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&c)})
 }
 

@@ -152,5 +152,5 @@ func (b *Batch) runRecordLocked() journal.Record {
 	if rec.Options.Detached {
 		rec.Blocks = len(b.stored.item.Blocks)
 	}
-	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(b.stored.need)}
+	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode()}
 }

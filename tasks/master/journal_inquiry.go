@@ -16,7 +16,7 @@ import (
 // that no worker has don't count. Master.mu guards it.
 type inquiry struct {
 	b        *Batch
-	last     tasks.ID          // the last reserved task; if zero, any task may have been sent, as in release 6
+	last     tasks.ID          // the last reserved task; if zero, any task may have been sent
 	reserved map[*task]bool    // reserved tasks that no worker has reported yet
 	awaited  map[string]string // boot ids of the workers that haven't answered, by worker id
 	blocked  sortedTasks

@@ -28,7 +28,6 @@ type restore struct {
 	blocks     []*restoredBlock           // in the order of their ids
 	lostBlock  tasks.ID                   // the last unreadable block, whose run is unknown
 	over       []*Batch                   // batches that are over, but aren't recorded as ended yet
-	oldLimits  []*Run                     // runs whose record doesn't have their changed limits yet
 
 	isBackup      bool
 	backupChanges []journal.Record // the records that preventRepetition created
@@ -89,10 +88,6 @@ func (m *Master) restoreLocked() error {
 		rs.removeOrphanedCheckpoints()
 	} else {
 		rs.holdFilesOfAside()
-	}
-
-	for _, r := range rs.oldLimits {
-		r.saveLimitsLocked()
 	}
 
 	m.retention.Sort()
@@ -198,7 +193,6 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 		return err
 	}
 	delete(rs.changes, id)
-	rs.m.need = rs.m.need.Max(rec.Need())
 	rs.m.retention.AddRound(id, rec.Options.Round, rs.m.isOpenLocked)
 	return nil
 }
@@ -390,7 +384,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 		}
 
 		e = newRetainedItemLocked(r, at)
-		if e.EndedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
+		if e.EndedAt == 0 { // old records have only wall clock times, which may be wrong
 			e.EndedAt = max(1, m.cfg.Clock.Now())
 			m.write(r.summaryLocked().record(e))
 		}
@@ -413,7 +407,7 @@ func (rs *restore) retain(e *retention.Item, o *tasks.Options) {
 	if rs.fetched[e.ID] {
 		delete(rs.fetched, e.ID)
 		e.Unfetched = false
-		if from, err := record.Read[time.Duration](rs.Reader, record.KindFetched, e.ID); err == nil { // earlier versions stored no time
+		if from, err := record.Read[time.Duration](rs.Reader, record.KindFetched, e.ID); err == nil { // old records have no time
 			e.EndedAt = max(e.EndedAt, *from)
 		}
 	}

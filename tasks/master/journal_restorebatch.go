@@ -11,7 +11,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
@@ -20,7 +19,7 @@ type restoredBlock struct {
 	retention.Block
 	run    tasks.ID
 	line   string // the command of its first task, for Summary.Line
-	need   release.Need
+	later  bool   // one of its tasks needs a later release
 	ended  Counts // the tasks that have ended
 	active bool   // one of its tasks has an attempt, or is being cancelled
 	found  bool   // its run is in the journal
@@ -39,7 +38,7 @@ func (rs *restore) readBlocks() {
 
 		block := &restoredBlock{Block: retention.Block{Span: record.Span{First: id, Len: len(rec.Specs)}, Inputs: rec.Inputs}, run: rec.Run}
 		block.line = lineOf(rec.Specs[0])
-		block.need = rec.Need()
+		block.later = rec.IsLater()
 		rs.blocks = append(rs.blocks, block)
 	}
 }
@@ -107,7 +106,6 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	}
 	b.holdListLocked(rec.List)
 	s.known = s.ends
-	m.need = m.need.Max(s.need)
 
 	if hasEnded {
 		rs.addRecovered(b, true)
@@ -209,7 +207,7 @@ func (rs *restore) checkBlocks(run tasks.ID, rec *record.Run, blocks []*restored
 	}
 
 	for _, b := range blocks {
-		if b.need.Release > release.Current {
+		if b.later {
 			return fmt.Errorf("tasks from %s on: %w", b.First, record.ErrFormat)
 		}
 		for id := range rs.unreadable {
@@ -234,7 +232,6 @@ func (rs *restore) checkFiles() {
 func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	s := b.stored
 	n := r.ended.Tasks()
-	s.need = s.need.Max(r.need)
 	r.found = true
 	r.Loaded = n == r.Len
 	if r.Loaded {

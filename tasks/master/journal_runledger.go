@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // ledger records a run and the results of its tasks in the journal, and hands the run to the
@@ -137,7 +136,7 @@ func (r *Run) encodeSubmissionLocked(s *tasks.Submission, spec []byte) []byte {
 			rec.Tasks[i].Worker, rec.Tasks[i].Name = t.bound().ID, t.bound().Info.Name
 		}
 	}
-	return rec.Encode(release.Need{})
+	return rec.Encode()
 }
 
 // newRetainedItemLocked returns the retention item for r. at is the time on Config.Clock when its

@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // A run with an unreadable record is set aside, which means that none of its tasks starts. Its
@@ -118,7 +117,7 @@ func (rs *restore) keepUnread(value []byte) {
 	rs.m.unread.exist = true
 
 	store := rs.m.cfg.Contents
-	for _, c := range release.FilesIn(value) {
+	for _, c := range journal.FilesIn(value) {
 		if !store.Gone(c) {
 			store.Hold(&c)
 		}

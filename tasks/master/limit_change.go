@@ -6,11 +6,8 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // A change can replace the number in a shared limit. As after any change, the waiting tasks go
@@ -45,7 +42,6 @@ func (m *Master) ChangeLimit(ctx context.Context, owner ownership.Identity, limi
 		}
 	}
 
-	m.syncJournal() // wait for the writes of saveLimitsLocked
 	return len(jobs), nil
 }
 
@@ -98,25 +94,4 @@ func (r *Run) limitsWithLocked(next tasks.Limit) (string, error) {
 
 	others := slices.DeleteFunc(limits, isReplacedBy(next))
 	return tasks.FormatLimits(append(others, next)), nil
-}
-
-// saveLimitsLocked copies the changed limits of r to the record of the run. Release 10 reads them
-// only there, so after a rollback it continues the job with the new numbers.
-func (r *Run) saveLimitsLocked() {
-	if !r.durable || r.hasEndedLocked() || r.set.isStopped(r) {
-		return
-	}
-	if r.batch != nil || r.startRecordLocked() != nil {
-		r.ledger.saveRun(r)
-		return
-	}
-
-	// Other runs don't keep their submission in memory, and nothing else rewrites their record.
-	rec, err := r.m.archive.Submission(r.id)
-	if err != nil {
-		r.m.cfg.log().Error("tasks: can't store a job's new limit for older releases", "run", r.id, "err", err)
-		return
-	}
-	rec.Options.Limits = r.limitsTextLocked()
-	r.m.write(journal.Record{Kind: record.KindRun, ID: r.id, Value: rec.Encode(release.Need{})})
 }

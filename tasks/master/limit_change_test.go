@@ -1,7 +1,6 @@
 package master
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func limitOf(text string) (l tasks.Limit) {
@@ -40,16 +38,11 @@ func (b *cluster) changeLimit(owner, limit string, wantJobs int) {
 	}
 }
 
-// wantLimits checks the limits that are in force for a run, and those that release 10 would read.
+// wantLimits checks the limits that are in force for a run.
 func (b *cluster) wantLimits(id tasks.ID, want string) {
 	b.t.Helper()
 	if got := b.runByID(id).summarize().Settings.Limits; got != want {
 		b.t.Errorf("the run has the limits %q, want %q", got, want)
-	}
-
-	value, err := b.journal.Get(record.KindRun, id)
-	if got := record.Outline(value).Options.Limits; got != want || record.ReleaseOf(value) != release.Ten || err != nil {
-		b.t.Errorf("its record has the limits %q for release %d (%v), want %q for release 10", got, record.ReleaseOf(value), err, want)
 	}
 }
 
@@ -182,26 +175,6 @@ func TestRestartCompletesInterruptedLimitChange(t *testing.T) {
 			b.m.syncJournal()
 			b.wantLimits(id, "api=1")
 		}
-	})
-}
-
-func TestLimitChangeNeedsNewKeepers(t *testing.T) {
-	withLimitLog(t, 0, func(t *testing.T, b *cluster, _ *limitLog) {
-		r := b.submit(cmd("x 1s", tasks.Any(), limitedFor("ann@a", "api=5")))
-
-		b.m.mu.Lock()
-		b.m.cfg.CheckNeed = func(need release.Need) error {
-			if need.Release > release.Ten {
-				return errors.New("too old for " + need.For)
-			}
-			return nil
-		}
-		b.m.mu.Unlock()
-
-		if err := r.Change(t.Context(), newLimit("api=1")); err == nil || !strings.Contains(err.Error(), "change -limit") {
-			t.Errorf("Change = %v, want an error that names change -limit", err)
-		}
-		b.wantLimits(r.ID(), "api=5")
 	})
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/hints"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -56,11 +55,6 @@ type Config struct {
 	// Host is the id of another node on the same host, or empty. Answers from that node don't prove
 	// that the network works.
 	Host string
-	// ReachTimeout has no effect.
-	//
-	// Deprecated: tasks.Options.GiveUp and WaitWorkers limit how long a task waits for a
-	// certain worker.
-	ReachTimeout time.Duration
 	// DocumentWait is how long a submission waits for the documents of members, which describe
 	// their workers, if they haven't been fetched yet. Default: 2s.
 	DocumentWait time.Duration
@@ -92,10 +86,6 @@ type Config struct {
 	// Default: 30s.
 	Grace time.Duration
 
-	// HashBlock returns a hash under which workers can fetch a block of -pipe as a blob. It is called with the Master's lock
-	// held. It may be nil if Contents has no blocks.
-	HashBlock func(name string) string
-
 	// FetchVersion downloads a copy of a checkpoint, whose hash is known, like Contents.Fetch.
 	// earlier lists the hashes of other copies, whose chunks needn't be downloaded again. Default:
 	// it fails.
@@ -108,10 +98,6 @@ type Config struct {
 	// AskProjectPath returns why a worker can't provide a task's project at the path that the task
 	// requires. Otherwise it behaves like AskMounts. Only dry runs call it. It may be nil.
 	AskProjectPath func(ctx context.Context, node string, t *tasks.Task) tasks.Mismatch
-
-	// CheckNeed returns an error if another agent that may take over the Journal is too old for a job. It is called with
-	// the Master's lock held, so it must not block. Default: it returns nil.
-	CheckNeed func(release.Need) error
 
 	// DeferNew makes submissions wait for Resume, in the same way as they wait for workers. Until
 	// then, the agent may have to give up its queue, which must not contain new submissions.
@@ -138,9 +124,6 @@ type Config struct {
 	// TravelTime returns extra time to allow for Jobs.State, based on how far away the job's owner
 	// is. It may be nil.
 	TravelTime func(job tasks.ID) time.Duration
-	// OwnerRelease returns the release of the member that owns a job, or release.Any if that member
-	// isn't present. It must not block, and may be nil.
-	OwnerRelease func(job tasks.ID) release.Number
 	// WasRemoved reports whether a node was shut out of the pool. Its results are then not reused. It may be nil.
 	WasRemoved func(node string) bool
 	// Now returns the wall-clock time, which is used for scheduled starts and running times.
@@ -171,7 +154,6 @@ func DefaultConfig() Config {
 		Failed:       func(string) bool { return true },
 		Contents:     NoContents{},
 		FetchVersion: func(context.Context, string, *tasks.Content, []string) error { return errNoContents },
-		CheckNeed:    func(release.Need) error { return nil },
 		Now:          func() time.Time { return time.Now().Round(0) },
 		Changed:      func(tasks.Result) {},
 		Logger:       log.New(io.Discard, "", 0),

@@ -127,8 +127,7 @@ func (rs *restore) restorePastOutputs(t *task) {
 	t.run.blocks += kept.blocks()
 }
 
-// orphanedPastOutputs returns the records that remove the past outputs of unknown tasks. An older release leaves them
-// behind when it removes a run.
+// orphanedPastOutputs returns the records that remove the past outputs of unknown tasks. Old journals can have them.
 func (rs *restore) orphanedPastOutputs() (orphans []journal.Record) {
 	for id := range rs.AllIDs(record.KindPastOutputs, tasks.ID{}) {
 		_, hasEnded := rs.ends[id]

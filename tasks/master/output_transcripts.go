@@ -345,7 +345,7 @@ func (m *Master) dropTranscriptsOfLocked(run tasks.ID) {
 }
 
 // readTranscripts restores the transcripts. It removes those whose task has no result, which a
-// crash or an older release may have left behind.
+// crash may have left behind.
 func (rs *restore) readTranscripts() {
 	m := rs.m
 	for id, value := range rs.Records(record.KindTranscript, tasks.ID{}) {

@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -110,12 +109,9 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 		return nil
 	}
 
-	needed, err := cn.checkJobs(ctx, jobs)
-	if err != nil {
+	if err := cn.checkJobs(ctx, jobs); err != nil {
 		return err
 	}
-	when.Releases = needed
-
 	return cn.checkRetryCanStart(ctx, o)
 }
 
@@ -132,40 +128,17 @@ func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
 	return min(timeout, maxAskTimeout)
 }
 
-// checkJobs returns an error if one of the jobs is unknown or was removed. Otherwise it returns the
-// release that each job needs, or 0 for a job whose owner doesn't answer.
-func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) (needed []uint8, _ error) {
+// checkJobs returns an error if one of the jobs is unknown or was removed.
+func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
 
 	for _, id := range jobs {
-		s, err := cn.job(ctx, id)
-		if errors.Is(err, tasks.ErrUnknown) {
-			return nil, fmt.Errorf("%w: can't wait for job %s, which is unknown or was removed; hint: list the jobs with: scagent tasks", tasks.ErrBadOptions, id)
+		if _, err := cn.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
+			return fmt.Errorf("%w: can't wait for job %s, which is unknown or was removed; hint: list the jobs with: scagent tasks", tasks.ErrBadOptions, id)
 		}
-
-		if cn.isLocal(id) {
-			s.Release = cn.m.ReleaseOf(s.Run)
-		}
-		needed = append(needed, uint8(min(s.Release, release.Current))) // capped, so that this release can read its own record
 	}
-	return needed, nil
-}
-
-// errOmitted is the reason for waiting when a job's owner was downgraded, and so can't read the
-// job.
-var errOmitted = errors.New("its agent was downgraded and can't read it; hint: upgrade that agent")
-
-// mayBeOmitted reports whether the node that owns an awaited job is too old to read that job, or
-// one of its rounds.
-func (cn *conditions) mayBeOmitted(id tasks.ID, when *tasks.Start) bool {
-	if cn.isLocal(id) || cn.m.cfg.OwnerRelease == nil {
-		return false
-	}
-
-	i := slices.Index(slices.Concat(when.After, when.AfterAny), id)
-	owner := cn.m.cfg.OwnerRelease(id)
-	return owner != release.Any && i < len(when.Releases) && owner < release.Number(when.Releases[i])
+	return nil
 }
 
 // withoutRemovedJobs returns jobs without those that have been removed, and so must have ended.

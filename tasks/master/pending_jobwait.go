@@ -7,16 +7,17 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/idset"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
-	"golang.org/x/sync/errgroup"
 )
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found, RetryOf and Release of a job of another node,
+	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found and RetryOf of a job of another node,
 	// with its retries. The error is tasks.ErrUnknown if that node has forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run on any node to this node, and holds them.
@@ -84,12 +85,6 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 
 	for {
 		watched, s, changed, err := m.conditions.watchCondition(ctx, id)
-		isBadNews := errors.Is(err, tasks.ErrUnknown) || s.Unsuccessful() > 0
-		if isBadNews && m.conditions.mayBeOmitted(id, st.run.Options.Start) {
-			s = Summary{}
-			err = errOmitted
-		}
-
 		name = cmp.Or(name, s.label())
 		if failure := s.checkSuccess(id); failure != nil && all.mustSucceed[id] {
 			return fmt.Errorf("it depends on %w; hint: see why with: scagent status %s", failure, id.Short())

@@ -13,7 +13,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -429,7 +428,7 @@ func TestRestoredRunHaltsRunningTasks(t *testing.T) {
 // Versions that ignore these options would start all tasks at once.
 func TestRecordWithStartOrPaceHasLaterVersion(t *testing.T) {
 	for _, o := range []tasks.Options{{Start: &tasks.Start{Every: "1h"}}, {Pace: &tasks.Pace{Limit: 1}}} {
-		if b := (&record.Run{Options: o, Stored: true}).Encode(release.Need{}); b[0] <= record.StoredVersion || record.Decode(b, &record.Run{}) != nil {
+		if b := (&record.Run{Options: o, Stored: true}).Encode(); b[0] <= record.StoredVersion || record.Decode(b, &record.Run{}) != nil {
 			t.Errorf("the record with %+v has version %d, or cannot be read", o, b[0])
 		}
 	}

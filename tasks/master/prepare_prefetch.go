@@ -15,7 +15,7 @@ func (t *task) announce(w *worker) {
 		return
 	}
 
-	spec, err := t.offeredSpec(w)
+	spec, err := t.offeredSpec()
 	if err != nil {
 		return
 	}

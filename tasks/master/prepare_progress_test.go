@@ -211,8 +211,6 @@ func TestWorkersMatchBySetupAndImage(t *testing.T) {
 	}{
 		"setup":             {setup, nil, tasks.Worker{Setups: true}, ""},
 		"second variant":    {setup, image, tasks.Worker{Setups: true, Images: "linux/arm64", OnlyImages: true}, ""},
-		"older, setup":      {setup, nil, tasks.Worker{}, "too old for -setup"},
-		"older, image":      {nil, image, tasks.Worker{}, "too old for -image"},
 		"no namespaces":     {nil, image, tasks.Worker{Setups: true, NoImages: "no namespaces"}, "not running images (no namespaces)"},
 		"other platform":    {nil, image, tasks.Worker{Images: "linux/arm"}, "on linux/arm (the image is for linux/amd64, linux/arm64)"},
 		"only images":       {setup, nil, tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true}, onlyImages},

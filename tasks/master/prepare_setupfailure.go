@@ -200,17 +200,25 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 		o.StderrBytes = int64(len(failure.output))
 	}
 
-	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(failure), tasks.NoWorkerLeftText)
-	o.Cause = &tasks.Cause{Code: tasks.CauseNoWorkerLeft, MissedPaths: failure.cause.OrZero().MissedPaths}
+	cause := tasks.Cause{Code: tasks.CauseNoWorkerLeft, MissedPaths: failure.cause.OrZero().MissedPaths}
 	if failure.cause.Is(tasks.CauseNoMount) {
-		o.Cause = failure.cause
+		cause = *failure.cause
 	}
+	cause.PrepareError = failure.text
+	cause.FailedOn, cause.FailedOtherwiseOn = t.barredNames(failure)
+
+	names := cause.FailedOn
+	if cause.FailedOtherwiseOn != "" {
+		names += "; with another error on " + cause.FailedOtherwiseOn
+	}
+	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, names, tasks.NoWorkerLeftText)
+	o.Cause = &cause
 	t.end(tasks.StateFailed, &o)
 }
 
 // barredNames lists the workers that match t but are barred from its run. Workers whose error
 // differs from failure are listed separately.
-func (t *task) barredNames(failure *setupFailure) string {
+func (t *task) barredNames(failure *setupFailure) (names, otherNames string) {
 	var same, others []*schedule.Worker
 	for _, w := range t.run.m.sched.Barred(&t.Task) {
 		if own := t.run.extra.environment.failures[w.ID]; own != nil && own.text == failure.text {
@@ -220,11 +228,8 @@ func (t *task) barredNames(failure *setupFailure) string {
 		}
 	}
 
-	names := cmp.Or(joinNames(same), failure.worker) // that worker may no longer match
-	if len(others) == 0 {
-		return names
-	}
-	return names + "; with another error on " + joinNames(others)
+	names = cmp.Or(joinNames(same), failure.worker) // that worker may no longer match
+	return names, joinNames(others)
 }
 
 // joinNames lists the names of the first maxNamedHosts workers, and counts the others.

@@ -169,7 +169,7 @@ func (r *Run) countSetupLogsLocked(recordBytes int) {
 	r.blocks += growth
 }
 
-// restoreSetupLogs reads the logs of open runs, and removes those whose run an older release has removed.
+// restoreSetupLogs reads the logs of open runs, and removes those whose run is gone.
 func (rs *restore) restoreSetupLogs() {
 	for _, id := range slices.Collect(rs.AllIDs(record.KindSetupLogs, tasks.ID{})) {
 		if r := rs.m.store.run(id); r != nil && !r.hasEndedLocked() {

@@ -114,7 +114,7 @@ func (rs *restore) readDeliveries() map[tasks.ID]bool {
 	return runs
 }
 
-// removeOrphanedRemains removes the files and notes of runs that an older release has removed. Call
+// removeOrphanedRemains removes the files and notes of runs that are gone. Call
 // it after all other files are held, because they may share blobs with these.
 func (rs *restore) removeOrphanedRemains(runs map[tasks.ID]bool) {
 	for run := range runs {

@@ -32,7 +32,6 @@ func (b *cluster) age(d time.Duration) {
 
 func TestJobThatWaitsForReaderLosesKeyAndSecrets(t *testing.T) {
 	onSmallDisk(t, 1<<20, writingBytes(10), func(t *testing.T, b *cluster, p *smallJournal) {
-		b.announceRelease()
 		s := cmd("x", tasks.Any(), detached, func(o *tasks.Options) { o.Key = "once" })
 		s.Task.SecretEnv = map[string]string{"TOKEN": "swordfish"}
 		id := b.wait(b.submit(s))[0].ID

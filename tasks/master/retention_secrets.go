@@ -8,7 +8,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -19,9 +18,8 @@ import (
 // error, the next start of the master tries again.
 func (m *Master) removeSecrets(ctx context.Context, items []*retention.Item) {
 	for _, e := range items {
-		var need release.Need
 		for i := 0; i < len(e.Blocks) && ctx.Err() == nil; i++ {
-			need = need.Max(m.removeSecretsOfBlock(e, e.Blocks[i].First))
+			m.removeSecretsOfBlock(e, e.Blocks[i].First)
 		}
 		if ctx.Err() != nil {
 			return
@@ -37,15 +35,15 @@ func (m *Master) removeSecrets(ctx context.Context, items []*retention.Item) {
 			spec = &rec.List.Common
 		}
 		if hadSecrets := removeSecretsOfSpec(spec); hadSecrets {
-			m.replaceRecord(e, journal.Record{Kind: record.KindRun, ID: e.ID, Value: rec.Encode(need)})
+			m.replaceRecord(e, journal.Record{Kind: record.KindRun, ID: e.ID, Value: rec.Encode()})
 		}
 	}
 }
 
-func (m *Master) removeSecretsOfBlock(e *retention.Item, first tasks.ID) release.Need {
+func (m *Master) removeSecretsOfBlock(e *retention.Item, first tasks.ID) {
 	block, err := record.Read[record.Block](m.cfg.Journal, record.KindBlock, first)
 	if err != nil {
-		return release.Need{}
+		return
 	}
 
 	hadSecrets := false
@@ -56,7 +54,6 @@ func (m *Master) removeSecretsOfBlock(e *retention.Item, first tasks.ID) release
 		m.replaceRecord(e, journal.Record{Kind: record.KindBlock, ID: first, Value: block.Encode()})
 		m.archive.ForgetBlock()
 	}
-	return block.Need()
 }
 
 func removeSecretsOfSpec(spec *[]byte) (hadSecrets bool) {

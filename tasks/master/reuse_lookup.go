@@ -202,7 +202,7 @@ func (t *task) endWithReused(kept *keptResult) {
 	t.reuse().found = kept.rec
 	m.retention.Redeem(t.reuse().key)
 
-	if tags := t.reuse().tags; kept.rec.Tags == "" && tags != "" { // so that a changed tag is also noticed for results from release 6
+	if tags := t.reuse().tags; kept.rec.Tags == "" && tags != "" { // so that a changed tag is also noticed for results that were stored without tags
 		kept.rec.Tags = tags
 		m.write(journal.Record{Kind: record.KindReusable, ID: t.reuse().key, Value: record.Encode(kept.rec)})
 	}

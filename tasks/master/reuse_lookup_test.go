@@ -3,20 +3,17 @@ package master
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func reusing(o *tasks.Options) { o.Reuse = true }
 
 func TestReusableResultOutlivesItsJobUntilItsRoomIsNeeded(t *testing.T) {
 	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
-		b.announceRelease()
 		run := func(when string, wantReused bool) {
 			t.Helper()
 			began := time.Now()
@@ -59,7 +56,6 @@ func TestReusedTaskLacksNoWorkerWhileItsEndIsWritten(t *testing.T) {
 		b.stopMaster()
 		b.restartMaster()
 
-		b.announceRelease()
 		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
 		b.m.Expel(b.workers["w1"].id)
 		time.Sleep(time.Second)
@@ -80,7 +76,6 @@ func TestReusedTaskHasNoOutputBeforeItsStart(t *testing.T) {
 		j := b.fillJournal()
 		j.full.Store(false)
 
-		b.announceRelease()
 		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
 		time.Sleep(time.Second)
 
@@ -98,7 +93,6 @@ func TestReusedTaskHasNoOutputBeforeItsStart(t *testing.T) {
 
 func TestCutResultIsNotReused(t *testing.T) {
 	withLongOutput(t, func(t *testing.T, b *cluster, disk *outputDisk) {
-		b.announceRelease()
 		disk.free.Store(0)
 		b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))
 
@@ -108,29 +102,8 @@ func TestCutResultIsNotReused(t *testing.T) {
 	})
 }
 
-// announceRelease lets the workers count as current ones.
-func (b *cluster) announceRelease() {
-	for _, w := range b.workers {
-		info := w.info()
-		info.Release = release.Current
-		b.m.Update(info)
-	}
-}
-
-func TestResultOfOlderWorkerSaysWhyItIsNotKept(t *testing.T) {
-	withLongOutput(t, func(t *testing.T, b *cluster, _ *outputDisk) {
-		for range 2 {
-			r := b.wait(b.submit(cmd("x", tasks.Any(), withoutClient, reusing)))[0]
-			if r.Reused || !strings.Contains(r.Cause.OrZero().NotReusable, "too old") {
-				t.Errorf("reused is %t, with the cause %+v", r.Reused, r.Cause)
-			}
-		}
-	})
-}
-
 func TestResultOfRemovedHostIsNotReused(t *testing.T) {
 	withJournals(t, 1, writingBytes(1), func(t *testing.T, b *cluster) {
-		b.announceRelease()
 		b.wait(b.submit(cmd("x", tasks.Any(), reusing)))
 		time.Sleep(time.Second)
 
@@ -146,7 +119,6 @@ func TestResultOfRemovedHostIsNotReused(t *testing.T) {
 
 func TestNewTagRunsTaskAgain(t *testing.T) {
 	withJournals(t, 1, writingBytes(1), func(t *testing.T, b *cluster) {
-		b.announceRelease()
 
 		var reused []bool
 		for _, tags := range []string{"", "v1", "v2", "v2"} { // release 6 sends none

@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // This file stores results for Options.Reuse. The retention treats them as delivered results.
@@ -34,12 +33,8 @@ func (t *task) keepForReuse(r *tasks.Result) {
 	case cause.NotReusable != "":
 	case cause.MissingProgram != "":
 		cause.NotReusable = r.Worker + " lacks " + cause.MissingProgram
-	case t.worker() == nil || t.worker().Release() < release.Reuse.Since:
-		cause.NotReusable = r.Worker + " is too old for -reuse"
 	case cause.BashSyntax != "":
 		cause.NotReusable = "its command ran without bash"
-	case t.needsNewerWorkerForBash():
-		cause.NotReusable = r.Worker + " is too old to run its command in bash"
 	case !isWhole || !wording.IsWhole(cause) || r.Fault != 0:
 		cause.NotReusable = "part of it is missing, such as output that the agent had no space for"
 	case t.isEmptyInDoubt(r):

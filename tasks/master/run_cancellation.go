@@ -101,7 +101,7 @@ const (
 )
 
 // repeatsStop reports whether a request to stop t adds nothing to an earlier one. The master does
-// not pass such a request on, because workers of older versions kill the attempt then.
+// not pass such a request on.
 func (t *task) repeatsStop(r tasks.StopReason) bool {
 	return t.stopping() && t.open != nil && r != tasks.StopKill
 }

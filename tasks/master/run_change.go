@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -54,11 +53,7 @@ func (r *Run) Change(ctx context.Context, c tasks.Change) error {
 		}
 	}
 
-	err := r.m.change(ctx, c, func() ([]*Run, error) { return r.m.runsToChangeLocked(r.id, c) })
-	if err == nil && c.Limit != (tasks.Limit{}) {
-		r.m.syncJournal() // wait for the writes of saveLimitsLocked
-	}
-	return err
+	return r.m.change(ctx, c, func() ([]*Run, error) { return r.m.runsToChangeLocked(r.id, c) })
 }
 
 // change stores and applies a valid change. It calls selectLocked for the open runs to change,
@@ -147,17 +142,6 @@ func (m *Master) planChangeLocked(runs []*Run, c tasks.Change) (sums []changedRu
 		}
 	}
 
-	if len(records) > 0 {
-		// Any keeper may become the next leader, and an older one couldn't change the limit back.
-		feature := release.Changes
-		if c.Limit != (tasks.Limit{}) {
-			feature = release.LimitChanges
-		}
-		if err := m.cfg.CheckNeed(feature.Need()); err != nil {
-			return nil, nil, refusal.Error(err.Error())
-		}
-		m.need = m.need.Max(release.Changes.Need())
-	}
 	return sums, records, nil
 }
 
@@ -281,13 +265,9 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		t.block(r.pacingLocked())
 	}
 
-	oldLimits := r.limitsTextLocked()
 	m.backlog.removeLocked(r)
 	r.setChangeLocked(c)
 	m.backlog.addLocked(r)
-	if r.limitsTextLocked() != oldLimits {
-		r.saveLimitsLocked()
-	}
 
 	if wasHeld && !c.Held {
 		r.countHoldLocked()
@@ -366,7 +346,6 @@ func (rs *restore) readChanges() {
 			rs.keepUnread(b)
 		}
 		rs.changes[id] = c
-		rs.m.need = rs.m.need.Max(release.Changes.Need())
 	}
 }
 
@@ -374,9 +353,6 @@ func (rs *restore) readChanges() {
 func (rs *restore) restoreChange(r *Run) {
 	if c, changed := rs.changes[r.id]; changed {
 		r.setChangeLocked(c)
-	}
-	if r.limitsTextLocked() != r.Options.Limits { // the master stopped between the two records
-		rs.oldLimits = append(rs.oldLimits, r)
 	}
 	rs.preventRepetition(r)
 

@@ -19,7 +19,6 @@ import (
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -311,7 +310,7 @@ type simWorker struct {
 
 func (s *simWorker) info() tasks.Worker {
 	return tasks.Worker{ID: s.id, Boot: s.boot, Name: s.name, Slots: s.w.p.slots[s.i], Available: true, Known: true,
-		Release: release.Current, Kinds: []tasks.Kind{tasks.Command}}
+		Kinds: []tasks.Kind{tasks.Command}}
 }
 
 func (s *simWorker) start() {

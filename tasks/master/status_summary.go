@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -77,10 +76,6 @@ type Summary struct {
 	// RetryOf is the id of the job's first run if this summary describes a retry round or one of
 	// its tasks. Otherwise it is zero.
 	RetryOf tasks.ID
-
-	// Release is the oldest release that can read the job, see Master.ReleaseOf. Only Jobs.State
-	// sets it.
-	Release release.Number
 
 	Settings Settings // zero if the run has ended
 
@@ -313,7 +308,7 @@ func (s Summary) record(e *retention.Item) journal.Record {
 		Unfetched:   e.Unfetched,
 		HasOutput:   e.HasOutput,
 		Found:       s.Found,
-		AllRead:     s.allRead && s.Unsent == 0, // releases up to 5 don't support stored lists
+		AllRead:     s.allRead && s.Unsent == 0,
 		Unsent:      s.Unsent,
 		Verbatim:    true,
 	}

@@ -76,7 +76,7 @@ func (j *Job) extremes() (list []tasks.Result) {
 	return list
 }
 
-// extremes returns the slowest and largest tasks of a batch. Batches stored by older releases have
+// extremes returns the slowest and largest tasks of a batch. Old stored batches have
 // none.
 func (r *Run) extremes() (all []record.Ranked) {
 	r.m.mu.Lock()
@@ -101,7 +101,7 @@ func readExtremes(from journal.Reader, run tasks.ID) *record.Extremes {
 	return x
 }
 
-// removeStrayExtremes removes the records of extremes whose runs were removed by an older release.
+// removeStrayExtremes removes the records of extremes whose runs are gone.
 func (rs *restore) removeStrayExtremes() {
 	for _, id := range slices.Collect(rs.AllIDs(record.KindExtremes, tasks.ID{})) {
 		if _, err := rs.Reader.Get(record.KindRun, id); errors.Is(err, journal.ErrNone) {

@@ -13,8 +13,6 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // intake turns submissions into runs. It prepares each submission without the lock, and admits it
@@ -114,13 +112,6 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 // workers.
 func (in *intake) admitLocked(n *submission) (*pause, error) {
 	m := in.m
-	if m.isDurable(&n.Options) {
-		need := release.ForMaster(&n.Target, &n.Options).Max(wire.SpecNeed(n.spec))
-		if err := m.admitNeedLocked(&n.Options, need); err != nil {
-			return nil, err
-		}
-	}
-
 	c, err := m.sched.Class(n.Submission, n.unique)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func (r *Run) LeftOutAtStart() (string, error) {
 }
 
 // LeftOutWorkersAtStart returns the same information as LeftOutAtStart, in structured form. It
-// returns nothing for a run that an older version started.
+// returns nothing for a run whose record has only the sentence.
 func (r *Run) LeftOutWorkersAtStart() ([]tasks.LeftOutWorker, error) {
 	if r.Options.Start == nil {
 		return nil, nil

@@ -28,7 +28,6 @@ func withMounts(t *testing.T, test func(t *testing.T, b *cluster)) {
 
 		for _, w := range b.workers {
 			info := w.info()
-			info.Checkpoints = true
 			info.Images = "linux/amd64"
 			b.m.Update(info)
 		}

@@ -48,25 +48,17 @@ func TestLineForUnixGoesToWindowsOnlyIfNoOtherWorkerMatches(t *testing.T) {
 func TestLineOfBashIsReusedOnlyAfterRunInBash(t *testing.T) {
 	for name, c := range map[string]struct {
 		line, misread string
-		release       uint8
 		isReused      bool
 	}{
-		"bash":         {line: "a &>b", release: 9, isReused: true},
-		"no bash":      {line: "a &>b", release: 9, misread: "&>"},
-		"older worker": {line: "a &>b", release: 8},
-		"line of sh":   {line: "a >b", release: 8, isReused: true},
+		"bash":       {line: "a &>b", isReused: true},
+		"no bash":    {line: "a &>b", misread: "&>"},
+		"line of sh": {line: "a >b", isReused: true},
 	} {
 		run := func(context.Context, *tasks.Attempt) tasks.Outcome {
 			return tasks.Outcome{Cause: &tasks.Cause{BashSyntax: c.misread}}
 		}
 
 		withJournals(t, 1, run, func(t *testing.T, b *cluster) {
-			for _, w := range b.workers {
-				info := w.info()
-				info.Release = c.release
-				b.m.Update(info)
-			}
-
 			b.wait(b.submit(lineFromUnix(c.line, reusing)))
 			if r := b.wait(b.submit(lineFromUnix(c.line, reusing)))[0]; r.Reused != c.isReused || r.Reused != (r.Cause.OrZero().BashSyntax == "") {
 				t.Errorf("%s: reused is %t with the cause %+v", name, r.Reused, r.Cause)

@@ -79,7 +79,6 @@ func TestOnlyWorkerRunsShellLineInFirstAttempt(t *testing.T) {
 
 func TestResultWithoutItsProgramIsNotKeptForReuse(t *testing.T) {
 	withJournals(t, 1, withoutJQ, func(t *testing.T, b *cluster) {
-		b.announceRelease()
 
 		for range 2 {
 			r := b.wait(b.submit(lineWithJQ(tasks.Any(), reusing)))[0]

@@ -15,7 +15,6 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/rounds"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -391,27 +390,4 @@ func (rc *recovery) takeFiles(ctx context.Context, from tasks.ID) error {
 		}
 		st.saveLocked()
 	})
-}
-
-// addTempCause sets o.Cause for a worker that is too old to report a missing temporary file. Such a
-// worker requests the file through this node, so this node knows what went wrong.
-func (a *attempt) addTempCause(o *tasks.Outcome) {
-	isUnexplained := o.Code == tasks.Internal && o.Fault == tasks.FaultStart && o.Cause == nil
-	if !isUnexplained || a.worker().Release().Has(release.TempFiles) {
-		return
-	}
-
-	r := a.t.run
-	if r.startRecordLocked() == nil || r.m.cfg.TempFiles == nil {
-		return
-	}
-
-	for _, file := range a.t.tempInputs {
-		if o.Cause = r.m.cfg.TempFiles.Unsupplied(&tasks.Content{Blob: file.blob, Holder: file.holder}); o.Cause != nil {
-			return
-		}
-	}
-	if r.recoveriesLocked() != nil { // the file may have been replaced after the offer
-		o.Cause = &tasks.Cause{Code: tasks.CauseTempLost}
-	}
 }

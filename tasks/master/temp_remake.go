@@ -21,9 +21,6 @@ var ErrCannotRemake error = rounds.ErrCannotRemake
 type TempFiles interface {
 	// Missing returns the hashes of the files that their holder does not have. An error means that it did not answer.
 	Missing(ctx context.Context, files []tasks.Content) ([]string, error)
-	// Unsupplied returns why this node has just failed to forward a file to a worker, or nil. It
-	// does not block.
-	Unsupplied(c *tasks.Content) *tasks.Cause
 	// Remake is like Run.Remake, for a job on any node.
 	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error)
 }

@@ -23,7 +23,7 @@ func namesException(afterTime []byte) bool {
 }
 
 // FailIfRaised turns the outcome of a Python call into a failure if its value describes an
-// exception. Workers of release 5 report such a call as a success.
+// exception.
 func FailIfRaised(o *tasks.Outcome) {
 	if o.Code != tasks.OK || len(o.Value) == 0 || !namesException(bytes.TrimLeft(o.Value[1:], "0123456789")) {
 		return

@@ -22,7 +22,7 @@ const TracebackHead = "scagent: the call has raised an exception\n"
 
 const optionsKey = "scagent-call-options"
 
-// Options override the job's options for a single call. Masters up to release 5 ignore them.
+// Options override the job's options for a single call.
 type Options struct {
 	Need    *string        `json:"need,omitempty"`
 	Slots   *int           `json:"slots,omitempty"`

@@ -7,8 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Metadata keys for the hints that a caller can give if it knows the whole graph of calls. Agents
-// up to release 7 ignore them.
+// Metadata keys for the hints that a caller can give if it knows the whole graph of calls.
 const (
 	singleUseKey = "scagent-single-use"
 	siblingsKey  = "scagent-siblings"

@@ -11,8 +11,6 @@ import (
 // The task's arguments are the argument lists of these calls. Its value lists the values of the
 // calls that were made, and the caller resubmits the rest. A failed call ends the list. If it
 // isn't the first call and has no value that describes an exception, a Failure takes its place.
-//
-// An older worker passes all the lists to the function, which then makes only the first call.
 
 const groupKey = "scagent-group"
 

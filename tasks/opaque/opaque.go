@@ -2,7 +2,7 @@
 // agent parses. It is one of scagent's building blocks, and isn't meant for direct use, though its
 // exported names stay compatible.
 //
-// A task asks for this in its metadata, which older agents ignore. The worker then sets the
+// A task asks for this in its metadata. The worker then sets the
 // environment variable [Variable] to a file name. If the function writes that file, it is returned
 // as an output, or stays on the worker as a temporary file.
 package opaque
@@ -30,7 +30,7 @@ const (
 	ResultPrefix = PartPrefix + "result-"
 
 	// UnpackedVariable is the environment variable that is set to UnpackedName when a process
-	// starts for the calls of a client package. Release 7 of the Python package then writes the
+	// starts for the calls of a client package. The code in some stored jobs then writes the
 	// caller's modules to the work directory. It lists them in that file, each followed by a NUL,
 	// so that they aren't mistaken for outputs.
 	UnpackedVariable = "SCAGENT_UNPACKED_LIST"

@@ -14,5 +14,5 @@
 // ([BashSyntax]). But only the submitter knows which parts of the command are inputs ([KeepShell]),
 // and whether it was written on Unix ([MarkUnixLines]).
 //
-// All these requests are stored in the task's metadata, which older agents pass on and ignore.
+// All these requests are stored in the task's metadata.
 package programs

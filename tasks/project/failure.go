@@ -11,8 +11,7 @@ import (
 // they can be stored with the job.
 
 // KeptChanges is the name of the output that contains a failed task's changes to its project. It is
-// a regular file containing a tree with all its file contents included, so that releases up to 7
-// don't mistake it for results.
+// a regular file containing a tree with all its file contents included.
 const KeptChanges = ".scagent-changes"
 
 // MaxKeptBytes limits the total size of the changes that are kept from a job's failed tasks.

@@ -10,7 +10,7 @@
 //
 // Because the files are packed, the journal, the keepers and the caches handle only a few blobs per
 // job, however many files it has. Listings affect only the transfer: the receiver rebuilds the same
-// parts and checks their hashes, so older agents can read the same jobs.
+// parts and checks their hashes.
 //
 // The result is a tree with the new and changed entries. It begins with a tree.Former for each
 // uploaded entry that the task has replaced or removed, so the receiver needs no record of what it

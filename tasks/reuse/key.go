@@ -47,7 +47,7 @@ func Sum(s *tasks.Submission, read ReadTree) (none digest.Sum, err error) {
 
 	text := fmt.Appendf(nil, "%q %q %q %t ", sorted(on), sorted(s.Target.Except), s.Target.Where, s.Target.Trusted)
 	text = fmt.Appendf(text, "%q %q %d\n", ownership.InKeys(&s.Options), s.Options.Need, s.Options.Slots)
-	if programs.NeedsBash(&s.Task) { // don't reuse results of releases up to 8, which ran such commands with sh
+	if programs.NeedsBash(&s.Task) { // a key without this mark belongs to a result of running the command with sh
 		text = append(text, "bash\n"...)
 	}
 	return sha256.Sum256(wire.AppendTask(text, &t)), nil

@@ -98,7 +98,7 @@ func set(t *tasks.Task, key, value string) {
 }
 
 // SetTags records a digest of the git tags on the commit to which t is pinned. The digest isn't
-// part of the key, because results stored by release 6 would then no longer match. Instead, the
+// part of the key, because results stored without it would then no longer match. Instead, the
 // master compares it with the digest in the stored result.
 func SetTags(t *tasks.Task, digest string) {
 	set(t, taskmeta.GitRefs, t.Metadata[taskmeta.GitRefs]+"/"+digest)

@@ -31,18 +31,6 @@ func calleeKeyOf(t *tasks.Task) calleeKey {
 	}
 }
 
-// calleeFlags maps task kinds to their command-line flags, for use in messages.
-var calleeFlags = map[tasks.Kind]string{tasks.Python: "-py", tasks.Node: "-node"}
-
-// kindMismatch returns the mismatch to report for a worker that doesn't support c's kind of task.
-func (c *Class) kindMismatch(w *Worker) tasks.Mismatch {
-	kind := c.key.kind
-	if kind.HasCallee() && slices.Contains(w.Info.Kinds, tasks.Command) { // no policy allows commands but not calls, so the worker must be too old
-		return tooOldFor(calleeFlags[kind])
-	}
-	return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(kind)}
-}
-
 // calleeMismatch returns why w can't call c's Python or Node function, judging by what w
 // advertises. The worker detects any other problems when it starts the interpreter.
 func (c *Class) calleeMismatch(w *Worker) tasks.Mismatch {

@@ -41,7 +41,6 @@ func TestWorkerThatCannotCallIsLeftOut(t *testing.T) {
 		{"no Node.js", "without node", func(_ *tasks.Worker, t *tasks.Task) { t.Kind = tasks.Node }},
 		{"setup", "", func(_ *tasks.Worker, t *tasks.Task) { t.Kind, t.Setup = tasks.Node, &tasks.Setup{} }},
 		{"no git", "not set up for git tasks", func(_ *tasks.Worker, t *tasks.Task) { t.URL = "u/r" }},
-		{"older", "too old for -py", func(w *tasks.Worker, _ *tasks.Task) { w.Kinds = w.Kinds[:1] }},
 	} {
 		b := pythonTable(1)
 		w := b.workers[0]

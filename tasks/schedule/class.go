@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Class groups the tasks of one owner that have the same requirements, so that the matching workers
@@ -78,12 +77,10 @@ type key struct {
 	hasProject bool
 	usesPath   bool // the command or a build file contains the project's path
 
-	checkpoint  bool             // the tasks have a checkpoint
-	setup       bool             // the tasks have a setup
-	feature     *release.Feature // the newest feature that the worker must support; may be nil
-	platforms   string           // the platforms of the tasks' image; empty without an image
-	environment environmentID    // 0 in a run's own class, to avoid hashing it for each task
-	process     environmentID    // also 0 in a run's own class
+	setup       bool          // the tasks have a setup
+	platforms   string        // the platforms of the tasks' image; empty without an image
+	environment environmentID // 0 in a run's own class, to avoid hashing it for each task
+	process     environmentID // also 0 in a run's own class
 	callee      calleeKey
 }
 
@@ -118,9 +115,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.hasProject = sub.Task.Project != nil
 		k.usesPath = k.prefersMounts && project.UsesPath(&sub.Task)
 	}
-	k.checkpoint = sub.Task.Checkpoint != nil
 	k.setup = sub.Task.Setup != nil
-	k.feature = release.ForWorker(release.Job{Task: &sub.Task, Target: t, Options: &sub.Options})
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {
 		k.environment = environmentOf(&sub.Task)

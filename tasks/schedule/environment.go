@@ -79,9 +79,8 @@ func (c *Class) runsPrograms() bool {
 	return k.kind.RunsPrograms() || k.ship != ""
 }
 
-// environmentMismatch returns why w can't run c's tasks because of their setup or image, because
-// w is too old for a feature that they use, or because w accepts only tasks with an image. It
-// returns the zero value if there is no such problem.
+// environmentMismatch returns why w can't run c's tasks because of their setup or image, or because
+// w accepts only tasks with an image. It returns the zero value if there is no such problem.
 func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	k, info := &c.key, &w.Info
 	hasImage := k.platforms != ""
@@ -89,8 +88,6 @@ func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	switch {
 	case !info.Known:
 		return tasks.Mismatch{}
-	case k.feature != nil && !w.Release().Has(k.feature):
-		return tooOldFor(k.feature.Name)
 	case hasImage && info.Images == "":
 		return tasks.Mismatch{Code: tasks.MismatchNoImages, Detail: info.NoImages}
 	case hasImage && !slices.Contains(strings.Split(k.platforms, platformSeparator), info.Images):

@@ -37,7 +37,7 @@ func (s *Scheduler) aversion(t *Task, w *Worker) Aversion {
 	}
 
 	boot, lacks := s.lacking(t)[w.ID]
-	if lacks && boot == w.Info.Boot || s.wouldDropResults(t, w) {
+	if lacks && boot == w.Info.Boot {
 		return max(t.avoided[w.ID], Unable)
 	}
 	return t.avoided[w.ID]

@@ -281,7 +281,6 @@ func (s *Scheduler) canReplace(w, picked *Worker, t *Task) bool {
 	}
 
 	isColder := c.prefersWarm() && c.warmthOf(w) < c.warmthOf(picked)
-	isWorseCarrier := c.carrierRank(w) < c.carrierRank(picked)
 	losesMounts := c.mountRank(w) < c.mountRank(picked) && c.mountsKeepTaskOn(picked)
-	return !isColder && !isWorseCarrier && !losesMounts && c.Score(w) >= c.Score(picked)
+	return !isColder && !losesMounts && c.Score(w) >= c.Score(picked)
 }

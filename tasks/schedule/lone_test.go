@@ -16,7 +16,6 @@ func newHome(slots []int, mounting ...int) *placed {
 	b := newPlaced(slots...)
 	b.workers[0].IsLocal = true
 	for i, w := range b.workers {
-		w.Info.Release = 11
 		w.Info.Kinds = append(w.Info.Kinds, tasks.Python)
 		w.Info.Interpreters = []string{"python3"}
 		if slices.Contains(mounting, i) {

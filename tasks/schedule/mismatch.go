@@ -30,13 +30,15 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 	case k.trusted && w.isUntrusted():
 		return tasks.Mismatch{Code: tasks.MismatchUntrusted}
 	case !w.Info.Known:
-		isPlainCommand := k.kind == tasks.Command && k.feature == nil
+		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && !k.prefersMounts
 		if isPlainCommand && c.where == nil && !c.special() {
 			return tasks.Mismatch{} // a plain command can run without knowing the worker's details
 		}
 		return tasks.Mismatch{Code: tasks.MismatchUndescribed}
+	case w.Info.TooOld:
+		return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "this pool"}
 	case !slices.Contains(w.Info.Kinds, k.kind):
-		return c.kindMismatch(w)
+		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
 	case k.ship != "" && k.ship != w.Info.Ships:
 		return tasks.Mismatch{Code: tasks.MismatchPlatform, Needs: k.ship}
 	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):

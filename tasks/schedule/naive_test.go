@@ -41,7 +41,7 @@ func newHistory(seed uint64, needs bool) *history {
 func (h *history) update(w *Worker) {
 	defer func() { h.slots[w] = max(h.slots[w], w.Info.Slots) }()
 	info := tasks.Worker{ID: w.ID, Name: "w" + w.ID[2:], Slots: 1 + h.r.IntN(4), Available: h.r.IntN(8) > 0, Known: true, Kinds: []tasks.Kind{tasks.Command}}
-	if h.needs && h.r.IntN(8) > 0 { // the others are too old
+	if h.needs {
 		info.Resources = tasks.Resources{tasks.GPU: h.r.Int64N(4), tasks.Memory: (1 + h.r.Int64N(4)) << 30, tasks.Beside: h.r.Int64N(4)}
 	}
 	h.s.Update(w, info)
@@ -185,10 +185,6 @@ func (h *history) act() {
 // matches reports whether w could run t if it were idle.
 func (h *history) matches(t *Task, w *Worker) bool {
 	excluded := len(t.Class.except) > 0 && t.Class.except[0] == w.Info.Name
-	k := &t.Class.key
-	if w.Info.Resources == nil && (k.need != "" || k.slots < 0) {
-		return false
-	}
 	return w.Info.Available && !w.Draining && !excluded && demand(t, w).within(room(w))
 }
 
@@ -266,9 +262,6 @@ func (h *history) check() string {
 			if n > 0 && free[i] < 0 && (i > 0 || !mayWait && !h.hasWaiting(w)) {
 				return fmt.Sprintf("task %x went to worker %s, which now has %v left of %v", t.ID, w.ID, free, room(w))
 			}
-		}
-		if w.Info.Resources == nil && (k.need != "" || k.slots < 0) {
-			return fmt.Sprintf("task %x went to worker %s, which is too old", t.ID, w.ID)
 		}
 	}
 	for _, w := range h.workers {

@@ -29,8 +29,6 @@ func (c *Class) sizeMismatch(w *Worker) tasks.Mismatch {
 	}
 
 	switch name := w.Info.Resources.Lacks(c.resources); {
-	case w.Info.Resources == nil:
-		return tooOldFor("-need, -slots 0, -slots all and {%}")
 	case name == "":
 		return tasks.Mismatch{}
 	case name == tasks.Beside:

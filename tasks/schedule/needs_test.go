@@ -38,10 +38,11 @@ func TestTaskWaitsForItsResourceAndNamesTheHolders(t *testing.T) {
 }
 
 func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
-	b := newTable(1, 1, 1) // w2 is too old
+	b := newTable(1, 1, 1)
+	b.workers[2].Info.TooOld = true
 	b.give(0, tasks.Resources{tasks.GPU: 1, tasks.Memory: 4e9, tasks.Beside: 0})
 	b.give(1, tasks.Resources{tasks.Memory: 4e9, tasks.Beside: 0})
-	const old = "1 is too old for -need, -slots 0, -slots all and {%} (w2)"
+	const old = "1 is too old for this pool (w2)"
 	for want, change := range map[string]func(*Task, *tasks.Submission){
 		"1 has fewer than 2 GPUs, 1 has no GPU, " + old: need("gpu=2"),
 		old + ", 2 have less than 8.0GB of memory":      need("memory=8GB"),
@@ -51,18 +52,6 @@ func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
 		if did, got := b.act(), b.s.Explain(task.Class); did != "" || got != "none of the 3 workers matches: "+want {
 			t.Errorf("assigned %q; Explain = %q, want %q", did, got, want)
 		}
-	}
-}
-
-func TestOlderWorkerGetsOnlyPlainTasks(t *testing.T) {
-	b := newTable(8)
-	b.queue("need", need("gpu=0"))
-	b.queue("beside", slots(tasks.NoSlot))
-	b.queue("whole", slots(tasks.AllSlots))
-	b.queue("numbered", func(_ *Task, s *tasks.Submission) { s.Task.UsesSlot = true })
-	b.queue("plain")
-	if got := b.act(); got != "plain" {
-		t.Errorf("assigned %q, want plain", got)
 	}
 }
 

@@ -14,7 +14,7 @@ const maxCompared = 16
 func (s *Scheduler) pick(t *Task) (best *Worker) {
 	c := t.Class
 	left := len(c.ready)
-	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.checkpoint || c.key.prefersMounts || c.isNested()
+	hasPreference := c.prefer != nil || c.prefersWarm() || c.key.prefersMounts || c.isNested()
 	if left > maxCompared && !hasPreference {
 		left = 2
 	}
@@ -63,9 +63,6 @@ func (c *Class) compare(w, o *Worker, countsMounts bool) int {
 	}
 	if a, b := c.Score(w), c.Score(o); a != b {
 		return cmp.Compare(a, b)
-	}
-	if a, b := c.carrierRank(w), c.carrierRank(o); a != b {
-		return a - b
 	}
 	if a, b := c.mountRank(w), c.mountRank(o); a != b && countsMounts {
 		return a - b

@@ -12,9 +12,6 @@ func inProject(_ *Task, s *tasks.Submission) { s.Task.Project = &tasks.Project{P
 // mountTable has more workers than pick compares by default. Only w0 mounts.
 func mountTable() *table {
 	b := newTable(slices.Repeat([]int{3}, 2*maxCompared)...)
-	for _, w := range b.workers {
-		w.Info.Release = 8
-	}
 	b.workers[0].Info.Images = "linux/amd64"
 
 	b.act()

@@ -20,9 +20,6 @@ type Scheduler struct {
 	FilesOf func(*Task) *Files
 	Hints   *hints.Table
 
-	// HasEarlierResults reports whether the checkpoint of a task has output files. It may be nil.
-	HasEarlierResults func(*Task) bool
-
 	now        time.Time // the time passed to the last call of Actions
 	actions    []Action  // decisions that Actions hasn't yielded yet
 	dueClasses []*Class  // classes whose tasks may be able to get a worker

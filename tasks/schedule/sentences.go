@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"github.com/scagent/scagent/tasks/internal/wording"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // This file gives the scheduler's reasons as sentences for people. Code that branches on a reason uses its fields.
@@ -35,11 +34,6 @@ func (c *Class) Judge(w *Worker) (matches bool, why string) {
 // LeavesOut returns a sentence that says why w is left out although the user may have meant to
 // include it, or "". It is the text form of LeftOut.
 func (c *Class) LeavesOut(w *Worker) string { return wording.Mismatch(c.LeftOut(w)) }
-
-// IsTooOld reports whether a reason of LeavesOut says that the worker needs an upgrade.
-//
-// Deprecated: Compare the code of Class.LeftOut with tasks.MismatchTooOld.
-func IsTooOld(why string) bool { return oldtext.IsTooOld(why) }
 
 // WaitsFor returns a sentence that says which resource a task of c is waiting for on w and which
 // tasks are using it, or that w has a backlog of result files. It returns "" if neither applies.

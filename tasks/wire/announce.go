@@ -12,7 +12,7 @@ type AnnouncementHandler interface {
 }
 
 // SendAnnounce tells the worker that it will probably be offered a task. An empty spec withdraws
-// the announcement. Older nodes ignore it.
+// the announcement.
 func (l *Link) SendAnnounce(id tasks.ID, spec []byte) error {
 	return l.send(func(b []byte) []byte { return appendAnnounce(b, id, spec) })
 }

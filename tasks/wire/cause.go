@@ -15,13 +15,36 @@ func namesBlob(c *tasks.Cause) bool {
 	return c.Is(tasks.CauseTempLost) || c.Is(tasks.CauseTempUnreachable)
 }
 
-// laterTexts returns the optional texts at the end of the frame, in their order.
-func laterTexts(c *tasks.Cause) []*string {
+// laterTexts returns the optional texts at the end of the frame, in their order. flags stands
+// for the fields that flagsOf encodes.
+func laterTexts(c *tasks.Cause, flags *string) []*string {
 	return []*string{
 		&c.Omission, &c.DiscardedFile, &c.MissingOutputDir, &c.NotReusable, &c.NoProjectPath, &c.NoMemoryLimit, &c.StrayFile,
 		&c.MissingProgram, &c.Builds, &c.BashSyntax, &c.NotFound, &c.UnfinishedFile, &c.MissedPaths, &c.ProgramInHome,
-		&c.DoubtfulInput,
+		&c.DoubtfulInput, flags, &c.ProjectPathReason, &c.ProjectPathFile,
 	}
+}
+
+// The bits in the first byte of a cause's flags.
+const (
+	causeJoinedOutput       = 1 << 0
+	causeProjectPathExposed = 1 << 1
+)
+
+// flagsOf encodes boolean fields of c as a text of one byte, or as "" if none is set.
+func flagsOf(c *tasks.Cause) string {
+	var bits byte
+	if c.JoinedOutput {
+		bits |= causeJoinedOutput
+	}
+	if c.ProjectPathExposed {
+		bits |= causeProjectPathExposed
+	}
+
+	if bits == 0 {
+		return ""
+	}
+	return string([]byte{bits})
 }
 
 // appendCause appends the frame of a cause, with the fields that a worker sets.
@@ -35,7 +58,8 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 		b = appendBytes(b, c.Blob)
 	}
 
-	texts := laterTexts(c)
+	flags := flagsOf(c)
+	texts := laterTexts(c, &flags)
 	for len(texts) > 0 && *texts[len(texts)-1] == "" {
 		texts = texts[:len(texts)-1]
 	}
@@ -80,10 +104,15 @@ func (l *Link) handleCause(b []byte) bool {
 		l.cause.facts.NotKept = tasks.NotKept(field())
 	}
 
-	for _, text := range laterTexts(l.cause.facts) {
+	var flags string
+	for _, text := range laterTexts(l.cause.facts, &flags) {
 		if len(d.b) > 0 {
 			*text = field()
 		}
+	}
+	if flags != "" {
+		l.cause.facts.JoinedOutput = flags[0]&causeJoinedOutput != 0
+		l.cause.facts.ProjectPathExposed = flags[0]&causeProjectPathExposed != 0
 	}
 	return !d.bad
 }

@@ -33,7 +33,8 @@ func TestCauseComesWithItsResult(t *testing.T) {
 	}
 
 	for _, want := range []tasks.Cause{{Omission: "a"}, {DiscardedFile: "b"}, {MissingOutputDir: "c"}, {NoMemoryLimit: "d"}, {StrayFile: "e"},
-		{BashSyntax: "&>"}, {NotFound: "jq"}, {UnfinishedFile: "log"}, {MissedPaths: "/a"}, {MissingProgram: "f"}, {Builds: "g"}} {
+		{BashSyntax: "&>"}, {NotFound: "jq"}, {UnfinishedFile: "log"}, {MissedPaths: "/a"}, {MissingProgram: "f"}, {Builds: "g"},
+		{JoinedOutput: true}, {ProjectPathExposed: true}, {ProjectPathReason: "h", ProjectPathFile: "i"}} {
 		if got := send(6, "", &want); got.OrZero() != want {
 			t.Errorf("the cause is %+v, want %+v", got, want)
 		}

@@ -6,8 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The file names in tasks.CheckpointResults are encoded after its other fields, so that release 6
-// ignores them.
+// The file names in tasks.CheckpointResults are encoded after its other fields.
 
 func hasResultNames(c tasks.CheckpointCopy) bool {
 	r := c.Results

@@ -75,6 +75,5 @@
 // at the ack.
 //
 // A journal record of kind 16 refers to the file in its Spool field, and contains the rest of the
-// output. At startup, a worker removes the files that no record refers to. Releases up to 5 ignore
-// the field and the directory.
+// output. At startup, a worker removes the files that no record refers to.
 package wire

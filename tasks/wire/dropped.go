@@ -17,7 +17,7 @@ type DroppedHandler interface {
 	Dropped(l *Link, k Key, s Stream, total int64)
 }
 
-// SendDropped reports a gap in a stream, in order with the output. It does not block. Older nodes ignore it.
+// SendDropped reports a gap in a stream, in order with the output. It does not block.
 func (l *Link) SendDropped(k Key, s Stream, total int64) error {
 	if err := l.beginSend(); err != nil {
 		return err

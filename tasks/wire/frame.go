@@ -163,7 +163,7 @@ type frameType uint8
 //   - A master sends "terms" before the first offer on a link, and then before each offer whose
 //     terms differ. If it gets no terms, a worker treats no attempt as detached, and treats each
 //     attempt with spec field 71, or with "on" in field 72, as forced.
-//   - With the lease flag, a worker since release 6 keeps an at-most-once attempt running for that
+//   - With the lease flag, a worker keeps an at-most-once attempt running for that
 //     long without a link. If the attempt isn't detached, this applies only while the stream that
 //     carries its terminal's keystrokes is open or, if there is no such stream, only if the link
 //     ended because of silence.
@@ -199,8 +199,7 @@ type frameType uint8
 //   - An attempt's window is 256 KiB on each new link. When the master's readers have consumed a
 //     whole window within two round trips, it sends "widen" with twice the size. It repeats the
 //     last size after "reattach". A window is at most 4 MiB, and all windows of a master or of a
-//     worker grow by at most 32 MiB in total. A worker may use less than the full size, and
-//     releases up to 7 skip the frame, so a master sends "window" at the latest when it has
+//     worker grow by at most 32 MiB in total. A worker may use less than the full size, so a master sends "window" at the latest when it has
 //     consumed 192 KiB.
 //   - For a durable attempt without a terminal, a worker keeps all output in a spool until the
 //     "ack". It resumes at the offset that "reattach" gives, even if that is 0, and within the

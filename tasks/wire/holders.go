@@ -24,7 +24,7 @@ type HoldersHandler interface {
 	Holders(l *Link, holders []Holder)
 }
 
-// SendHolders reports whose tasks take the slots of this worker. Older nodes ignore it.
+// SendHolders reports whose tasks take the slots of this worker.
 func (l *Link) SendHolders(holders []Holder) error {
 	return l.send(func(b []byte) []byte { return appendHolders(b, holders) })
 }

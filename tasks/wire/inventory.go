@@ -27,7 +27,7 @@ type InventoryHandler interface {
 	Inventory(l *Link, keys []hints.Key)
 }
 
-// SendAskInventory asks a worker which contents it holds. Older nodes ignore it.
+// SendAskInventory asks a worker which contents it holds.
 func (l *Link) SendAskInventory(most int) error {
 	return l.send(func(b []byte) []byte { return appendAskInventory(b, most) })
 }
@@ -37,7 +37,7 @@ func (l *Link) SendInventory(keys []hints.Key) error {
 	return l.send(func(b []byte) []byte { return appendInventory(b, keys) })
 }
 
-// SendHashed tells a worker the hash of an output file, before the ack of its result. Older nodes ignore it.
+// SendHashed tells a worker the hash of an output file, before the ack of its result.
 func (l *Link) SendHashed(name, hash string) error {
 	return l.send(func(b []byte) []byte { return appendHashed(b, name, hash) })
 }

@@ -18,7 +18,6 @@ const (
 
 // AppendOffered appends the spec of a task to which the master has added the files of earlier jobs.
 // Unlike AppendTask, it compresses the lists of inputs if the spec would otherwise be too long.
-// Workers up to release 5 refuse a spec with compressed inputs.
 func AppendOffered(b []byte, t *tasks.Task) []byte {
 	plain := AppendTask(b, t)
 	if len(plain)-len(b) <= tasks.MaxSpecBytes {

@@ -52,7 +52,7 @@ func (l *Link) SendMove(k Key) error {
 	return l.send(func(b []byte) []byte { return appendMove(b, k) })
 }
 
-// SendSpeed reports the speed of downloads. Older nodes ignore it.
+// SendSpeed reports the speed of downloads.
 func (l *Link) SendSpeed(bytesPerSecond int64) error {
 	return l.send(func(b []byte) []byte { return appendSpeed(b, bytesPerSecond) })
 }

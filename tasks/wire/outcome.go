@@ -13,7 +13,7 @@ import (
 const VacatedText = "its worker was taken out of use"
 
 // appendResult appends the frame of a result. The fault and the cause are not part of it: NewResult puts them into
-// separate frames, because older masters skip unknown frames but reject a result with more fields.
+// separate frames.
 func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	b, at := begin(b, typeResult)
 	b = appendKey(b, k)
@@ -75,8 +75,7 @@ func decodeResult(b []byte, k *Key, o *tasks.Outcome) bool {
 // DecodeOutcome decodes the output of AppendOutcome into o, and reports whether b is valid. The
 // byte slices of o then alias b.
 //
-// It leaves o.Fault unchanged. It derives o.Cause from the text, which is all that older versions
-// provide. If a cause was sent or stored separately, the caller should overwrite o.Cause with it.
+// It leaves o.Fault unchanged. It derives o.Cause from the text, which is all that old records have. If a cause was sent or stored separately, the caller should overwrite o.Cause with it.
 func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	d := &decoder{b: b}
 	o.Code = tasks.Code(d.u8())

@@ -21,7 +21,7 @@ type PreparationHandler interface {
 	Preparing(l *Link, k Key, p Preparation)
 }
 
-// SendPreparing reports a step of the attempt's preparation. It arrives before later output. Older nodes ignore it.
+// SendPreparing reports a step of the attempt's preparation. It arrives before later output.
 func (l *Link) SendPreparing(k Key, p Preparation) error {
 	return l.send(func(b []byte) []byte { return appendPreparing(b, k, p) })
 }

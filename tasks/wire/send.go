@@ -66,7 +66,7 @@ func (l *Link) SendOffer(o *Offer) error {
 }
 
 // SendCall asks the other node to open a connection to this node that begins with the token.
-// It is for nodes that cannot be dialled. Older nodes ignore it.
+// It is for nodes that cannot be dialled.
 func (l *Link) SendCall(token [16]byte) error {
 	return l.send(func(b []byte) []byte {
 		b, at := begin(b, typeCall)

@@ -19,7 +19,7 @@ type SetupLogHandler interface {
 	SetupLog(l *Link, k Key, part tasks.SetupLog)
 }
 
-// SendSetupLog sends at most tasks.MaxSetupLogBytes of a setup's output. Older nodes ignore it.
+// SendSetupLog sends at most tasks.MaxSetupLogBytes of a setup's output.
 func (l *Link) SendSetupLog(k Key, part tasks.SetupLog) error {
 	return l.send(func(b []byte) []byte { return appendSetupLog(b, k, part) })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ErrBadSpec is returned for bytes that are not a spec of this or an older version.
+// ErrBadSpec is returned for bytes that are not a spec that this program can read.
 var ErrBadSpec = errors.New("not a task")
 
 // specVersion is the first byte of a spec, which is the encoded form of a task. The task's
@@ -96,8 +96,7 @@ var ErrBadSpec = errors.New("not a task")
 //	85      two lists of texts: the own and the rebuilt repositories of field 39
 //
 // Some fields may be sent only to a worker that advertises support for them in its document, the
-// description that each node publishes. From release 6 on, the document contains the node's
-// "release", which determines whether it supports later fields.
+// description that each node publishes.
 //
 // An offer's slots, read as an i32, are -1 for no slot and -2 for all slots. A master sends these
 // values, and fields 22 and 23, only to a worker whose document has "resources", an object that
@@ -112,12 +111,9 @@ var ErrBadSpec = errors.New("not a task")
 //     layers (contents, the lowest first). Sent only to a worker whose document has one of the
 //     platforms in "images".
 //   - 27: list of path texts, interval uvarint (ns; 0: 5 minutes), list of the copies to continue
-//     from, the best first: hash text, size and running time uvarint. Sent only to a worker whose
-//     document has "checkpoints".
+//     from, the best first: hash text, size and running time uvarint.
 //   - 28: file and version text, list of the call's own inputs (texts), list of its own variables
 //     (texts). Sent only to a worker whose document has "python" or "node" in "kinds".
-//
-// Fields 29 to 37 are sent only to a worker whose document has "checkpoints".
 //
 // # Shipped programs
 //
@@ -189,6 +185,8 @@ const (
 	fieldDiscard          = 45
 	fieldOwnShell         = 46
 
+	lastRequiredField = fieldOwnShell
+
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
 	fieldInputTimes   = 64 // one for each input: Unix nanoseconds, 0 for none
@@ -215,8 +213,7 @@ const (
 	// asks the master, which relays the blobs.
 	fieldHolders = 80
 	// fieldImageConfig contains the ENTRYPOINT, CMD, WORKDIR and USER of each variant of
-	// fieldImage. It can be optional because tasks that need it also have fieldOwnHome or
-	// fieldEntrypoint, which older workers reject.
+	// fieldImage.
 	fieldImageConfig  = 81
 	fieldSavedResults = 82
 	fieldSavedNames   = 83
@@ -486,7 +483,7 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.OwnHome = true
 	case fieldHostHome:
 		t.HostHome = true
-	case fieldOwnShell: // it exists only so that older workers reject the task instead of ignoring fieldInterpreter
+	case fieldOwnShell: // fieldInterpreter says the same
 	case fieldDiscard:
 		t.Discard = d.texts()
 	case fieldEntrypoint:

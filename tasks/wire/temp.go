@@ -41,7 +41,6 @@ func (d *decoder) inputHolders(t *tasks.Task) {
 }
 
 // appendTemp appends an outcome's temporary files, which form its last part, if there are any.
-// Older masters would reject this part, but they never send tasks that produce temporary files.
 func appendTemp(b []byte, files []tasks.OutputFile) []byte {
 	if len(files) == 0 {
 		return b
@@ -73,7 +72,7 @@ type keyedDetails struct {
 	details []byte
 }
 
-// appendTempFrame appends the frame with the details of the temporary files, if there are any. Older masters skip it.
+// appendTempFrame appends the frame with the details of the temporary files, if there are any.
 func appendTempFrame(b []byte, k Key, o *tasks.Outcome) ([]byte, error) {
 	details := AppendTempDetails(nil, o)
 	if len(details) == 0 {

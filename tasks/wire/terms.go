@@ -78,7 +78,7 @@ type DetachHandler interface {
 	Detach(l *Link, k Key, lease time.Duration)
 }
 
-// SendDetach says that the job of an attempt was detached after its offer. It does not block. Older nodes ignore it.
+// SendDetach says that the job of an attempt was detached after its offer. It does not block.
 func (l *Link) SendDetach(k Key, lease time.Duration) error {
 	return l.send(func(b []byte) []byte {
 		return appendKeyed(b, typeDetach, k, binary.BigEndian.AppendUint64(nil, uint64(lease))...)

@@ -20,7 +20,7 @@ type WidenHandler interface {
 	Widen(l *Link, k Key, size uint32)
 }
 
-// SendWiden allows an attempt a larger window on this link. Older workers ignore it.
+// SendWiden allows an attempt a larger window on this link.
 func (l *Link) SendWiden(k Key, size uint32) error {
 	return l.sendKeyed(typeWiden, k, binary.BigEndian.AppendUint32(nil, size)...)
 }

@@ -146,8 +146,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 }
 
 // interrupted replaces o with the outcome for an attempt that was stopped because the worker is
-// shutting down or being vacated. The code is normally tasks.Busy, because older masters don't know
-// tasks.FaultStopped. They take Busy to mean that the attempt never started, and retry the task
+// shutting down or being vacated. The code is normally tasks.Busy, so that the master retries the task
 // elsewhere. A task that must not be retried gets a different code.
 func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	w.mu.Lock()

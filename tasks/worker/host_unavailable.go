@@ -58,8 +58,8 @@ func (w *Worker) excludesLocked(a *attempt) bool {
 	return w.onlyForcedLocked() && !a.mayBeForced() && !w.hasCallerLocked(a)
 }
 
-// mayBeForced reports whether a may start on an unavailable worker. Older masters don't say which
-// tasks are forced, so for them it accepts any task that was submitted to a specific worker, since
+// mayBeForced reports whether a may start on an unavailable worker. If the offer has no terms,
+// it accepts any task that was submitted to a specific worker, since
 // no other task can be forced.
 func (a *attempt) mayBeForced() bool {
 	if a.terms.Stated {

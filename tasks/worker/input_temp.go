@@ -56,8 +56,7 @@ func (w *Worker) gatherTemp(ctx context.Context, a *attempt, missing *tasks.Cont
 	}
 }
 
-// separateTempDirs moves the directories in o.Temp to o.TempDirs, because older masters would
-// mistake them for files.
+// separateTempDirs moves the directories in o.Temp to o.TempDirs, as the wire has them.
 func separateTempDirs(o *tasks.Outcome) {
 	collected := o.Temp
 	o.Temp = nil

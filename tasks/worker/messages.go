@@ -153,6 +153,12 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 
 // refusalLocked returns why the worker does not accept a, or OK.
 func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Code, string) {
+	if check := w.cfg.CheckMaster; check != nil {
+		if err := check(a.master); err != nil {
+			return tasks.Refused, err.Error()
+		}
+	}
+
 	unfit := w.unfitLocked(a)
 	switch {
 	case w.rejectsAllLocked() && !w.hasCallerLocked(a):

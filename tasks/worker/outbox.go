@@ -9,7 +9,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -35,8 +34,8 @@ type outcomeRecord struct {
 	Task    tasks.ID
 	N       uint32
 	Master  string        // node id
-	At      int64         // when the attempt ended, Unix ns; only earlier versions read it
-	Clock   time.Duration // when the attempt ended, by Config.Clock; 0 in records of earlier versions
+	At      int64         // when the attempt ended, Unix ns
+	Clock   time.Duration // when the attempt ended, by Config.Clock; 0 in old records
 	Outcome []byte        // in its wire format
 	Fault   tasks.Fault
 	From    uint64 // offset at which Output begins
@@ -232,7 +231,7 @@ func (w *Worker) restoreLocked() error {
 // holdFilesIn keeps the files that a record refers to from being deleted, even though this release
 // cannot decode the record.
 func (w *Worker) holdFilesIn(record []byte) {
-	for _, c := range release.FilesIn(record) {
+	for _, c := range journal.FilesIn(record) {
 		w.cfg.Hold(&c)
 	}
 }

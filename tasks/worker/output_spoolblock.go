@@ -31,7 +31,7 @@ func encodeBlock(pieces []piece) []byte {
 	plain := appendPieces(make([]byte, 0, plainBytesOf(pieces)), pieces)
 
 	block := make([]byte, blockHeaderBytes+s2.MaxEncodedLen(len(plain)))
-	//lint:ignore SA1019 S2 is the stored format, which earlier releases must be able to read
+	//lint:ignore SA1019 S2 is the stored format
 	return withHeader(block[:blockHeaderBytes+len(s2.Encode(block[blockHeaderBytes:], plain))], pieces)
 }
 

@@ -52,6 +52,10 @@ type Config struct {
 	Runners map[tasks.Kind]Runner
 	Idle    IdleProcesses // Default: none
 
+	// CheckMaster returns why this worker refuses all tasks of a node, or nil. It must not block,
+	// and may be nil.
+	CheckMaster func(node string) error
+
 	// Check returns why this worker refuses a task, or nil. The text begins with a stable
 	// code, see package policy. Check must not block. CheckDir checks the task's directory when
 	// the attempt has its slots, and may block. Default: both accept all tasks.

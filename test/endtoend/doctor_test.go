@@ -223,14 +223,6 @@ func TestDoctorFindsWhatDiffers(t *testing.T) {
 			}
 		})
 	}
-	t.Run("the version", func(t *testing.T) {
-		old := buildCommit(t, "b900714^") // the last commit with version 1 of gossip
-		a, b, _ := newLab(t).open().bridged()
-		a.agent("-name", "a")
-		start(t, b.Command(old, "agent", "-name", "old"))
-		a.finds("version")
-		a.finds("version", "10.77.0.2")
-	})
 	t.Run("the clock", func(t *testing.T) {
 		a, b, _ := newLab(t).open().bridged()
 		a.agent("-name", "a")

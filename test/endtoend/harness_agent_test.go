@@ -40,10 +40,9 @@ func (h *host) agent(args ...string) *agent {
 	return h.launch(args...).up()
 }
 
-// Release 10 and earlier ones print both parts in one line.
 var (
 	upLine     = regexp.MustCompile(`^scagent: agent "([^"]*)" is up at (\S+) as `)
-	socketLine = regexp.MustCompile(`^scagent: (?:local|agent .*;) API at unix://(\S+)$`)
+	socketLine = regexp.MustCompile(`^scagent: local API at unix://(\S+)$`)
 )
 
 // up waits for the lines that an agent prints when it is up.

@@ -3,7 +3,9 @@
 package endtoend
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,88 +18,69 @@ import (
 
 // The gate runs this long test in a step of its own, because the release must be built first.
 func TestWithLastRelease(t *testing.T) {
-	testWithRelease(t, lastRelease(t))
-}
-
-// Release 9 is the last whose agent can't merge data, ignores -expect with -on, and can't read
-// records of version 10. The checks that all releases share reach none of the code for that.
-func TestWithRelease9(t *testing.T) {
 	suite.Long(t)
 	need(t, "git")
-	old, current := buildCommit(t, "77ac944c"), binary(t)
-
-	t.Run("a current command uses an old agent", func(t *testing.T) {
-		l := newMixedLab(t)
-		i := installation{l.install(old, l.all[0], "old").agent, current}
-
-		i.run("data", "rack=4", "zone=north").ok(t)
-		i.run("data", "-unset", "rack").ok(t)
-		i.run("data").want(t, 0, `{"zone":"north"}`+"\n")
-
-		r := i.run("submit", "-on", "old", "-expect", "2", "true")
-		if r.status != 0 || !strings.Contains(r.stderr, "too old to check -expect") {
-			t.Errorf("%s\nwant success, and a warning that -expect was not checked", r)
-		}
-
-		i.run("submit", "-interpreter", "bash", "-shell", "true").complains(t, 125, "-interpreter", "upgrade")
-		i.run("submit", "-limit", "db=1", "true").complains(t, 125, "-limit", "upgrade")
-	})
-
-	t.Run("a newer job returns after a rollback", func(t *testing.T) {
-		l := newMixedLab(t)
-		running := l.install(current, l.all[0], "solo")
-		restart := func(program string) {
-			running.signal(syscall.SIGTERM)
-			running.await().ok(t)
-			running = l.install(program, l.all[0], "solo")
-		}
-
-		later := running.detach("submit", "-at", "+24h", "true")
-		limited := running.detach("submit", "-after-any", later, "-limit", "db=1", "echo", "ran")
-
-		restart(old)
-		if list := running.run("tasks", "-json").ok(t); !strings.Contains(list, later) || strings.Contains(list, limited) {
-			t.Errorf("release 9 lists %s, want the job %s but not %s", list, later, limited)
-		}
-
-		restart(current)
-		running.run("cancel", later).ok(t)
-		running.run("wait", limited).ok(t)
-		running.run("logs", limited).want(t, 0, "ran\n")
-	})
-}
-
-// Release 7 lacks the wide windows, the listings and the hints about programs, so it needs code that later releases do not reach.
-func TestWithRelease7(t *testing.T) {
-	testWithRelease(t, "7133ab69")
-}
-
-// Release 6 is the last whose workers need the hash of a block, which the master must then add.
-func TestWorkerOfRelease6TakesOverPipe(t *testing.T) {
-	suite.Long(t)
-	need(t, "git")
-	old, current := buildCommit(t, "9e6bc524"), binary(t)
-
-	newMixedLab(t).checkPipe(old, current)
-}
-
-func testWithRelease(t *testing.T, commit string) {
-	suite.Long(t)
-	need(t, "git")
-	old, current := buildCommit(t, commit), binary(t)
+	old, current := buildCommit(t, lastRelease(t)), binary(t)
 
 	for name, test := range map[string]func(*mixedLab){
 		"both versions share a pool":           func(l *mixedLab) { l.checkPool(old, current) },
 		"an old worker takes over a pipe":      func(l *mixedLab) { l.checkPipe(old, current) },
 		"old keepers succeed a current leader": func(l *mixedLab) { l.checkKeepers(current, old) },
 		"current keepers succeed an old one":   func(l *mixedLab) { l.checkKeepers(old, current) },
-		"jobs survive upgrade and rollback":    func(l *mixedLab) { l.checkRestarts(old, current, old) },
+		"keepers are upgraded while jobs run":  func(l *mixedLab) { l.checkRollingUpgrade(old, current) },
+		"jobs survive an upgrade":              func(l *mixedLab) { l.checkRestarts(old, current) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newMixedLab(t))
 		})
 	}
+}
+
+// tooOldRelease is release 10.
+const tooOldRelease = "a9659a2e"
+
+func TestAgentThatIsTooOldIsRefused(t *testing.T) {
+	suite.Long(t)
+	need(t, "git")
+	l := newMixedLab(t)
+	old := l.install(buildCommit(t, tooOldRelease), l.all[0], "old")
+	current := l.install(binary(t), l.all[1], "current")
+	assemble(t, patience, old.agent, current.agent)
+
+	const refusal = "the scagent on old is too old"
+	eventually(t, patience, "the log names the old agent", func() (bool, any) {
+		return strings.Contains(current.err.String(), refusal), current.err
+	})
+	current.run("submit", "-all", "-shell", "echo $SCAGENT_NODE").want(t, 0, "current: current\n")
+
+	for want, results := range map[string][]*result{
+		"too old for this pool": {current.run("submit", "-on", "old", "true")},
+		refusal: {
+			old.run("submit", "-on", "current", "true"),
+			current.run("keep", "old"),
+			installation{old.agent, current.program}.run("submit", "true"),
+		},
+	} {
+		for _, r := range results {
+			if r.status == 0 || !strings.Contains(r.stderr, want) {
+				t.Errorf("%v\nwant a failure with %q", r, want)
+			}
+		}
+	}
+}
+
+// buildCommit builds the program of an earlier commit, and returns its path.
+func buildCommit(t *testing.T, commit string) string {
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Skipf("the history of the repository ends before %s", commit)
+	}
+	dir := t.TempDir()
+	build := exec.Command("../tools/build.sh", dir+"/old", commit)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	return dir + "/old"
 }
 
 func lastRelease(t *testing.T) string {
@@ -212,6 +195,40 @@ func (l *mixedLab) checkKeepers(leader, followers string) {
 	first.kill()
 	l.awaitLeader(second, "k2", "k3")
 	l.finishJobs(second, jobs)
+}
+
+// checkRollingUpgrade replaces each of three keepers in turn, while the tasks of a job run on all of them.
+func (l *mixedLab) checkRollingUpgrade(old, current string) {
+	names := []string{"k1", "k2", "k3"}
+	var keepers []installation
+	for i, name := range names {
+		keepers = append(keepers, l.install(old, l.all[i], name))
+	}
+	assemble(l.t, patience, keepers[0].agent, keepers[1].agent, keepers[2].agent)
+	keepers[0].run("keep", names...).ok(l.t)
+	l.awaitLeader(keepers[0], names...)
+
+	// No task ends before the last host is upgraded.
+	stored := l.storeJobs(keepers[0])
+	gated := fmt.Sprintf("until [ -e %s/upgraded ]; do sleep 0.1; done; echo {}", l.dir)
+	running := []string{keepers[0].detach("map", "-attempts", "9", "-shell", gated, ":::", "a", "b", "c")}
+
+	for i, name := range names {
+		keepers[i].signal(syscall.SIGTERM)
+		keepers[i].await().ok(l.t)
+		keepers[i] = l.install(current, l.all[i], name)
+		l.awaitLeader(keepers[i], names...)
+
+		asked := keepers[(i+1)%len(names)]
+		running = append(running, asked.detach("map", "-attempts", "9", "-shell", gated, ":::", "a", "b", "c"))
+	}
+
+	l.file("upgraded", "")
+	for _, id := range running {
+		keepers[0].run("wait", id).ok(l.t)
+		keepers[0].run("logs", id).want(l.t, 0, "a: a\nb: b\nc: c\n")
+	}
+	l.finishJobs(keepers[2], stored)
 }
 
 // awaitLeader waits until one of some keepers leads, and the pool answers.

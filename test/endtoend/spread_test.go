@@ -4,9 +4,7 @@ package endtoend
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -93,41 +91,5 @@ func TestOneFileReachesSixteenHosts(t *testing.T) {
 	}, "-all")
 	if got != workers-1 || copies > 3 {
 		t.Errorf("want %d hosts, and at most 3 times the file", workers-1)
-	}
-}
-
-// beforeChains is a release whose workers do not pass inputs on.
-const beforeChains = "78c09cb"
-
-func TestOldAndNewAgentsExchangeLargeFiles(t *testing.T) {
-	suite.Long(t)
-	old, l := buildCommit(t, beforeChains), newLab(t).open()
-	for _, secured := range []bool{false, true} {
-		hosts, flags := l.hosts(4), []string{}
-		if secured {
-			flags = []string{"-secret-file", l.dir + "/secret"}
-			hosts[0].scagent("secret", "new", flags[0], flags[1]).ok(t)
-		}
-		before := &agent{process: start(t, hosts[0].Command(append([]string{old, "agent", "-name", "before"}, flags...)...)), host: hosts[0]}
-		agents := []*agent{before.up()}
-		for i, h := range hosts[1:] {
-			agents = append(agents, h.agent(append(flags, "-name", fmt.Sprint("now", i))...))
-		}
-		assemble(t, patience, agents...)
-		for _, master := range agents[:2] {
-			data := master.name + noise(21<<20)
-			out := fmt.Sprintf("%s/%s-%v", l.dir, master.name, secured)
-			master.call("submit", "-all", "-in", l.file("in", data), "-out", "out", "-out-dir", out, "-shell", "(echo $SCAGENT_NODE; cat in) > out").ok(t)
-			for _, a := range agents {
-				got, err := os.ReadFile(out + "/" + a.name + "/out")
-				if err != nil || sha256.Sum256(got) != sha256.Sum256([]byte(a.name+"\n"+data)) {
-					t.Errorf("from %s to %s and back: %d bytes that differ, %v", master.name, a.name, len(got), err)
-				}
-			}
-		}
-		for _, a := range agents {
-			a.kill()
-			a.await()
-		}
 	}
 }

@@ -59,11 +59,7 @@ func TestQueueExplainsMissingJobs(t *testing.T) {
 	p.click("nav a", "Queue")
 	p.sees("#queue .warn", "only a worker token")
 
-	p.fakeAnswer("pool/jobs", 404, `{"error": {"code": "not_found"}}`)
+	p.fakeAnswer("pool/jobs", 200, `{"jobs": [], "silent": ["<i>old</i>"]}`)
 	p.skipSeconds(10)
-	p.sees("#queue .warn", "This agent is too old")
-
-	p.fakeAnswer("pool/jobs", 200, `{"jobs": [], "too_old": ["<i>old</i>"]}`)
-	p.skipSeconds(10)
-	p.sees("#queue .warn", "need an upgrade: <i>old</i>")
+	p.sees("#queue .warn", "didn’t respond: <i>old</i>")
 }

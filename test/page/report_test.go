@@ -21,7 +21,7 @@ func TestReportExplainsAnEndedJob(t *testing.T) {
 	p.sees(".one .report", "fetching ")
 	p.sees(".one .report", "% of the 64 MiB requested")
 
-	// An older agent lacks the route.
+	// The job has been removed.
 	p.fakeAnswer("/report", 404, `{"error": {"code": "not_found"}}`)
 	p.click(".one .back", "")
 	p.click(".tasks .row", "0.3")

@@ -33,7 +33,7 @@ func withForwardedCaller(r *http.Request, node string) *http.Request {
 			return jobs.Caller{Owner: owner, FirstHost: nameInHeader(r, jobs.FirstHostHeader)}
 		}
 
-		// Older agents send at most the user.
+		// The request names no owner, so derive one from its sender.
 		user := nameInHeader(r, jobs.UserHeader)
 		return jobs.Caller{Owner: tasks.OwnerName(cmp.Or(user, "unknown"), cmp.Or(node, "unknown"))}
 	})

@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Directory describes the members of a pool in the forms that API clients and trackers need. Its
@@ -57,7 +56,7 @@ func (d *Directory) Member(m *membership.Member) api.Member {
 		delete(out.Resources, tasks.Beside)
 	}
 
-	if out.Resources[tasks.GPU] > 0 && release.Number(m.Document.Release).Has(release.GPUDetails) {
+	if out.Resources[tasks.GPU] > 0 {
 		busy := m.BusyGPUs
 		out.BusyGPUs = &busy
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -42,7 +43,6 @@ const (
 	DiscardedFile    Code = "discarded_file"
 	StrayFile        Code = "stray_file"
 	MissingOutputDir Code = "missing_output_dir"
-	OlderWorker      Code = "older_worker"
 	NoProgram        Code = "no_program"
 	ProgramInHome    Code = "program_in_home"
 	NotReusable      Code = "not_reusable"
@@ -97,7 +97,7 @@ func Of(t *api.TaskStatus, c Context) []Notice {
 		return nil
 	}
 
-	r := &reading{Context: c, task: t, cause: t.Cause.OrZero()}
+	r := &reading{Context: c, task: t, cause: oldtext.CompleteCause(t.Cause, cmp.Or(t.Error, t.Notice)).OrZero()}
 	r.Name = cmp.Or(c.Name, "task "+t.ID.Short())
 
 	r.readRemarks()

@@ -65,7 +65,7 @@ func (r *reading) readPrograms() {
 	if construct, isOldBash := strings.CutSuffix(r.cause.BashSyntax, shell.NewerBashMark); isOldBash {
 		r.add(OtherShell, "the command ran in macOS's old bash %s, which may have misread %.40q; hint: install a newer bash there with: brew install bash", place, construct)
 	} else if construct != "" {
-		r.add(OtherShell, "the command ran without bash %s, so %.40q may have been misread; hint: install bash and scagent release 9 or later there, or write the command for sh", place, construct)
+		r.add(OtherShell, "the command ran without bash %s, so %.40q may have been misread; hint: install bash there, or write the command for sh", place, construct)
 	}
 
 	// With -env PATH, programs normally come from a home directory, so that doesn't explain a failure.

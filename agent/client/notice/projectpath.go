@@ -2,8 +2,6 @@ package notice
 
 import (
 	"fmt"
-
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // readProjectPath reports that a worker ran the project at a different path, and what that may have done to the result.
@@ -12,25 +10,24 @@ func (r *reading) readProjectPath() {
 		return
 	}
 
-	t := r.task
-	facts := oldtext.OtherProjectPath(r.cause.NoProjectPath)
+	t, cause := r.task, &r.cause
 
 	if !r.IsCall { // the Python package checks this with the workers before its first call
 		text := fmt.Sprintf("%s runs the project at a different path; note: your path can't be used there, because %s; "+
-			"hint: use relative paths in your commands", t.Worker, facts.Reason)
+			"hint: use relative paths in your commands", t.Worker, cause.ProjectPathReason)
 		condition := fmt.Sprintf("%s %q %q", OtherPath, r.projectPath(), t.Worker)
-		r.notices = append(r.notices, Notice{Code: OtherPath, Text: text, topic: facts.Reason, condition: condition})
+		r.notices = append(r.notices, Notice{Code: OtherPath, Text: text, topic: cause.ProjectPathReason, condition: condition})
 	}
 
-	if facts.StoredIn == "" {
+	if cause.ProjectPathFile == "" {
 		return
 	}
 
 	risk := "may fail or use old results"
-	if facts.IsExposed {
+	if cause.ProjectPathExposed {
 		risk = "may change your real files even if it fails, or succeed with old results"
 	}
-	r.addAbout(facts.StoredIn, StoredPath, "%s contains the project's absolute path; note: a task on %s %s; hint: leave the file out with -exclude", facts.StoredIn, t.Worker, risk)
+	r.addAbout(cause.ProjectPathFile, StoredPath, "%.200q contains the project's absolute path; note: a task on %s %s; hint: leave the file out with -exclude", cause.ProjectPathFile, t.Worker, risk)
 }
 
 func (r *reading) projectPath() string {

@@ -67,7 +67,7 @@ func (r *reading) readRemarks() {
 
 // readFiles adds notices that explain why output files weren't downloaded, or are incomplete.
 func (r *reading) readFiles() {
-	t, cause := r.task, &r.cause
+	cause := &r.cause
 
 	if name := cause.UnfinishedFile; name != "" {
 		r.addAbout(name, UnfinishedFile, "%s may be incomplete: a background process still had it open when the task ended, and was killed; "+
@@ -82,8 +82,6 @@ func (r *reading) readFiles() {
 	case cause.MissingOutputDir != "":
 		r.add(MissingOutputDir, "the directory %s doesn't exist on the worker; hint: create it with mkdir -p in your command, or add -relative to create the parents of each -out",
 			shownFile(cause.MissingOutputDir))
-	case oldtext.IsHarmlessChangeInRepository(t.Error):
-		r.add(OlderWorker, "unless you passed -in .git, this change to .git fails only on workers with release 7 or older; hint: upgrade the worker, or add -exclude .git")
 	}
 }
 

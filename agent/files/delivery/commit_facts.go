@@ -89,8 +89,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 	return s.Holds(fact)
 }
 
-// wasSent reports whether the result was also one of the task's inputs. Old workers don't report
-// that, so it falls back to checking the recorded sources of the inputs.
+// wasSent reports whether the result was also one of the task's inputs. For a stored entry without
+// a Change, it checks the recorded sources of the inputs.
 func (s *subject) wasSent() bool {
 	switch {
 	case s.Sent != nil, s.Change == tree.Unchanged:

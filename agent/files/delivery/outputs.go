@@ -132,7 +132,7 @@ func (d *outputs) isValue(f *arrival) bool {
 // wasAskedFor reports whether one of the job's output patterns selects name. It returns true if the
 // patterns are unknown.
 func (d *outputs) wasAskedFor(name string) bool {
-	asText := string([]rune(name)) // agents up to release 5 replace invalid UTF-8 in patterns like this
+	asText := string([]rune(name)) // some stored patterns have their invalid UTF-8 replaced like this
 	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
 	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
 }

@@ -54,7 +54,7 @@ func (r *Receiver) allow(at string) (string, error) {
 // planOf builds the Plan for a result from the paths recorded in its tasks.Origin.Places.
 func (r *Receiver) planOf(e *api.StreamEvent) (Plan, error) {
 	t := e.Result
-	origin := t.Origin.Unescaped() // older agents don't send an Origin
+	origin := t.Origin.Unescaped() // the Origin may be nil
 	var places []Place
 	sub := "" // becomes Plan.Sub
 	for name, at := range origin.Places {

@@ -21,7 +21,7 @@ import (
 func isKeptChanges(out api.OutputStatus) bool { return out.Name == project.KeptChanges }
 
 // keptChangesOf returns the output in which a failed task's changes to its project are stored, or
-// nil if there is none. Agents up to release 7 list it among the ordinary outputs.
+// nil if there is none. Some stored results list it among the ordinary outputs.
 func keptChangesOf(t *api.TaskStatus) *api.OutputStatus {
 	if i := slices.IndexFunc(t.Outputs, isKeptChanges); i >= 0 && hasProject(t) {
 		kept := t.Outputs[i]

@@ -54,16 +54,16 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 
 	for _, f := range files {
 		_, below := gitdir.Split(f.Name)
-		isOfOlderWorker := len(files) == 1 && f.Mode.IsDir() // older workers return a .git without its contents
-		f.isWanted = below == "" && (isOwn || isOfOlderWorker)
+		lacksContents := len(files) == 1 && f.Mode.IsDir() // some stored results have only the directory
+		f.isWanted = below == "" && (isOwn || lacksContents)
 
 		if (f.Mode.IsDir() || f.Mode.IsRegular()) && gitdir.KindOf(below, f.Mode.IsDir()) != gitdir.Other {
 			data[below] = f
 		}
 	}
 
-	// OwnRepositories is empty if an older keeper took over the job and lost the list of which
-	// repositories may be returned. Add the .git entry so that the skipped repository is reported.
+	// A job's record may lack OwnRepositories, the list of the repositories that may be returned.
+	// Add the .git entry so that the skipped repository is reported.
 	if len(p.origin.Project.OwnRepositories) == 0 && len(data) > 0 {
 		s.add(tree.Entry{Name: repository, Mode: fs.ModeDir})
 	}

@@ -16,7 +16,7 @@ import (
 
 // receiptTaker is a Source that takes receipts.
 type receiptTaker interface {
-	SendReceipt(ctx context.Context, id tasks.ID, r api.Receipt, orDrop bool) (keptFor tasks.ID, err error)
+	SendReceipt(ctx context.Context, id tasks.ID, r api.Receipt) (keptFor tasks.ID, err error)
 }
 
 // receiptTimeout limits how long sending the receipt for one task may take.
@@ -46,7 +46,7 @@ func (r *Receiver) queueTaskReceipt(ctx context.Context, task tasks.ID) {
 	r.ledger.Record(ledger.Delivery{Then: func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), receiptTimeout)
 		defer cancel()
-		agent.SendReceipt(ctx, task, api.Receipt{}, true)
+		agent.SendReceipt(ctx, task, api.Receipt{})
 	}})
 }
 
@@ -63,7 +63,6 @@ func (r *Receiver) sendRunReceipt(ctx context.Context, run *api.RunSummary) {
 	case r.hasLargeValue, projectLacksChanges:
 	case r.tally.LeftTemp: // a later job that uses the -out-temp files needs the others too
 	default:
-		succeeded := run.Found || run.Done == run.Count
-		agent.SendReceipt(ctx, job.Run, api.Receipt{OtherUser: r.isOthers}, succeeded)
+		agent.SendReceipt(ctx, job.Run, api.Receipt{OtherUser: r.isOthers})
 	}
 }

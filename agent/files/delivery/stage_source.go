@@ -22,8 +22,8 @@ type projectSource interface {
 	GetProjectFile(ctx context.Context, task tasks.ID, hash, name string) (io.ReadCloser, error)
 }
 
-// openTree opens a tree that contains at least the wanted files. Older agents can't filter a tree,
-// and send all of it.
+// openTree opens a tree that contains at least the wanted files. If the agent can't filter the
+// tree, it opens the whole tree.
 func (r *Receiver) openTree(ctx context.Context, task *api.TaskStatus, packed *api.OutputStatus) (io.ReadCloser, error) {
 	source, selects := r.cfg.Agent.(selectingSource)
 	if !selects || len(r.cfg.Only) == 0 || packed.Blob == "" {

@@ -22,8 +22,8 @@ import (
 // Changes in msgpack.
 const recordVersion = 1
 
-// sharedPendingName is the name that release 7 gave to the stage being applied. It has no user ID,
-// so all users shared it.
+// sharedPendingName is an earlier name of the stage being applied, which may still be on disk. It
+// has no user ID, so all users shared it.
 const sharedPendingName = tree.TemporaryPrefix + "delivery"
 
 // pendingName returns the name of the stage that is being applied. Each user has one.

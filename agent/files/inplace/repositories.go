@@ -23,7 +23,7 @@ func checkNameInGit(e *Entry) error {
 	case !gitdir.IsNested(repository):
 		return conflict("was skipped, because tasks can't change the project's .git; hint: run git locally, or name the results with -out")
 	case below == "":
-		return conflict("was skipped; note: new repositories are downloaded only if the agent, keepers and worker run release 9 or later; hint: if it's a submodule, initialize it locally")
+		return conflict("was skipped, because the result lacks the repository's data; hint: if it's a submodule, initialize it locally")
 	case e.Mode.Type()&^fs.ModeDir != 0, gitdir.KindOf(below, e.Mode.IsDir()) == gitdir.Other:
 		return conflict("was skipped, because only repository data is downloaded into a .git")
 	}

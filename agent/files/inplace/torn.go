@@ -66,7 +66,7 @@ func (c *Changes) dropTornFiles(top, stage string) (isIncomplete bool) {
 		switch {
 		case err != nil, !info.Mode().IsRegular(), !isStaged && !info.ModTime().Equal(e.ModTime): // the user has changed it
 			return false
-		case e.Checksum == 0: // release 7 recorded no checksums
+		case e.Checksum == 0: // a record without checksums
 			isIncomplete = isIncomplete || info.Size() == 0
 			return false
 		case checksumOf(file) == e.Checksum:

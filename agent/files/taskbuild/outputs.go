@@ -52,8 +52,8 @@ func (b *Builder) getsDir(t *tasks.Task, dir string) bool {
 	})
 }
 
-// addDirs gives a task empty directories. They are sent as inputs, which workers of all releases
-// understand. Like other inputs, they are placed in the task's own work directory even with -dir.
+// addDirs gives a task empty directories. They are sent as inputs, and like other inputs, are
+// placed in the task's own work directory even with -dir.
 func addDirs(t *tasks.Task, dirs []transfer.InputFile) {
 	t.Inputs = slices.Clip(t.Inputs) // other tasks may share the array
 	for _, dir := range dirs {

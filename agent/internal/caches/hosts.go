@@ -93,8 +93,6 @@ func (s *Service) request(ctx context.Context, host api.Member, clears bool) (ca
 	case errors.As(err, new(*membercall.UnreachedError)):
 		s.Log.Debug("agent: request for a cache failed", "id", host.ID, "err", err)
 		return cache, fleet.ErrAbsent
-	case membercall.LacksRoute(err):
-		return cache, fleet.ErrOld
 	case errors.As(err, new(*membercall.StatusError)):
 		return cache, fmt.Errorf("%w; hint: find the cause with: scagent doctor", err)
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -40,7 +39,7 @@ func AsBlock(ctx context.Context) context.Context { return context.WithValue(ctx
 
 // Put stores a client's upload, and returns its name and size.
 func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, err error) {
-	if ctx.Value(blockKey{}) == nil || s.HasWorkerWithout(release.Blocks) {
+	if ctx.Value(blockKey{}) == nil {
 		return s.Blobs.Put(ctx, r, MaxBytes)
 	}
 
@@ -57,21 +56,6 @@ func (s *Store) Put(ctx context.Context, r io.Reader) (name string, size int64, 
 		return name, int64(len(data)), nil
 	}
 	return s.Blobs.Put(ctx, io.MultiReader(head, r), MaxBytes)
-}
-
-// HashBlock returns the hash of a block, by which a worker that doesn't support blocks can fetch
-// it. Such a worker may have joined after Put.
-func (s *Store) HashBlock(name string) string { return s.blocks.Hash(name) }
-
-// blobFromBlock makes the block with the given hash available as a blob until done is called. It
-// does nothing if there is no such block.
-func (s *Store) blobFromBlock(ctx context.Context, hash string) (done func()) {
-	if data, found := s.blocks.WithHash(hash); found {
-		if _, _, err := s.Blobs.Put(ctx, bytes.NewReader(data), MaxBytes); err == nil { // on an error, the request just finds no blob
-			return func() { s.Blobs.Withdraw(hash) }
-		}
-	}
-	return func() {}
 }
 
 // Withdraw undoes one Put.

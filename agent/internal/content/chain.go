@@ -25,8 +25,8 @@ const (
 	// reportTimeout is the timeout for sending a progress report. A receiver that hasn't reported
 	// for this long is no longer used as a source.
 	reportTimeout = 3 * blob.ReportInterval
-	// olderPeers is how many sources a worker is given if it doesn't ask for more.
-	olderPeers = 2
+	// minPeers is how many sources a worker is given if it doesn't ask for more.
+	minPeers = 2
 	// lingerTime is how long a receiver of a small blob stays a source. Its download may be too short to overlap with others.
 	lingerTime = 10 * time.Second
 	// nodeHeader identifies the sender of a request in a pool without a secret. Store.Sender reads
@@ -179,8 +179,8 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	case err != nil || left > MaxBytes:
 		http.Error(w, "expected left=BYTES", http.StatusBadRequest)
 	default:
-		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers don't send this parameter
-		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, olderPeers), blob.MaxPeers))
+		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // 0 if it is missing
+		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, minPeers), blob.MaxPeers))
 		s.noteHolder(hash, m.ID, int64(left))
 
 		w.Header()[holdersHeader] = s.holdersFor(hash, &m)

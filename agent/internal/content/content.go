@@ -21,7 +21,6 @@ import (
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/hints"
 	"github.com/scagent/scagent/tasks/store/inprocess"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/store/stream"
 )
@@ -48,8 +47,6 @@ type Store struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Member is the method of membership.Pool.
 	Member func(node string) (membership.Member, bool)
-	// HasWorkerWithout reports whether a worker of the pool lacks a feature.
-	HasWorkerWithout func(*release.Feature) bool
 
 	Fallbacks *fallback.Log    // of the whole agent; may be nil
 	InProcess *inprocess.Table // set by Open
@@ -91,7 +88,7 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 		s.Blobs.SetFallbacks(s.Fallbacks)
 	}
 
-	s.InProcess = inprocess.NewTable(s.Blobs, func() bool { return s.HasWorkerWithout(release.UnhashedValues) })
+	s.InProcess = inprocess.NewTable(s.Blobs)
 	return nil
 }
 
@@ -310,7 +307,7 @@ func (s *Store) Release(c *tasks.Content) {
 // A worker fetches an input that has a holder from that holder, just as it would from its master.
 //
 //   - A value that has stayed in its process becomes a blob when its name is first requested
-//     (inprocess.go). Since release 8.
+//     (inprocess.go).
 //   - The master forwards GET blob/SHA256 for such an input to the holder. It adds ?intact, which
 //     makes the holder check its copy first.
 //   - POST blob/tree with {"blobs":[HASH…],"only_names":BOOL} returns a tree of the intact blobs of
@@ -351,7 +348,7 @@ func (s *Store) Release(c *tasks.Content) {
 // source's data, and the caller asks again.
 //
 // The caller trusts the header only over TLS, and only from a node with the full secret. If the
-// marks and all the data carry it, the caller compares only the checksums. Since release 10.
+// marks and all the data carry it, the caller compares only the checksums.
 //
 // # Fetching only the missing parts
 //
@@ -365,9 +362,8 @@ func (s *Store) Release(c *tasks.Content) {
 //   - POST ranges takes, for each range, its distance from the end of the previous range and its
 //     size. The response contains the bytes of those ranges.
 //   - GET listing returns the names and hashes of the files in the content (see
-//     tasks/store/listing). Since release 8.
-//   - POST filechunks takes ranges as above, and returns a list of chunks for each. Since release
-//     8.
+//     tasks/store/listing).
+//   - POST filechunks takes ranges as above, and returns a list of chunks for each.
 //
 // # Files of a snapshot
 //
@@ -378,15 +374,14 @@ func (s *Store) Release(c *tasks.Content) {
 //
 // A master refers a worker to another worker that asked for the file earlier, and tells it which
 // files the job's other tasks have waited for. The worker checks each file against its hash, and
-// asks the master for any that the other worker didn't supply. Since release 8.
+// asks the master for any that the other worker didn't supply.
 //
 // # Compression
 //
 // With Accept-Encoding: scagent-zstd, content is sent in blocks, whose layout is described in
 // package squeeze. Scagent-Plain-Length replaces Content-Length, and ranges count uncompressed
 // bytes. The request header Scagent-Link, which is slow or fast, says how quickly earlier responses
-// were received. Since release 10, Scagent-Blocks: large allows compressed blocks of 1 MiB instead
-// of 64 KiB.
+// were received. Scagent-Blocks: large allows compressed blocks of 1 MiB instead of 64 KiB.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	if block.IsName(name) {
@@ -397,7 +392,6 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.servePacked(w, r)
 		return
 	}
-	defer s.blobFromBlock(r.Context(), name)()
 
 	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
 		s.serveReport(w, r, hash)

@@ -14,7 +14,7 @@ import (
 
 const (
 	// holdersHeader, in the response to a progress report, lists the holders: nodes that already
-	// have the blob. Older workers ignore it.
+	// have the blob.
 	holdersHeader = "Scagent-Holders"
 	// wholeHeader asks a holder to send a blob only if it has all of it. Otherwise, two workers
 	// that have lost the blob could wait for each other.

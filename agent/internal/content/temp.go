@@ -125,7 +125,6 @@ func (s *Store) openAtHolder(ctx context.Context, c *tasks.Content) (io.ReadSeek
 // against its hash.
 func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Content) {
 	f, err := s.OpenTemp(r.Context(), c)
-	s.wanted.noteSupply(c, err)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return

@@ -17,7 +17,7 @@ import (
 
 // Small temporary files are transferred together, as a tree of blobs that their holder packs on
 // request. The receiver then asks separately for each file that the tree lacks. Those requests
-// report the cause of any failure, and also work with holders up to release 5.
+// report the cause of any failure.
 
 // treeName is appended to Path to form the route of serveTree.
 const treeName = "tree"

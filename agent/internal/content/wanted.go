@@ -47,9 +47,8 @@ type wantedSet struct {
 }
 
 type wantedContent struct {
-	size   int64
-	holds  int
-	supply supply
+	size  int64
+	holds int
 }
 
 func (w *wanted) open() {
@@ -102,7 +101,7 @@ func (s *Store) want(c *tasks.Content, n int) {
 	}
 
 	if holds := set.byHash[c.Blob].holds + n; holds > 0 {
-		set.byHash[c.Blob] = wantedContent{size: c.Size, holds: holds, supply: set.byHash[c.Blob].supply}
+		set.byHash[c.Blob] = wantedContent{size: c.Size, holds: holds}
 	} else {
 		delete(set.byHash, c.Blob)
 	}

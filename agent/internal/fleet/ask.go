@@ -18,11 +18,8 @@ const (
 	maxAnswerBytes = 64 << 10
 )
 
-// These errors explain why a request to a host failed.
-var (
-	ErrAbsent = errors.New("its agent isn't responding; hint: try again when it is back")
-	ErrOld    = errors.New("its scagent is too old for this command; hint: upgrade and restart its agent")
-)
+// ErrAbsent means that a host did not answer a request.
+var ErrAbsent = errors.New("its agent isn't responding; hint: try again when it is back")
 
 // Change applies a valid change to the named hosts, and waits for all of them. They are asked at the same time,
 // because a drain must not wait for the tasks of another host.
@@ -88,15 +85,12 @@ func (s *Service) ask(ctx context.Context, host api.Member, change api.HostChang
 
 	call := membercall.Call{Method: http.MethodPost, Node: host.ID, Path: Path, Body: change, MaxAnswerBytes: maxAnswerBytes}
 
-	var rejected *membercall.StatusError
 	switch err = call.Do(ctx, s.Conns.Client, &outcome); {
 	case err == nil:
 		return outcome, nil
-	case !errors.As(err, &rejected):
+	case !errors.As(err, new(*membercall.StatusError)):
 		s.Log.Debug("agent: request to change a host failed", "id", host.ID, "err", err)
 		return api.HostOutcome{}, ErrAbsent
-	case membercall.LacksRoute(err), rejected.Code == http.StatusBadRequest:
-		return outcome, ErrOld
 	}
 	return outcome, fmt.Errorf("%w; hint: find the cause with: scagent doctor", err)
 }

@@ -51,7 +51,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	var change api.HostChange
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes))
-	decoder.DisallowUnknownFields() // so that a newer release doesn't think we applied a field we don't know
+	decoder.DisallowUnknownFields() // so that the sender doesn't think we applied a field we don't know
 	if err := cmp.Or(decoder.Decode(&change), change.Check()); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return

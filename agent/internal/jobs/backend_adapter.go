@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/reuse"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Extensions lists most of the methods that the service uses in addition to Backend. The agent's
@@ -62,7 +61,6 @@ type (
 		SilentWorkers(ids []tasks.ID) []string
 	}
 	releaseBackend interface {
-		ReleaseOf(run tasks.ID) release.Number // calls master.Master.ReleaseOf
 	}
 	// retentionBackend exposes the master.Master methods of the same names.
 	retentionBackend interface {
@@ -129,7 +127,6 @@ type backendDefaults struct{}
 
 func (backendDefaults) TokenHosts(context.Context) map[string]bool { return nil }
 func (backendDefaults) SilentWorkers([]tasks.ID) []string          { return nil }
-func (backendDefaults) ReleaseOf(tasks.ID) release.Number          { return 0 }
 
 // ownedBy returns a Lister that lists only the given owner's jobs.
 func (b *fullBackend) ownedBy(owner ownership.Identity) (Lister, error) {

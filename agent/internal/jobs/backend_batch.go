@@ -21,9 +21,6 @@ type (
 	countingBatch interface {
 		CountUnsent() error
 	}
-	releaseBatch interface {
-		OlderWorkers() string
-	}
 )
 
 // fullBatch wraps a api.Batch, and supplies a default for each optional method that it lacks.
@@ -32,7 +29,6 @@ type fullBatch struct {
 	durableBatch
 	rejoinableBatch
 	countingBatch
-	releaseBatch
 }
 
 func adaptBatch(b api.Batch) *fullBatch {
@@ -42,16 +38,14 @@ func adaptBatch(b api.Batch) *fullBatch {
 	full.durableBatch = extension[durableBatch](b, defaults)
 	full.rejoinableBatch = extension[rejoinableBatch](b, defaults)
 	full.countingBatch = extension[countingBatch](b, defaults)
-	full.releaseBatch = extension[releaseBatch](b, defaults)
 	return full
 }
 
 // batchDefaults stands in for the missing methods of a batch.
 type batchDefaults struct{ batch *fullBatch }
 
-func (batchDefaults) CutShort()            {}
-func (batchDefaults) Rejoinable() bool     { return false }
-func (batchDefaults) OlderWorkers() string { return "" }
+func (batchDefaults) CutShort()        {}
+func (batchDefaults) Rejoinable() bool { return false }
 
 func (batchDefaults) Commit() error {
 	return errors.New("this agent can't store a detached batch")

@@ -165,7 +165,7 @@ func (svc *Service) newBatch(req *BatchRequest, run *fullBatch, f *master.Follow
 
 // submittedBatch returns the description of a batch.
 func submittedBatch(b *fullBatch, o *tasks.Options) api.Submitted {
-	return api.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []api.SubmittedTask{}, OlderWorkers: b.OlderWorkers()}
+	return api.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []api.SubmittedTask{}}
 }
 
 // commit starts the detached batch b, and returns first, which describes it. If an earlier job has

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"context"
-	"errors"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -13,14 +12,7 @@ import (
 // may be that task's id.
 func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change) (api.RunSummary, error) {
 	c := call{route: "POST /v1/tasks/{id}/change", ref: Ref{ID: id}, body: change}
-	s, err := atOwner(ctx, svc, c, func() (api.RunSummary, error) { return svc.change(ctx, id, change) })
-
-	var rejected *api.Error
-	if errors.As(err, &rejected) && rejected.Code == api.CodeNotFound { // an older owner lacks the route
-		rejected.Message = "the agent that stores " + id.Short() + " is too old to change jobs; hint: restart it with this version of scagent"
-		return s, rejected
-	}
-	return s, err
+	return atOwner(ctx, svc, c, func() (api.RunSummary, error) { return svc.change(ctx, id, change) })
 }
 
 func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (none api.RunSummary, _ error) {

@@ -3,10 +3,8 @@ package jobs
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -67,22 +65,9 @@ func (o *Owners) changeLimit(ctx context.Context, owner ownership.Identity, limi
 
 		answer, err := decodeAnswer[api.ChangedJobs](successOf(res, nil))
 		if err != nil {
-			return 0, o.explainLimitRejection(err, node)
+			return 0, err
 		}
 		changed += answer.Value.Changed
 	}
 	return changed, nil
-}
-
-// explainLimitRejection replaces the error of an older node, which says only that it lacks the route.
-func (o *Owners) explainLimitRejection(err error, node string) error {
-	var rejected *api.Error
-	if !errors.As(err, &rejected) || rejected.Code != api.CodeNotFound {
-		return err
-	}
-
-	if slices.Contains(o.siblings(), node) {
-		return api.BadRequest("another copy of this program is too old to change a limit; hint: upgrade or stop it")
-	}
-	return api.BadRequest("the keepers' leader is too old to change a limit; hint: upgrade all keepers, which you can list with: scagent keep")
 }

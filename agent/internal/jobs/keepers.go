@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -98,7 +97,7 @@ func (o *Owners) poolFor(ctx context.Context, options *api.OptionsSpec) (string,
 
 	switch {
 	case pool != "":
-		return pool, o.checkLeaderReads(pool, options)
+		return pool, nil
 	case (options.Key != "" || options.HasLimits()) && o.KeyOwner != nil:
 		return o.KeyOwner(ctx, options.Key)
 	}
@@ -158,15 +157,15 @@ func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) 
 
 // listOfPool fetches a list from each set of keepers and from each other copy of this program, and
 // concatenates the results. If one of them doesn't respond, the list is marked as incomplete. If
-// one rejects a parameter that isn't optional, that error is returned, because the list would
-// otherwise silently lack its jobs.
+// one rejects a parameter, that error is returned, because the list would otherwise silently lack
+// its jobs.
 func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Values) (all List[T], err error) {
 	pools := o.presentPools()
 	all.Incomplete = len(pools) == 0 && o.hasKeepers()
 
 	for _, pool := range append(pools, o.siblings()...) {
-		list, err := queryList[T](ctx, o, pool, path, query)
-		if api.UnknownParameter(err) != "" {
+		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
+		if err != nil && api.ErrorOf(err).UnknownParameter != "" {
 			return all, o.attribute(err, pool)
 		}
 
@@ -174,25 +173,6 @@ func listOfPool[T any](ctx context.Context, o *Owners, path string, query url.Va
 		all.Items = append(all.Items, list...)
 	}
 	return all, nil
-}
-
-// optionalParameters only refine a list, so they can be dropped for older keepers that reject them.
-// Such keepers list runs instead of jobs, and know an owner only by its current name.
-var optionalParameters = []string{api.JobParameter, api.OwnerHostsParameter, api.OwnerNodeParameter}
-
-// queryList fetches a list from the node with the id pool. If that node rejects an optional
-// parameter, queryList retries without it.
-func queryList[T any](ctx context.Context, o *Owners, pool, path string, query url.Values) ([]T, error) {
-	query = maps.Clone(query)
-	for {
-		list, err := queryPool[[]T](ctx, o, pool, path+"?"+query.Encode())
-
-		rejected := api.UnknownParameter(err)
-		if !query.Has(rejected) || !slices.Contains(optionalParameters, rejected) {
-			return list, err
-		}
-		query.Del(rejected)
-	}
 }
 
 // byAge sorts list by the age of its ids, oldest first. The ids may come from different nodes.

@@ -37,7 +37,7 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 	body.unread.Write(encode(req.BatchRequest))
 
 	replayed := &replay{source: body}
-	res, err := owners.uploadNew(ctx, pool, func(ctx context.Context) (*http.Response, error) {
+	res, err := owners.uploadNew(ctx, func(ctx context.Context) (*http.Response, error) {
 		whole, err := replayed.open()
 		if err != nil {
 			return nil, err

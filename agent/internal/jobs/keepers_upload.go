@@ -8,24 +8,21 @@ import (
 	"crypto/sha256"
 	"errors"
 	"net/http"
-	"slices"
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // A submission may be resent to the keepers' next leader only if the previous leader can't have
 // accepted it. To know that, the sender attaches a ticket to the request. Before a leader copies
 // the first file, it opens the ticket at the sender. It then accepts the job only after the sender
 // has allowed it to close the ticket. If a request fails while its ticket is open, the sender
-// revokes the ticket and repeats the request. Older leaders don't open tickets.
+// revokes the ticket and repeats the request.
 //
-// All the tickets for one new job end in the same request id, which leaders from release 7 on store
-// with the job. They use it to recognize a repeated request, so the sender repeats a request to
-// them even if the ticket is closed.
+// All the tickets for one new job end in the same request id, which the leader stores with the job. The
+// keepers use it to recognize a repeated request, so the sender repeats such a request even if the
+// ticket is closed.
 
 const (
 	// UploadPath is the prefix of the URLs of tickets. PUT opens one, and DELETE closes it.
@@ -91,22 +88,19 @@ func (o *Owners) ServeTicket(w http.ResponseWriter, r *http.Request) {
 type sendFunc = func(context.Context) (*http.Response, error)
 
 // uploadNew calls send to submit a new job to the keepers, and retries if their leader is lost.
-// Unlike upload, it retries even when the lost leader may have accepted the job, provided that the
-// keepers can recognize the repeated request.
-func (o *Owners) uploadNew(ctx context.Context, pool string, send sendFunc) (res *http.Response, err error) {
+// Unlike upload, it retries even when the lost leader may have accepted the job, because the keepers
+// recognize the repeated request.
+func (o *Owners) uploadNew(ctx context.Context, send sendFunc) (res *http.Response, err error) {
+	if o.Keeping == nil { // without a ticket, the request has no id
+		return send(ctx)
+	}
+
 	request := rand.Text()
 	var uncertain error // the error of the first try that may have stored the job
 
 	for range maxUploadTries {
-		knewRequests := true
-		res, err = o.uploadAs(ctx, request, func(ctx context.Context) (*http.Response, error) {
-			if knewRequests = o.knowsRequests(pool); !knewRequests && uncertain != nil {
-				return nil, uncertain
-			}
-			return send(ctx)
-		})
-
-		if !knewRequests || !mayBeStored(err) || ctx.Err() != nil {
+		res, err = o.uploadAs(ctx, request, send)
+		if !mayBeStored(err) || ctx.Err() != nil {
 			break
 		}
 
@@ -120,14 +114,6 @@ func (o *Owners) uploadNew(ctx context.Context, pool string, send sendFunc) (res
 		return nil, cmp.Or(uncertain, err)
 	}
 	return res, nil
-}
-
-// knowsRequests reports whether the leader, and every keeper that could succeed it, is new enough
-// to recognize a repeated request.
-func (o *Owners) knowsRequests(pool string) bool {
-	return o.Keeping != nil && !slices.ContainsFunc(o.Members(), func(m membership.Member) bool {
-		return (m.ID == pool || m.Traits.Has(membership.Keeper)) && !ReleaseOf(&m).Has(release.RepeatedRequests)
-	})
 }
 
 // mayBeStored reports whether err means that the leader was lost at a point where it may already

@@ -145,7 +145,6 @@ func (r *receivedEvents) Next(context.Context) (e api.StreamEvent, _ error) {
 		return e, e.Error
 	}
 
-	api.FillOlder(&e)
 	return e, nil
 }
 

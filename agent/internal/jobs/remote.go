@@ -112,7 +112,7 @@ func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r 
 	case res.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the client has asked for too much
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
 		res.Body.Close()
-		return nil, &api.Error{Code: api.CodeOwnerAway, Message: fmt.Sprintf("responded with %s; note: its scagent may be older than this one", res.Status), Status: http.StatusBadGateway}
+		return nil, &api.Error{Code: api.CodeOwnerAway, Message: "responded with " + res.Status, Status: http.StatusBadGateway}
 	case isRejection(res.StatusCode):
 		o.attributeAnswer(res, node)
 	}

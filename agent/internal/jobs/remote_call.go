@@ -57,15 +57,9 @@ func encode(v any) []byte {
 	return line.Bytes()
 }
 
-// do sends c to the owner, and turns an unsuccessful response into an error. If the owner is too
-// old to support retry rounds, its jobs have none, so do asks again for just the run.
+// do sends c to the owner, and turns an unsuccessful response into an error.
 func (r *Remote) do(ctx context.Context, c call) (*http.Response, error) {
-	res, err := successOf(r.Send(ctx, c.request()))
-	if c.ref.Rounds && api.RejectsJobParameter(err) {
-		c.ref.Rounds = false
-		return r.do(ctx, c)
-	}
-	return res, err
+	return successOf(r.Send(ctx, c.request()))
 }
 
 // successOf turns an answer that is not a success into a *Rejection.
@@ -133,6 +127,5 @@ func decodeAnswer[T any](res *http.Response, err error) (a Answer[T], _ error) {
 		return a, brokenAnswer(err)
 	}
 
-	api.FillOlder(&a.Value)
 	return a, nil
 }

@@ -58,7 +58,6 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	}
 
 	err = json.Unmarshal(b, out)
-	api.FillOlder(out)
 	return err
 }
 

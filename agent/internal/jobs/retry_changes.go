@@ -71,17 +71,15 @@ func (c *retryChanges) changeImage(t *tasks.Task) error {
 	image := c.Image.Image()
 	if t.Entrypoint && lacksConfig(image) {
 		return api.BadRequest("the job uses its image's ENTRYPOINT, but %s was uploaded without a configuration; "+
-			"hint: upgrade the scagent command, or submit the tasks again", tasks.Shorten(image.Name, 100))
+			"hint: use an image with an ENTRYPOINT, or submit the tasks again", tasks.Shorten(image.Name, 100))
 	}
 
 	t.Image = image
 	return nil
 }
 
-// lacksConfig reports whether an image seems to have been uploaded without its configuration, as
-// the scagent command of release 4 does. It is false for an unresolved reference, which gets its
-// configuration later. An image that really has no ENTRYPOINT, CMD, WORKDIR or USER looks the same,
-// so the retry of a job that uses -entrypoint refuses it too.
+// lacksConfig reports whether an image has no ENTRYPOINT, CMD, WORKDIR or USER. It is false for an
+// unresolved reference, which gets its configuration later.
 func lacksConfig(image *tasks.Image) bool {
 	return len(image.Variants) > 0 && !slices.ContainsFunc(image.Variants, func(v tasks.ImageVariant) bool {
 		hasCommand := len(v.Entrypoint) > 0 || len(v.Cmd) > 0

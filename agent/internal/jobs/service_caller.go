@@ -24,7 +24,7 @@ const (
 	UserHeader   = "Scagent-User"
 	CallerHeader = "Scagent-Caller"
 
-	FirstHostHeader = "Scagent-First-Host" // an older leader ignores it, and just reuses fewer results
+	FirstHostHeader = "Scagent-First-Host"
 )
 
 // Caller identifies who is performing an operation. Its fields mean the same as tasks.Options.Owner

@@ -41,7 +41,6 @@ func (svc *Service) overview(ref Ref) (none api.RunOverview, _ error) {
 		overview.Retried = svc.hasRetries(ref.ID)
 	}
 
-	overview.NeedsRelease = uint8(svc.backend.ReleaseOf(s.Run))
 	overview.Removed = svc.removalOf(s.Run)
 
 	err = svc.describeStart(ref.ID, &overview)
@@ -57,19 +56,16 @@ type Results struct {
 	Tasks   iter.Seq[api.TaskStatus] // one at a time, because the output of many tasks is large
 }
 
-// UnmarshalJSON reads a api.TaskStatus or a api.RunStatus.
+// UnmarshalJSON reads an api.TaskStatus or an api.RunStatus.
 func (r *Results) UnmarshalJSON(b []byte) error {
 	var run api.RunStatus
 	if err := json.Unmarshal(b, &run); err != nil {
 		return err
 	}
 	if run.Tasks == nil {
-		err := json.Unmarshal(b, &r.Task)
-		api.FillOlder(r.Task)
-		return err
+		return json.Unmarshal(b, &r.Task)
 	}
 
-	api.FillOlder(&run)
 	*r = Results{Run: run.Run, Several: run.Several, Tasks: slices.Values(run.Tasks)}
 	return nil
 }

@@ -135,7 +135,7 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	defer held.release()
 	held.holdNamed(body)
 
-	return owners.uploadNew(ctx, pool, func(ctx context.Context) (*http.Response, error) {
+	return owners.uploadNew(ctx, func(ctx context.Context) (*http.Response, error) {
 		return owners.submitToPool(ctx, pool, c, bytes.NewReader(body))
 	})
 }
@@ -174,7 +174,6 @@ func submitted(run *master.Run) api.Submitted {
 		s.Tasks[i] = api.SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
 
-	s.OlderWorkers = run.OlderWorkers()
 	s.JobSeveral = retriesSeveral(run)
 	s.Retries = run.Options.Retry > 0
 	s.Ordered = run.Options.Ordered

@@ -75,7 +75,6 @@ type idleMaster struct{}
 
 func (idleMaster) MakeRoom(int64) bool                 { return false }
 func (idleMaster) SetRetain(time.Duration, int, int64) {}
-func (idleMaster) Need() release.Need                  { return release.Need{} }
 func (idleMaster) ReadsAll() bool                      { return true }
 func (idleMaster) Keeps() (open, unfetched int)        { return 0, 0 }
 
@@ -198,8 +197,7 @@ func (h *host) newProcess() *process {
 		FreeBytes: func(string) int64 { return h.free.Load() },
 		Caches:    budget.New(budget.Config{}),
 
-		Release:   cmp.Or(release.Number(h.release.Load()), release.Current),
-		ReleaseOf: func(node string) release.Number { return release.Number(h.c.hosts[node[1]-'1'].release.Load()) },
+		Release: cmp.Or(release.Number(h.release.Load()), release.Current),
 	})
 	p.handler = p.Handler()
 	h.process.Store(p)

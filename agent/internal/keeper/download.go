@@ -82,7 +82,7 @@ func (r *replica) downloadWithin(node, hash string, room int64) error {
 	peers.Header.Set(roomHeader, strconv.FormatInt(room, 10))
 
 	err := r.files.store.Pull(ctx, peers.Origin(node, Path+"files/"), hash, min(room, 1<<62))
-	if errors.Is(err, blob.ErrTooLarge) { // keepers of earlier versions ignore the header
+	if errors.Is(err, blob.ErrTooLarge) {
 		return fmt.Errorf("%w: the file is larger than the %d bytes available; hint: free some space on that host", blob.ErrFull, room)
 	}
 	return err

@@ -31,7 +31,7 @@ const (
 type endedSet struct {
 	Pool  string `json:"pool"` // the id of the keepers' node
 	Epoch uint64 `json:"epoch"`
-	Boot  int64  `json:"boot,omitempty"` // from Settings.Boot; 0 if an older release wrote the record
+	Boot  int64  `json:"boot,omitempty"` // from Settings.Boot; 0 in old records
 }
 
 func (r *replica) asEndedSet() endedSet {

@@ -9,7 +9,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 const (
@@ -77,16 +76,10 @@ func (v *view) successors(leader uint64) iter.Seq2[member, status] {
 }
 
 // roomiestSuccessor returns the possible successor with the most free space, or the zero value if
-// there is none. It skips keepers that are too old to read the stored jobs, because they would give
-// up leadership again.
+// there is none.
 func (t *Term) roomiestSuccessor(v *view) (best member, free int64) {
-	var need release.Need
-	if m := t.master.Load(); m != nil {
-		need = (*m).Need()
-	}
-
 	for m, s := range v.successors(t.r.ID) {
-		if s.FreeBytes > free && t.r.releaseOf(m.Node, s.Release) >= need.Release {
+		if s.FreeBytes > free {
 			best = m
 			free = s.FreeBytes
 		}

@@ -50,9 +50,6 @@ type Config struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Alive reports whether a node is a member that is not suspected to have failed.
 	Alive func(node string) bool
-	// ReleaseOf returns a member's release as far as gossip reveals it, or release.Any for a node
-	// that isn't a member.
-	ReleaseOf func(node string) release.Number
 	// TravelTime returns how much to add to timeouts for a distant node, as
 	// membership.Pool.TravelTime does.
 	TravelTime func(node string) time.Duration

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // CheckCount returns an error unless a pool may have n keepers.
@@ -133,7 +134,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		}
 
 		if !hasNode(own.Wanted, h.Node) {
-			if err := k.checkRelease(h, st); err != nil {
+			if err := release.Check(h.Name, st.Release); err != nil {
 				return err
 			}
 		}

@@ -30,10 +30,10 @@ const (
 // status is what a host reports about itself. A host that isn't a keeper sets only the fields above
 // Pool.
 type status struct {
-	Format      int            // the newest log entry format that it supports
-	Release     release.Number // 0 before release 5
-	FreeBytes   int64          // on its disk
-	RetainBytes int64          // how many bytes of finished jobs it would keep
+	Format      int // the newest log entry format that it supports
+	Release     release.Number
+	FreeBytes   int64 // on its disk
+	RetainBytes int64 // how many bytes of finished jobs it would keep
 
 	HasCopy    bool            // it has a replica, possibly closed, or is Gone
 	Gone       bool            // it remembers being a keeper, but started without a replica

@@ -40,8 +40,7 @@ type Settings struct {
 	RetainTasks int
 	RetainBytes int64
 
-	// Releases is the release that each keeper last reported, by node id. Leaders before release 5
-	// drop this field.
+	// Releases is the release that each keeper last reported, by node id.
 	Releases map[string]release.Number `json:",omitempty"`
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
@@ -59,8 +58,6 @@ type Master interface {
 	SetRetain(age time.Duration, tasks int, bytes int64)
 	// Keeps returns how many tasks have not ended, and how many runs have files that nobody has fetched.
 	Keeps() (open, unfetched int)
-	// Need returns the oldest release that can run the stored jobs.
-	Need() release.Need
 	// ReadsAll reports whether this release could read all records.
 	ReadsAll() bool
 }

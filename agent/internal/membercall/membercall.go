@@ -3,16 +3,12 @@
 //
 //	call := membercall.Call{Method: http.MethodGet, Node: id, Path: "/scagent/v1/cache", MaxAnswerBytes: 2 << 20}
 //	err := call.Do(ctx, client, &cache)
-//	if membercall.LacksRoute(err) {
-//		// The member runs an older release.
-//	}
 package membercall
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -43,12 +39,6 @@ type StatusError struct {
 }
 
 func (e *StatusError) Error() string { return "its agent responded with " + e.Status }
-
-// LacksRoute reports whether an error of Call.Do means that the member is too old to have the route.
-func LacksRoute(err error) bool {
-	var status *StatusError
-	return errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusMethodNotAllowed)
-}
 
 // Do sends the request, and decodes the response into answer. The client must accept node IDs as host names.
 func (c Call) Do(ctx context.Context, client *http.Client, answer any) error {

@@ -52,16 +52,12 @@ func (s *Service) OfPool(ctx context.Context) (api.PoolJobs, error) {
 	err := requests.Wait()
 
 	slices.Sort(all.Silent)
-	slices.Sort(all.TooOld)
 	all.Jobs = largest(all.Jobs)
 	return all, err
 }
 
 func addAnswer(all *api.PoolJobs, agent string, jobs []api.PoolJob, err error) {
-	switch {
-	case membercall.LacksRoute(err):
-		all.TooOld = append(all.TooOld, agent)
-	case err != nil:
+	if err != nil {
 		all.Silent = append(all.Silent, agent)
 	}
 

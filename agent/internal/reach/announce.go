@@ -18,11 +18,8 @@ import (
 //	0       1     type, MessageAnnounce
 //	1       16    run
 //	17      16    first 16 bytes of the master's node id, decoded from base32
-//	33      5·n   first 5 bytes of the id of each addressed node; n = 0: every worker
-//
-// A master addresses one node, and appends dialMark. Up to release 7, a master may address many
-// nodes in a broadcast, and dials only after 150 ms. Workers of those releases read the mark as
-// just another node.
+//	33      5     first 5 bytes of the worker's node id
+//	38      5     dialMark
 //
 // An announcement can only make a worker dial, and never starts or stops a task. The master sends
 // it while dialing the worker itself, and its offer uses whichever link opens first. A worker that
@@ -42,7 +39,7 @@ const (
 	announceTries  = 3                     // dials per announcement
 	announceAgain  = 20 * time.Millisecond // mean wait before another try
 
-	// dialMark is the last entry of the addressed nodes if the master is already dialling.
+	// dialMark says that the master is already dialling.
 	dialMark = "\x00\x00\x00\x00\x00"
 	// headStart is how long a worker waits for the master's dial before dialing itself, so that a
 	// link usually costs only one handshake. It is extended for a distant master.
@@ -81,13 +78,12 @@ func (c *Connector) onAnnouncement(msg []byte) {
 		return
 	}
 
-	masterDials := bytes.HasSuffix(addressed, []byte(dialMark))
-	if masterDials && c.isClosed(master) {
+	if c.isClosed(master) {
 		return // the master accepts no connections, so our dial couldn't be faster
 	}
 
 	// The master's dial cannot reach a node that accepts no connections.
-	expectsDial := masterDials && !self.Closed && !self.Relayed
+	expectsDial := !self.Closed && !self.Relayed
 
 	// If too many dials are running, the master's own dial opens the link.
 	c.spawn(func(ctx context.Context) {

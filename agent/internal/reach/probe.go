@@ -224,7 +224,7 @@ func (c *Connector) requestProbes() probed {
 		if isNear(m) {
 			found = &near
 		}
-		if list, err := c.requestProbe(m.ID); err == nil { // otherwise it runs an older version, or is busy
+		if list, err := c.requestProbe(m.ID); err == nil { // otherwise it is busy
 			found.asked++
 			found.open = append(found.open, list...)
 		}

@@ -2,7 +2,6 @@ package reach
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -135,8 +134,7 @@ func (c *Connector) tryStranger(h beacon.Heard) (failed bool) {
 }
 
 func (c *Connector) logNotJoined(h beacon.Heard, err error) {
-	needsNoLog := c.Context.Err() != nil || errors.Is(err, membership.ErrVersion) // the pool itself logs ErrVersion
-	if err == nil || needsNoLog {
+	if err == nil || c.Context.Err() != nil {
 		return
 	}
 

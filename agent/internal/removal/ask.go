@@ -8,7 +8,7 @@ import (
 )
 
 func (m knownMember) host(id string) api.KnownHost {
-	h := api.KnownHost{ID: id, Name: m.Name, LastSeen: api.Time{Time: m.Seen}, Outdated: m.Outdated}
+	h := api.KnownHost{ID: id, Name: m.Name, LastSeen: api.Time{Time: m.Seen}}
 	if len(m.Addrs) > 0 {
 		h.Addr = m.Addrs[0].String()
 	}
@@ -37,7 +37,7 @@ func (r *Remover) lastingHosts() (hosts []api.KnownHost) {
 func (r *Remover) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (leftOut []api.KnownHost) {
 	var witnesses []string
 	for _, h := range stay {
-		if h.Present && !h.Outdated && h.ID != r.conns.ID {
+		if h.Present && h.ID != r.conns.ID {
 			witnesses = append(witnesses, h.ID)
 		}
 	}
@@ -75,7 +75,7 @@ func (r *Remover) deliver(hosts []api.KnownHost, absentToo bool) {
 		case h.ID == r.conns.ID:
 			h.Updated = true
 			h.FileProblem = r.rotation.FileProblem()
-		case !h.Outdated && (h.Present || absentToo):
+		case h.Present || absentToo:
 			visited[h.ID] = h
 			ids = append(ids, h.ID)
 		}

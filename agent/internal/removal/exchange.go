@@ -249,15 +249,8 @@ func isVisitor(alive, absent int) bool {
 	return rand.N(max(1, alive)) < meanVisitors*absent
 }
 
-// reachable returns the known members whose version serves Path.
-func (r *Remover) reachable() (ids []string) {
-	for id, m := range r.known() {
-		if !m.Outdated {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
+// reachable returns the known members.
+func (r *Remover) reachable() []string { return slices.Collect(maps.Keys(r.known())) }
 
 // catchUp asks the known members for removals, and adopts the one that most of them have. offered has the grants
 // that have already arrived, by sender. catchUp logs its error.

@@ -50,7 +50,6 @@ func (r *Remover) noteMembers(ctx context.Context) {
 			Name:      m.Name,
 			Addrs:     m.Endpoints,
 			Seen:      now,
-			Outdated:  !m.Traits.Has(membership.KnowsRemovals),
 			Transient: m.Traits.Has(membership.Transient),
 			Shared:    old.Shared || m.Traits.Has(membership.Replicated),
 		}

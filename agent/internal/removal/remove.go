@@ -157,12 +157,6 @@ func (r *Remover) checkKeepersStay(ctx context.Context, plan *api.Removal) error
 			return fmt.Errorf("%s is a keeper; hint: first choose keepers without it: scagent keep HOST…", h.Name)
 		}
 	}
-
-	for _, h := range plan.Stay {
-		if h.Outdated && isKeeper(h.ID) {
-			return fmt.Errorf("the scagent on keeper %s is too old to receive the new secret; hint: upgrade it first", h.Name)
-		}
-	}
 	return nil
 }
 

@@ -48,7 +48,6 @@ type knownMember struct {
 	Name      string           `json:"name"`
 	Addrs     []netip.AddrPort `json:"addrs"`
 	Seen      time.Time        `json:"seen"`
-	Outdated  bool             `json:"outdated,omitempty"`  // its release doesn't support removals
 	Transient bool             `json:"transient,omitempty"` // its key lasts only as long as its process
 	Shared    bool             `json:"shared,omitempty"`    // the keepers' node, whose key every former keeper has
 }

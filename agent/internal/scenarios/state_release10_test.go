@@ -46,12 +46,6 @@ func testJobsOfRelease10(t *testing.T, archive string, agents int) {
 
 // checkJobsOfRelease10 checks the jobs of the archive that is unpacked in dir.
 func (s *storedJobs) checkJobsOfRelease10(dir, nextOfSchedule string, agents int) {
-	for _, name := range []string{"home", "discarding", "interpreted", "limited"} {
-		if got := s.overview(name).NeedsRelease; got != 10 {
-			s.t.Errorf("the job %s needs release %d, want 10", name, got)
-		}
-	}
-
 	s.checkJobsOfRelease9(dir, nextOfSchedule, agents)
 
 	s.want(s.ids["home"], storedResult{output: os.Getenv("HOME") + "\n"})

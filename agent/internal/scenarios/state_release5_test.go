@@ -42,8 +42,8 @@ func (s *storedJobs) checkJobsOfRelease5(nextOfSchedule string) {
 	s.want(s.ids["secret"], storedResult{output: "10\n"})
 	s.checkCheckpoint()
 
-	if job := s.overview("python"); job.Queued != 2 || job.Tasks[0].Kind != tasks.Python || job.NeedsRelease != 5 {
-		s.t.Errorf("the job python is %+v, want 2 queued calls that need release 5", job)
+	if job := s.overview("python"); job.Queued != 2 || job.Tasks[0].Kind != tasks.Python {
+		s.t.Errorf("the job python is %+v, want 2 queued calls", job)
 	}
 }
 

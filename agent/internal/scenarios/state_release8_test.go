@@ -59,10 +59,6 @@ func (s *storedJobs) checkJobsOfRelease8(dir, nextOfSchedule string, agents int)
 }
 
 func (s *storedJobs) checkAlways() {
-	if got := s.overview("unfinished").NeedsRelease; got != 8 {
-		s.t.Errorf("the job with -always needs release %d, want 8", got)
-	}
-
 	s.want(s.ids["always"], storedResult{exit: 3, files: map[string]string{"built": "half\n"}})
 	s.want(s.ids["unfinished"], storedResult{exit: 3, files: map[string]string{"built": "late\n"}})
 
@@ -93,8 +89,8 @@ func (s *storedJobs) keptChanges(name string) map[string]string {
 
 // checkSnapshot reads the file of a snapshot as a worker does. Its job cannot run, because the archive has no program.
 func (s *storedJobs) checkSnapshot(blobDir string) {
-	if job := s.overview("snapshot"); job.Queued != 1 || job.Tasks[0].Image != "mine" || job.NeedsRelease != 8 {
-		s.t.Errorf("the job snapshot is %+v, want a queued task in the image mine that needs release 8", job)
+	if job := s.overview("snapshot"); job.Queued != 1 || job.Tasks[0].Image != "mine" {
+		s.t.Errorf("the job snapshot is %+v, want a queued task in the image mine", job)
 	}
 
 	blobs := s.readBlobs(blobDir)

@@ -5,8 +5,8 @@
 // of the same service share state directories, jobs and keys. Two agents are kept apart if their
 // secrets differ, or if their names differ and they have no function in common.
 //
-// Releases up to 8 recorded neither secrets nor functions, so their directories are judged by the
-// agent's name and by their jobs.
+// A directory without a service record lists neither secrets nor functions, so it is judged by the
+// agent's name and by its jobs.
 package service
 
 import (

@@ -3,9 +3,6 @@ package session
 import (
 	"context"
 	"time"
-
-	"github.com/scagent/scagent/agent/internal/jobs"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // outageLimit is how long a session waits for a failed node to come back. TCP keep-alive gives up
@@ -17,10 +14,7 @@ const outageLimit = 2 * time.Minute
 // pool, or has been failed for too long. If only the node's agent exits, no timeout is needed,
 // because its host closes the connection.
 func (s *Service) whileExpected(ctx context.Context, node string) (context.Context, context.CancelFunc) {
-	m, _ := s.Conns.Pool.Member(node)
-	isOlder := m.DocumentKnown && !jobs.ReleaseOf(&m).Has(release.LongLeases)
-
-	if s.FixedLease || isOlder {
+	if s.FixedLease {
 		return s.Conns.WhilePresent(ctx, node)
 	}
 	return s.Conns.WhileExpected(ctx, node, outageLimit)

@@ -87,11 +87,7 @@ func errorOf(res *http.Response, worker string) error {
 	var e api.Error
 	json.NewDecoder(io.LimitReader(res.Body, maxErrorBytes)).Decode(&api.ErrorBody{Error: &e}) // may fail, since the port sends some errors as plain text
 
-	lacksRoute := res.StatusCode == http.StatusNotFound || res.StatusCode == http.StatusMethodNotAllowed
-	switch {
-	case lacksRoute || e.UnknownField != "":
-		return refusal(api.CodeUnsupported, "this command needs a newer scagent on worker %s; hint: upgrade and restart its agent", worker)
-	case e.Message == "":
+	if e.Message == "" {
 		return refusal(api.CodeWorkerAway, "worker %s responded with %s; hint: find the cause with: scagent doctor", worker, res.Status)
 	}
 	return &api.Error{Code: e.Code, Message: tasks.Clean(e.Message), Status: res.StatusCode}

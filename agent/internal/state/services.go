@@ -29,8 +29,8 @@ type Services struct {
 	old   sync.Map        // an oldDir for each directory without a record, by path
 }
 
-// oldDir caches what this process has learned about the agent that last started in a directory from
-// release 8 or older.
+// oldDir caches what this process has learned about the agent that last started in a directory
+// without a service record.
 type oldDir struct {
 	service.Other
 	start       string
@@ -177,7 +177,7 @@ func (s *Services) describe(dir string) service.Other {
 	return other
 }
 
-// describeOld describes the agent of a directory from release 8 or older. Its secret can only be
+// describeOld describes the agent of a directory without a service record. Its secret can only be
 // learned while it is running, and its functions only once it has stopped.
 func (s *Services) describeOld(dir, name string) service.Other {
 	stored, isKnown := s.old.Load(dir)

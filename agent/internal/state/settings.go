@@ -39,7 +39,7 @@ type Values struct {
 	Remote *Outage `json:"remote,omitempty"`
 
 	invite.List
-	OpenPool OpenPool `json:"open_pool,omitzero"` // written only by releases up to 11
+	OpenPool OpenPool `json:"open_pool,omitzero"` // read from existing files, but never set
 }
 
 // Outage describes how a worker was taken out of use. Its fields mean the same as Values.Vacated

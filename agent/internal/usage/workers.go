@@ -87,10 +87,7 @@ func (s *Service) ofWorker(ctx context.Context, node string, ids []tasks.ID) []a
 	var list []api.TaskUsage
 	call := membercall.Call{Method: http.MethodPost, Node: node, Path: Path, Body: ids, MaxAnswerBytes: maxBodyBytes}
 
-	switch err := call.Do(ctx, s.Client, &list); {
-	case membercall.LacksRoute(err):
-		return unmeasured(ids, api.UnmeasuredOldWorker)
-	case err != nil:
+	if err := call.Do(ctx, s.Client, &list); err != nil {
 		return unmeasured(ids, api.UnmeasuredNoAnswer)
 	}
 	return list

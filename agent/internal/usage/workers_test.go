@@ -27,8 +27,8 @@ func (fakeWorkers) RoundTrip(r *http.Request) (*http.Response, error) {
 	case "silent":
 		<-r.Context().Done()
 		return nil, r.Context().Err()
-	case "old":
-		w.WriteHeader(http.StatusNotFound)
+	case "failing":
+		w.WriteHeader(http.StatusInternalServerError)
 	case "liar":
 		ids = []tasks.ID{{1}}
 	}
@@ -49,7 +49,7 @@ func TestEachRunningTaskHasFiguresOrAReason(t *testing.T) {
 			{ID: tasks.ID{1}, State: tasks.StateRunning, WorkerID: "good"},
 			{ID: tasks.ID{2}, State: tasks.StateRunning, WorkerID: "good", Retry: tasks.ID{20}},
 			{ID: tasks.ID{3}, State: tasks.StateRunning, WorkerID: "silent"},
-			{ID: tasks.ID{4}, State: tasks.StateRunning, WorkerID: "old"},
+			{ID: tasks.ID{4}, State: tasks.StateRunning, WorkerID: "failing"},
 			{ID: tasks.ID{5}, State: tasks.StateRunning, WorkerID: "liar"},
 			{ID: tasks.ID{6}, State: tasks.StateDone, WorkerID: "good"},
 		})
@@ -58,7 +58,7 @@ func TestEachRunningTaskHasFiguresOrAReason(t *testing.T) {
 			{ID: tasks.ID{1}, MemoryBytes: 1},
 			{ID: tasks.ID{2}, MemoryBytes: 20},
 			{ID: tasks.ID{3}, Unmeasured: api.UnmeasuredNoAnswer},
-			{ID: tasks.ID{4}, Unmeasured: api.UnmeasuredOldWorker},
+			{ID: tasks.ID{4}, Unmeasured: api.UnmeasuredNoAnswer},
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("Of = %v, want %v", got, want)

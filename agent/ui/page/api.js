@@ -3,7 +3,6 @@
 // because another program can serve the page below a prefix, and without a token.
 
 import { lines } from './format.js';
-import { unknownParameter } from './oldtext.js';
 
 const stored = `token ${location.pathname}`;
 let token = sessionStorage.getItem(stored) ?? '';
@@ -31,7 +30,6 @@ export async function request(method, path, body, signal, headers = {}) {
 	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // a body that isn't JSON isn't from an agent
-	if (unknownParameter(e) === 'job') return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
 	throw Object.assign(new Error(lines(e?.message) ?? `HTTP status ${r.status}`), { status: r.status, code: e?.code });
 }
 

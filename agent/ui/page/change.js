@@ -18,9 +18,7 @@ async function send(r, change) {
 	noteChange();
 }
 
-const reason = (e) => (e.code === 'not_found' ? 'This job’s agent is too old to change jobs. Upgrade and restart it.' : e.message);
-
-const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? 'held' : 'released'), (e) => ask('Can’t change the job', reason(e)));
+const hold = (r, held) => send(r, { hold: held }).then(() => say(held ? 'held' : 'released'), (e) => ask('Can’t change the job', e.message));
 
 function openChange(r) {
 	const priority = el('input', { id: 'priority', type: 'number', min: -32768, max: 32767, required: true, value: r.priority ?? 0 });
@@ -42,7 +40,7 @@ function openChange(r) {
 			if (Object.keys(change).length) await send(r, change);
 			d.close();
 		} catch (err) {
-			fill(error, reason(err));
+			fill(error, err.message);
 		}
 	});
 }

@@ -9,7 +9,7 @@ const maxTasks = 8;
 let tasks = [];
 let due = 0; // time of the next request
 
-// refresh reads the tasks every 2 s while the card is drawn. An older agent lacks the route.
+// refresh reads the tasks every 2 s while the card is drawn.
 async function refresh() {
 	if (Date.now() < due || document.hidden || !now.info?.roles.includes('worker')) return;
 	due = Infinity;

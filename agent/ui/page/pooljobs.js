@@ -10,7 +10,6 @@ import { members, on } from './store.js';
 
 const timeout = 60000; // the agent may wait for many silent masters
 const refusals = {
-	not_found: 'This agent is too old to list the pool’s jobs. Upgrade it.',
 	worker_token: 'This host has only a worker token. To see the pool’s jobs, use a host that can submit jobs.',
 };
 
@@ -80,8 +79,7 @@ function draw() {
 	fill(about,
 		el('p', holders(jobs)),
 		error ? el('p.warn', error) : el('p.note', state, hint),
-		omitted(answer.silent, 'didn’t respond'),
-		omitted(answer.too_old, 'need an upgrade'));
+		omitted(answer.silent, 'didn’t respond'));
 
 	list.box.hidden = !jobs.length;
 	list.set(jobs);

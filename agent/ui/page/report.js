@@ -36,7 +36,7 @@ export class Report {
 			const rows = several ? jobRows(report, await addressesOf(report)) : taskRows(report);
 			if (version === this.version) fill(this.box, failures(report), rows.some(([, value]) => value) && fields(rows));
 		} catch (e) {
-			if (e.status === 404) return; // an older agent lacks the route
+			if (e.status === 404) return; // the job was removed
 			setTimeout(() => { this.version = null; }, retryAfter);
 		}
 	}

@@ -2,7 +2,6 @@
 // ../testdata/rules.json has cases that top and the page must both pass.
 
 import { count, lines, seconds } from './format.js';
-import { causeOf, waitOf } from './oldtext.js';
 
 const overload = 1.5; // load per CPU above which a worker is slow
 const badShare = 10; // a run is red if at least 1 in this many ended tasks failed
@@ -55,7 +54,7 @@ export function runState(r) {
 }
 
 // isOnTime reports whether an -at or -every job is just waiting for its start time, which needs no warning.
-export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code) && !waitOf(x).detail;
+export const isOnTime = (x) => ['time', 'schedule'].includes(x.wait?.code) && !x.wait.detail;
 
 // failedRuns returns how many runs of a schedule have failed. It is 0 for other jobs.
 export const failedRuns = (x) => x.wait?.schedule?.failed ?? 0;
@@ -63,7 +62,7 @@ export const failedRuns = (x) => x.wait?.schedule?.failed ?? 0;
 // waitText returns why a run waits, as a line of its own.
 export function waitText(r) {
 	if (!r.waits) return 'waiting for its turn';
-	const { code, bound } = waitOf(r);
+	const { code, bound } = r.wait ?? {};
 	const hasOwnVerb = ['resource', 'backlog'].includes(code) && !bound;
 	return lines(isOnTime(r) || hasOwnVerb ? r.waits : `waiting: ${r.waits}`);
 }
@@ -105,7 +104,7 @@ const reasons = {
 
 function failureText(t) {
 	const { reason, error = '', exit_code: status, signal } = t;
-	const { code, program } = causeOf(t);
+	const { code, program } = t.cause ?? {};
 	const words = reasons[reason] ?? reason;
 	if (code === 'no_program') return `"${program}" not found`;
 	if (['out_of_memory', 'moved', 'overlay'].includes(code)) return error;
@@ -122,7 +121,7 @@ export function cause(t) {
 
 // details returns what a task waits for, or why it did not succeed.
 export function details(t) {
-	if (t.state === 'cancelled') return ['halted', 'not_started'].includes(causeOf(t).code) ? lines(t.error) : '';
+	if (t.state === 'cancelled') return ['halted', 'not_started'].includes(t.cause?.code) ? lines(t.error) : '';
 	return hasFailed(t) ? cause(t) : lines(t.waits) ?? '';
 }
 

@@ -4,11 +4,11 @@ import { get } from './api.js';
 import { bytes, took } from './format.js';
 import { changed } from './store.js';
 
-const reasons = { no_answer: 'no answer from the worker', old_worker: "the worker's scagent is too old", platform: 'the worker does not run Linux' };
+const reasons = { no_answer: 'no answer from the worker', platform: 'the worker does not run Linux' };
 const maxAge = 30 * 60000; // older samples are dropped
 let shown = { list: [] }; // the run or task being viewed
 
-// measure reads a run's or task's usage, at most every 2 s. An older agent lacks the route. started is when the task's
+// measure reads a run's or task's usage, at most every 2 s. started is when the task's
 // attempt began, as each attempt has its own samples.
 export async function measure(id, started) {
 	if (id !== shown.id || started !== shown.started) shown = { id, started, list: [], samples: [], due: 0 };

@@ -61,7 +61,7 @@ func runData(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *dataOpti
 	case o.given.Replaces:
 		return cmdutil.ExitOK, cl.SetData(ctx, o.given.Raw)
 	case !onlyPrints:
-		return cmdutil.ExitOK, changeKeys(ctx, cl, o.keys)
+		return cmdutil.ExitOK, cl.ChangeData(ctx, o.keys)
 	}
 
 	raw, err := ownData(ctx, cl)
@@ -69,23 +69,6 @@ func runData(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *dataOpti
 		return 0, err
 	}
 	return cmdutil.ExitOK, e.Write(string(raw) + "\n")
-}
-
-// changeKeys asks the agent to merge change into its data. Agents up to release 9 can't do that, so
-// for them it reads the data, merges the change and writes the result back.
-func changeKeys(ctx context.Context, cl *client.Client, change api.DataChange) error {
-	if err := cl.ChangeData(ctx, change); !cmdutil.LacksRoute(err) {
-		return err
-	}
-
-	raw, err := ownData(ctx, cl)
-	if err != nil {
-		return err
-	}
-	if raw, err = change.Apply(raw); err != nil {
-		return err
-	}
-	return cl.SetData(ctx, raw)
 }
 
 // printDataOfHosts prints the data of the hosts selected with -on, as far as this agent knows it.

@@ -34,9 +34,6 @@ func runBackup(e *cmdutil.Env, o *cmdutil.Common, dir string) error {
 	}
 
 	archive, err := cl.Backup(ctx)
-	if cmdutil.LacksRoute(err) {
-		return cmdutil.OldAgentError{What: "journal backup"}
-	}
 	if err != nil {
 		return err
 	}
@@ -61,7 +58,7 @@ func describeBackup(e *cmdutil.Env, dir, node string, keepers *api.Keepers) erro
 	case hasPool:
 		e.Status("backup complete, including the keepers' jobs; hint: to restore it, %s; hint: if all keepers are lost, then run: scagent keep -recover", start)
 	case isKeeper:
-		return fmt.Errorf("the backup in %s doesn't include the keepers' jobs, because this keeper's agent is too old; hint: upgrade and restart it, then back up again", dir)
+		return fmt.Errorf("the backup in %s doesn't include the keepers' jobs, although this host is a keeper; hint: check the keepers with: scagent keep", dir)
 	default:
 		e.Status("backup complete; hint: to restore it, %s", start)
 	}

@@ -23,7 +23,9 @@ import (
 // MonitorCommand is "scagent monitor".
 var MonitorCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(checkPatterns), runMonitor)
 
-func checkPatterns(patterns []string) error { return cmdflag.ParseAll(patterns, busmessage.ParsePattern) }
+func checkPatterns(patterns []string) error {
+	return cmdflag.ParseAll(patterns, busmessage.ParsePattern)
+}
 
 // runMonitor prints the events of the pool.
 func runMonitor(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, patterns []string) (int, error) {

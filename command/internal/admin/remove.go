@@ -65,7 +65,6 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 		return 0, err
 	}
 
-	noteOutdated(e, done.Stay, "copy this host's secret file (or the output of scagent secret token) there, and restart the agent")
 	noteStaleFiles(e, done.Stay)
 	noteLeftOut(e, done.LeftOut, "to keep it in the pool, copy this host's secret file there")
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
@@ -105,7 +104,6 @@ func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 	table := strings.TrimSuffix(formatRemoval(plan, "will be removed", prospectOfHost), "\n")
 	e.Messages().Print(message.Status, "this will replace the pool's secret:\n%s", table)
-	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
 	noteLeftOut(e, plan.LeftOut, "to keep it in the pool, run this command on a host that knows it")
 
 	if !e.InTerminal || !e.Confirm("Check that you recognize every host that gets the new secret. Continue?") {
@@ -117,8 +115,6 @@ func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 // prospectOfHost describes what a planned removal will mean for a host that stays in the pool.
 func prospectOfHost(h api.KnownHost) string {
 	switch {
-	case h.Outdated:
-		return "is cut off: older version"
 	case !h.Present:
 		return "gets the new secret or worker token on its return; last seen " + h.LastSeen.Local().Format(time.DateTime)
 	case h.Token:
@@ -157,13 +153,6 @@ func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) str
 		t = append(t, []string{printable.Text(h.Name), h.ID, h.Addr, state(h)})
 	}
 	return t.String()
-}
-
-// noteOutdated warns about members whose version is too old to receive the new secret.
-func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
-	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
-		e.Warn("these members are too old to receive the new secret: %s; hint: %s", names, remedy)
-	}
 }
 
 // noteStaleFiles warns about members that could not write the new secret to their secret files.

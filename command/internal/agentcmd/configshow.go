@@ -106,7 +106,7 @@ func readShownDefaults(file []byte) shownDefaults {
 		return comments.Defaults
 	}
 
-	// Releases up to 5 wrote "_from" but not "_defaults", so use this host's defaults instead.
+	// For a file with "_from" but without "_defaults", use this host's defaults.
 	plain, err := settings{}.options(nil, func(string) string { return "" })
 	if err != nil {
 		return nil

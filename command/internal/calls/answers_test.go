@@ -83,20 +83,6 @@ func TestExceptionsLimitNoWorker(t *testing.T) {
 	})
 }
 
-func TestExceptionOnOlderWorkerFailsItsTask(t *testing.T) {
-	inBubble(t, func(c *caller) {
-		c.start()
-		c.write(`{"id":0,"args":["raise as release 5"]}`)
-		if answer := c.read(); !strings.Contains(string(answer.Result), "KeyError") {
-			c.Errorf("the answer is %+v, want the exception", answer)
-		}
-
-		if run, err := c.client.Run(c.Context(), c.ready.Run); run.Failed != 1 {
-			c.Errorf("%d tasks have failed (%v), want 1", run.Failed, err)
-		}
-	})
-}
-
 func TestJobSaysWhyItWaits(t *testing.T) {
 	inBubble(t, func(c *caller) {
 		c.client = client.ForHandler(c.handler)

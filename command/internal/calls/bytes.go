@@ -22,13 +22,13 @@ import (
 const maxDownloads = 4
 
 // askForBytes marks t so that its function may return its result as a file. The result of a lazy
-// call stays on its worker, if the agent supports that.
+// call stays on its worker.
 func (s *session) askForBytes(t *tasks.Task, r *request) {
 	switch {
 	case r.Group:
 		opaque.Ask(t, opaque.Return, nil)
 		opaque.MarkGroup(t)
-	case r.Lazy && s.agentIsCurrent:
+	case r.Lazy:
 		opaque.Ask(t, opaque.HoldFor(t), r.Held)
 	default:
 		opaque.Ask(t, opaque.Return, r.Held)

@@ -70,8 +70,6 @@ func (c *caller) function(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		if a.Node == "w1" {
 			return tasks.Outcome{Code: tasks.Failed, Value: []byte(`["raised"]`), Encoding: tasks.JSON, Cause: &tasks.Cause{Code: opaque.CauseRaised}}
 		}
-	case `"raise as release 5"`:
-		return tasks.Outcome{Value: []byte(`[7,"scagent-raised","","trace","KeyError"]`), Encoding: tasks.JSON}
 	case `"warn"`:
 		return tasks.Outcome{Value: task.Args[0], Encoding: tasks.JSON, Text: "stale", Cause: &tasks.Cause{SetupWarning: "stale"}}
 	case `"damaged"`:

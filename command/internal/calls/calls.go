@@ -161,8 +161,8 @@ func failureOf(err error, reason string) *failure {
 		return own
 	case errors.As(err, &absent): // omit the upload's name, which the user may not know
 		return newFailure(reasonNoAgent, "%v", absent)
-	case cmdutil.UnknownField(err) != "" || errors.As(err, new(cmdutil.OldAgentError)):
-		return newFailure(reasonTooOld, "%v", cmdutil.OldAgentError{What: "a function in Python or Node.js"})
+	case cmdutil.HasUnknownField(err):
+		return newFailure(reasonTooOld, "%v", cmdutil.WithUpgradeHint(err))
 	case errors.Is(err, tasks.ErrSealed):
 		return errJobStopped
 	case errors.As(err, &rejected):

@@ -246,7 +246,7 @@ func TestAbsentAgentIsNotBlamedOnFile(t *testing.T) {
 	})
 }
 
-func TestOldAgentAsksForUpgrade(t *testing.T) {
+func TestUnknownFieldAsksForUpgrade(t *testing.T) {
 	inBubble(t, func(c *caller) {
 		current := c.handler
 		c.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

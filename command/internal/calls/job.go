@@ -88,7 +88,7 @@ func (f *resultFiles) storedAnswer(ctx context.Context, t *api.TaskStatus) *repl
 	case t.Kind != tasks.Python && answer.Error == nil:
 		return &reply{Error: newFailure(reasonUsage, "this job wasn't created with detach(); hint: get its output with: scagent attach %s", t.Run.Short())}
 	case f.options.Target.Trusted && !t.TrustedWorker && answer.Error == nil:
-		const text = "refusing to read the result: either %s has only a worker token, or the job's agent is too old to tell"
+		const text = "refusing to read the result: either %s has only a worker token, or the job's record doesn't tell"
 		return &reply{Worker: t.Worker, Error: newFailure(reasonUntrusted, text, t.Worker)}
 	}
 

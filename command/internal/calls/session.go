@@ -16,7 +16,6 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -31,7 +30,6 @@ type session struct {
 	prints  *prints
 	project projectCopy
 
-	agentIsCurrent    bool              // the agent supports opaque.Hold and opaque.Options
 	searches          map[demand]search // only feed uses it
 	returned, fetched errgroup.Group    // downloads of returned results, and for fetch requests
 }
@@ -59,7 +57,6 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 		return err
 	}
 
-	s.agentIsCurrent = s.sender.AgentHas(release.Rejoining)
 	s.searches = map[demand]search{}
 	s.prints = newPrints(s.out)
 	s.results = s.newResultFiles(s.sender.NewReceiver(&s.options.Job, s.options.Flags, delivery.Config{Resumer: s.batch.NewResumer()}))

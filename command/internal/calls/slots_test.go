@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -19,7 +18,6 @@ func TestExecutorOutlastsItsWorkers(t *testing.T) {
 			c.Fatal(err)
 		}
 
-		c.backend.Self.Release = release.Current
 		worker := tasks.Worker{ID: apitest.NodeID("w1"), Boot: "1", Name: "w1", Slots: 2, Known: true,
 			Available: true, Kinds: []tasks.Kind{tasks.Python}, Interpreters: []string{"python3"}}
 		c.backend.Pool = append(c.backend.Pool, api.Member{ID: worker.ID, Name: worker.Name, Slots: worker.Slots})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
@@ -43,9 +42,6 @@ func (s *session) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
 func (s *session) setOptions(ctx context.Context, t *tasks.Task, own *opaque.Options) error {
 	if own == nil {
 		return nil
-	}
-	if !s.agentIsCurrent {
-		return newFailure(reasonUsage, "%v", cmdutil.OldAgentError{What: "options of single calls"})
 	}
 
 	opaque.SetOptions(t, own)

@@ -137,7 +137,7 @@ func (f *FakeKeepers) Keep(_ context.Context, r api.KeepRequest) error {
 // for a path in fixed is answered with that value as JSON.
 func KeptAgent(t *testing.T, f *FakeKeepers, fixed map[string]any) string {
 	b := apitest.New(t, Script)
-	b.Self = api.Info{ID: "id-nas", Name: "nas"}
+	b.Self = api.Info{ID: "id-nas", Name: "nas", Release: b.Self.Release}
 	h := server.NewHandler(b, server.Options{Keeping: f})
 	return Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if v, ok := fixed[r.URL.Path]; ok {

@@ -40,17 +40,6 @@ func (e *Env) WarnOf(text string) { e.Warn("%s", printable.Text(text)) }
 // text from another host.
 func (e *Env) NoteOf(text string) { e.Note("%s", printable.Text(text)) }
 
-// Inform calls Status. It is kept because command.Env exposes it.
-//
-// Deprecated: Use Status or Note.
-func (e *Env) Inform(format string, a ...any) { e.Status(format, a...) }
-
-// InformOf prints text as a status message, with control characters escaped. It is kept because
-// command.Env exposes it.
-//
-// Deprecated: Use NoteOf.
-func (e *Env) InformOf(text string) { e.Status("%s", printable.Text(text)) }
-
 // RecordWait records a message that Status has printed about a wait. If the wait ends in an error,
 // Fail doesn't repeat the hints and notes of that message.
 func (e *Env) RecordWait(text string) {
@@ -65,7 +54,7 @@ func (e *Env) Fail(err error) int {
 		return ExitPipe
 	}
 
-	text := printable.Text(InTermsOfFlags(explainOldAgent(err, e.Command).Error(), e.Args))
+	text := printable.Text(InTermsOfFlags(WithUpgradeHint(err).Error(), e.Args))
 	e.Error("%s", message.WithoutRepeats(text, e.waitedFor))
 	return ExitFailed
 }

@@ -26,7 +26,7 @@ func InTermsOfFlags(text string, args []string) string {
 	}
 
 	flag, value, why := m[1], m[2], m[3]
-	if limits, found := strings.CutPrefix(why, "want "); found { // agents still say "want" about slots, for older commands
+	if limits, found := strings.CutPrefix(why, "want "); found { // agents say "want" about slots
 		why = "expected " + limits
 	}
 	return "invalid -" + flag + " " + value + ": " + why

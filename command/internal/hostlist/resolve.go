@@ -18,8 +18,6 @@ type Use struct {
 	Warn func(text string)
 	// NeedsEach is true if the agent itself reports a name in -on that it does not know.
 	NeedsEach bool
-	// Lasts is true for a job that may run long enough to start tasks on hosts that join later.
-	Lasts bool
 }
 
 // NeedsMembers reports whether Resolve has to know the members. A single plain name in -on needs no
@@ -63,8 +61,9 @@ func (u Use) resolve(t *tasks.Target, members []api.Member) error {
 
 	u.checkOn(on, members)
 	u.checkExcept(except, members)
+	u.warnOfExcept(except, members)
 	t.On = on
-	t.Except = u.completeExcept(except, members)
+	t.Except = except
 	return nil
 }
 
@@ -108,37 +107,16 @@ func (u Use) checkExcept(names []string, members []api.Member) {
 	}
 }
 
-// completeExcept adds the full name of each member that -except gives by its short name, because
-// masters up to release 9 only compare whole names. It also warns about names that match no member.
-func (u Use) completeExcept(names []string, members []api.Member) []string {
-	complete := slices.Clone(names)
+// warnOfExcept warns about the names in -except that match no member.
+func (u Use) warnOfExcept(names []string, members []api.Member) {
 	var unmatched []string
-
 	for _, name := range names {
-		found := false
-		for _, m := range members {
-			isExact := m.ID == name || tasks.NameMatches(name, m.Name)
-			isShort := !isExact && tasks.NameExcludes(name, m.Name)
-			if isShort && !slices.Contains(complete, m.Name) {
-				complete = append(complete, m.Name)
-			}
-			found = found || isExact || isShort
-		}
-
-		if !found {
+		isExcluded := func(m api.Member) bool { return m.ID == name || tasks.NameExcludes(name, m.Name) }
+		if !slices.ContainsFunc(members, isExcluded) {
 			unmatched = append(unmatched, name)
 		}
 	}
-
-	// A host that is away now may return while an older keeper still runs the job.
-	if u.Lasts && slices.ContainsFunc(members, func(m api.Member) bool { return m.Keeper && !m.Self }) {
-		for _, name := range unmatched {
-			complete = append(complete, name+".*")
-		}
-	}
-
 	u.warnOf("-except", unmatched, members)
-	return complete
 }
 
 func (u Use) warnOf(flag string, unmatched []string, members []api.Member) {

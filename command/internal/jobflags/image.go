@@ -91,9 +91,6 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 	}
 
 	platforms, err := c.Platforms(ctx, o.Target)
-	if cmdutil.LacksRoute(err) {
-		return cmdutil.OldAgentError{What: "-image"}
-	}
 	if err != nil {
 		return err
 	}
@@ -107,10 +104,6 @@ func (o *Job) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Client) 
 	}
 
 	if o.SendsPrograms() {
-		if err := checkAgentSendsPrograms(ctx, c); err != nil {
-			return err
-		}
-
 		source.Mine = o.mineOptions(e)
 		source.Mine.Progress = o.freezeProgress(ctx, e, c)
 	}

@@ -12,8 +12,8 @@ import (
 
 // SetOptions copies the flags that were given into s. Call it after FindJobs. It also supplies
 // defaults for the time zone of -at and -every, and for how long a detached job waits for workers.
-// The other options are left as they are, either unset or set by a -task file, because older agents
-// reject unknown fields, and a retry keeps the job's value for any option that is unset.
+// The other options are left as they are, either unset or set by a -task file, because a retry
+// keeps the job's value for any option that is unset.
 func (o *Job) SetOptions(s *api.OptionsSpec) {
 	flags := reflect.ValueOf(o.specOfFlags())
 	for _, i := range o.givenFields() {

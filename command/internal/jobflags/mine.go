@@ -58,16 +58,6 @@ func ifFileHidesMine(name string) string {
 	return ""
 }
 
-// checkAgentSendsPrograms returns an error if the agent is too old for -image mine. Checking first
-// saves the user from waiting for a snapshot that would be refused.
-func checkAgentSendsPrograms(ctx context.Context, c *client.Client) error {
-	_, err := c.KeepPack(ctx, strings.Repeat("0", 64), "")
-	if cmdutil.LacksRoute(err) {
-		return cmdutil.OldAgentError{What: "-image mine"}
-	}
-	return err
-}
-
 // mineOptions returns the options of the snapshot.
 func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 	commands := o.calledPrograms(e.Getenv("HOME"))

@@ -40,6 +40,5 @@ func (o *Job) hostUse(e *cmdutil.Env) hostlist.Use {
 	return hostlist.Use{
 		Warn:      func(text string) { o.warnOf(e, text) },
 		NeedsEach: o.RunsOnEach,
-		Lasts:     o.Detach,
 	}
 }

@@ -178,8 +178,8 @@ func (a *attachment) newPrinter() follow.Printer {
 
 func positionOf(e *api.StreamEvent) int { return inputOf(e).Position }
 
-// inputOf returns the map input that a result belongs to. Tasks of other commands, and results from
-// older agents, have no input, so it derives one from the task's index.
+// inputOf returns the map input that a result belongs to. For a task without an input, such as a
+// task of another command, it derives one from the task's index.
 func inputOf(e *api.StreamEvent) *api.StreamInput {
 	return cmp.Or(e.Input, &api.StreamInput{Position: e.Index, Seq: e.Index + 1, Command: e.Result.Command})
 }

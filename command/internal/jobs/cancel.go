@@ -111,7 +111,7 @@ func noteSilentWorkers(e *cmdutil.Env, names []string) {
 // openRuns returns the IDs of the unfinished jobs that were submitted on this host. On a terminal,
 // it first asks the user to confirm that they should be cancelled.
 func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []string, err error) {
-	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // older agents have no keepers
+	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // the next request reports any error
 		return nil, fmt.Errorf("nothing was cancelled: %s", k.WhyNoJobs())
 	}
 

@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // ChangeCommand is "scagent change".
@@ -92,9 +91,6 @@ func changeOwnJobs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ch
 	info, err := cl.Info(ctx)
 	if err != nil {
 		return 0, err
-	}
-	if !cmdutil.ReleaseOf(ctx, cl, &info).Has(release.LimitChanges) {
-		return 0, cmdutil.OldAgentError{What: release.LimitChanges.Name}
 	}
 
 	limit := o.change.Limit

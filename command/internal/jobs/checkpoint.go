@@ -72,27 +72,9 @@ func (f *fetchRun) writeCheckpoints(ctx context.Context) {
 			f.status = f.env.Fail(c.Err)
 		}
 	})
-
-	if cmdutil.LacksRoute(err) {
-		err = f.checkOldAgent(ctx, f.before.Tasks)
-	}
 	if err != nil {
 		f.status = f.env.Fail(err)
 	}
-}
-
-// checkOldAgent is called when the agent is too old to list checkpoints. It returns an
-// OldAgentError if any of the first few tasks that aren't done has a checkpoint. That can happen
-// because an old agent still forwards the status of a task that a newer agent stores.
-func (f *fetchRun) checkOldAgent(ctx context.Context, listed []api.TaskStatus) error {
-	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
-
-	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
-		if t, err := f.client.Task(ctx, brief.ID); err == nil && delivery.HasCheckpoint(t) {
-			return cmdutil.OldAgentError{What: "downloading a checkpoint"}
-		}
-	}
-	return nil
 }
 
 // noteCheckpoint prints the warnings about a downloaded checkpoint. If it is the job's only

@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -32,10 +31,6 @@ func runForget(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *forget
 
 	return eachID(ctx, e, cl, ToRead, ids, func(id tasks.ID) error {
 		job, err := mine.Forget(ctx, id, o.force)
-		if cmdutil.HasCode(err, api.CodeNotFound) {
-			text := "can't delete job " + id.Short() + ": this agent, or the agent that stores the job, is too old; hint: upgrade and restart that agent"
-			return &api.Error{Code: api.CodeNotFound, Message: text}
-		}
 		if err != nil {
 			return err
 		}

@@ -17,9 +17,6 @@ import (
 // listHere lists the tasks that run on the agent's host, for any user.
 func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions) error {
 	list, err := cl.TasksHere(ctx)
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return cmdutil.OldAgentError{What: "-here"}
-	}
 	if err != nil {
 		return err
 	}

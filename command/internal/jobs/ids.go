@@ -131,9 +131,6 @@ func (f *finder) find(ctx context.Context, word string) (tasks.ID, error) {
 
 	id, err := f.findName(ctx, word)
 	switch {
-	case cannotListByOwner(err) && word == lastJob:
-		return id, cmdutil.OldAgentError{What: `the ID "last"`}
-	case cannotListByOwner(err):
 	case err != nil || !id.IsZero():
 		return id, err
 	case word == lastJob:

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -21,10 +18,6 @@ import (
 
 // lastJob is the operand that refers to the user's newest job. No ID can end in this word.
 const lastJob = "last"
-
-// searchLimits are the list sizes that searchLists tries in turn. It starts small, because most
-// names refer to recent jobs.
-var searchLimits = []int{20, 500, maxListed}
 
 // These limits keep noteHiddenName quick, since it only produces a warning.
 const (
@@ -95,61 +88,10 @@ func (f *finder) jobsNamed(ctx context.Context, word string) ([]api.NamedJob, er
 
 	incomplete := false
 	named, err := mine.OnIncomplete(func() { incomplete = true }).Named(ctx, render.If(word != lastJob, word))
-	if !incomplete && !cmdutil.HasCode(err, api.CodeNotFound) {
-		return named, err
+	if incomplete {
+		return nil, fmt.Errorf("can't look up job %q: the keepers didn't respond; hint: use the job's ID, or check the keepers with: scagent keep", word)
 	}
-
-	// Agents and keepers before release 7 have no index of names, so search their lists of jobs.
-	listed, err := searchLists(ctx, mine, word)
-	for _, r := range listed {
-		named = append(named, api.NamedJob{ID: r.ShownID(), Open: r.FinishedAt == nil})
-	}
-
-	slices.SortStableFunc(named, func(a, b api.NamedJob) int { return a.ID.CompareAge(b.ID) })
-	return slices.CompactFunc(named, func(a, b api.NamedJob) bool { return a.ID == b.ID }), err
-}
-
-// searchLists finds the jobs that word can refer to by listing the user's jobs. It is jobsNamed's
-// fallback for older agents.
-func searchLists(ctx context.Context, mine *client.Client, word string) (named []api.RunSummary, _ error) {
-	incomplete := false
-	mine = mine.ByJob().OnIncomplete(func() { incomplete = true })
-
-	for _, limit := range searchLimits {
-		runs, err := mine.Runs(ctx, limit)
-		if err != nil {
-			return nil, err
-		}
-		if incomplete {
-			return nil, fmt.Errorf("can't look up job %q: the keepers didn't respond; hint: use the job's ID, or check the keepers with: scagent keep", word)
-		}
-
-		// A list that is cut short keeps unfinished and retried jobs in preference to others. It is
-		// therefore complete from the first job that is neither of these onwards, and can only lack
-		// older jobs.
-		named = nil
-		noneMissing := false
-		hasNewest := false
-		for _, r := range runs {
-			if r.FinishedAt != nil && r.Retries == nil {
-				noneMissing = true
-			}
-			if r.ScheduledBy.IsZero() && (word == lastJob || r.Name == word) {
-				named = append(named, r)
-				hasNewest = noneMissing
-			}
-		}
-
-		if hasNewest || len(runs) < limit {
-			break
-		}
-	}
-	return named, nil
-}
-
-// cannotListByOwner reports whether an error of findName comes from an agent that is too old for names.
-func cannotListByOwner(err error) bool {
-	return errors.As(err, new(cmdutil.OldAgentError)) || cmdutil.HasCode(err, api.CodeNotFound)
+	return named, err
 }
 
 // noteHiddenName warns if word, which has matched the end of id, is also the name of one of the

@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // onlyMine returns a client that lists only the jobs of this user.
@@ -19,22 +18,18 @@ func onlyMine(ctx context.Context, cl *client.Client) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	if info.Owner == "" {
-		return nil, cmdutil.OldAgentError{What: release.Owners.Name}
-	}
 	return cl.Mine(&info), nil
 }
 
-// noteJobsWithoutOwner warns about unfinished jobs from this host that an older version stored
-// without an owner. They may be this user's, but -mine can't select them.
+// noteJobsWithoutOwner warns about unfinished jobs from this host whose records have
+// no owner. They may be this user's, but -mine can't select them.
 func noteJobsWithoutOwner(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 	info, _ := cl.Info(ctx) // the cancellation reports an agent that does not answer
 	runs, _ := cl.Runs(ctx, maxListed)
 	runs = slices.DeleteFunc(openFromHost(runs, info.ID), func(r api.RunSummary) bool { return r.Owner != "" })
 
 	if n := len(runs); n > 0 {
-		e.Warn("-mine skips %d %s that an older version stored without an owner; hint: cancel by ID instead, using the list from: scagent tasks", n, tasks.Plural(n, "job", "jobs"))
+		e.Warn("-mine skips %d %s stored without an owner; hint: cancel by ID instead, using the list from: scagent tasks", n, tasks.Plural(n, "job", "jobs"))
 	}
 }
 

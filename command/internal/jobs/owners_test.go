@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
@@ -28,18 +26,5 @@ func TestQuestionNamesEachOtherOwnerOnce(t *testing.T) {
 	runs := []api.RunSummary{{Owner: "cy@n1"}, {Owner: "ann@n1"}, {}, {Owner: "bob@n1"}, {Owner: "cy@n1"}}
 	if got, want := otherOwners(runs, ownership.Identity{Owner: "ann@n1"}), "bob@n1, cy@n1"; got != want {
 		t.Errorf("otherOwners = %q, want %q", got, want)
-	}
-}
-
-func TestMineNeedsAnAgentThatKnowsOwners(t *testing.T) {
-	addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.OneKeeper}}, nil)
-	cl, err := cmdtest.NewConsole("").Connect(&cmdutil.Common{Addr: addr})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-
-	if _, err := onlyMine(t.Context(), cl); err == nil || !strings.Contains(err.Error(), "restart the agent") {
-		t.Errorf("onlyMine = %v, want the advice to restart the agent", err)
 	}
 }

@@ -18,9 +18,6 @@ import (
 // listPool lists the open jobs of all agents.
 func listPool(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions) error {
 	all, err := cl.PoolJobs(ctx)
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return cmdutil.OldAgentError{What: "-pool"}
-	}
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 // zero Report. run is the overview for id.
 func reportOf(ctx context.Context, cl *client.Client, id tasks.ID, run *api.RunOverview) (report api.Report) {
 	if run.FinishedAt != nil || run.Schedule != nil {
-		report, _ = cl.Report(ctx, id) // an older agent lacks the route, and the status is useful without it
+		report, _ = cl.Report(ctx, id) // the status is useful without it
 	}
 	return report
 }

@@ -97,8 +97,7 @@ func (t *TaskTable) String() string {
 	return all.Within(t.Width)
 }
 
-// hasSeveralOwners reports whether the rows have more than one owner. It ignores jobs from older
-// versions, which have none.
+// hasSeveralOwners reports whether the rows have more than one owner. It ignores jobs without one.
 func (t *TaskTable) hasSeveralOwners() bool {
 	named := slices.DeleteFunc(slices.Clone(t.owners), func(owner string) bool { return owner == "-" })
 	return len(slices.Compact(named)) > 1

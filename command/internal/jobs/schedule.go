@@ -11,8 +11,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -22,19 +20,6 @@ func IsActiveSchedule(run *api.RunOverview) bool { return run.Schedule != nil &&
 // IsListedSchedule reports whether a job in a list is a schedule that will still start runs.
 func IsListedSchedule(run *api.RunSummary) bool { return run.Wait != nil && run.Wait.Schedule != nil }
 
-// CheckScheduleIsKnown returns an OldAgentError if id is a schedule stored by an older agent, which
-// can't report a schedule's last run or start one on request. run is the overview for id, and
-// command is the command's name, for the message.
-func CheckScheduleIsKnown(id tasks.ID, run *api.RunOverview, command string) error {
-	keptBy := release.Of(release.Peer{NamesOwners: run.Owner != ""})
-	isFromOlderAgent := run.Schedule == nil && !keptBy.Has(release.ScheduleRuns)
-	isTaskOfMap := id != run.Run && run.Task != nil && run.Task.Input != "" // such a task doesn't represent its schedule
-	if isFromOlderAgent && !isTaskOfMap && IsListedSchedule(&run.RunSummary) {
-		return cmdutil.OldAgentError{What: command + " of a schedule", Forwarded: true}
-	}
-	return nil
-}
-
 // shortLastRun returns the short id of the last run of a listed schedule, or "".
 func shortLastRun(run *api.RunSummary) string {
 	if !IsListedSchedule(run) {
@@ -43,7 +28,7 @@ func shortLastRun(run *api.RunSummary) string {
 	if last := run.Wait.Schedule.LastRun; !last.IsZero() {
 		return last.Short()
 	}
-	return oldtext.LastRun(run.Waits)
+	return ""
 }
 
 // withListedID edits waits, the Waits text of a schedule, so that it refers to run by the ID that
@@ -94,10 +79,6 @@ func openResults(ctx context.Context, e *cmdutil.Env, cl *client.Client, id task
 
 	s := stream.Submitted()
 	if !s.Schedule {
-		if err := checkUnmarkedSchedule(ctx, cl, id, &s, e.Command); err != nil {
-			stream.Close()
-			return nil, id, err
-		}
 		return stream, id, nil
 	}
 	stream.Close()
@@ -110,17 +91,6 @@ func openResults(ctx context.Context, e *cmdutil.Env, cl *client.Client, id task
 	return stream, last, err
 }
 
-// checkUnmarkedSchedule calls CheckScheduleIsKnown for a job whose stream has been opened. It is
-// needed because older agents don't mark schedules in the stream.
-func checkUnmarkedSchedule(ctx context.Context, cl *client.Client, id tasks.ID, s *api.Submitted, command string) error {
-	if len(s.Tasks) > 1 { // a schedule's stream lists at most one task
-		return nil
-	}
-
-	run, _ := cl.Run(ctx, id) // the stream reports an agent that is gone
-	return CheckScheduleIsKnown(id, &run, command)
-}
-
 // lastRunOf returns the ID of the last run if id is a schedule, and prints a note about that. For
 // any other job, it returns id unchanged.
 func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) (tasks.ID, error) {
@@ -129,7 +99,7 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 		return id, err
 	}
 	if run.Schedule == nil {
-		return id, CheckScheduleIsKnown(id, &run, e.Command)
+		return id, nil
 	}
 
 	last := run.Schedule.LastRun

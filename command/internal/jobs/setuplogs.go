@@ -67,9 +67,6 @@ func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Logs
 		err = p.follow(ctx)
 	}
 
-	if cmdutil.LacksRoute(err) {
-		return cmdutil.OldAgentError{What: "-stream setup", Forwarded: true}
-	}
 	if err == nil && len(p.setups) == 0 {
 		e.Note("job %s has no setup output; hint: if the workers reused a cached setup, look at the job that first ran it", id.Short())
 	}
@@ -77,8 +74,7 @@ func printSetups(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *Logs
 }
 
 // accompany prints the output of unfinished setups alongside the tasks' output, until stop is
-// called. It ignores errors: an older agent has no setup output, and the task stream reports any
-// other problem.
+// called. It ignores errors, because the task stream reports them.
 func (p *setupPrinter) accompany(ctx context.Context) (stop func()) {
 	if o := p.options; o.JSON || o.attempt > 0 || o.Stream != "both" {
 		return func() {}

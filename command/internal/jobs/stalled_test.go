@@ -16,7 +16,7 @@ import (
 )
 
 func TestWaitSaysOnceWhyJobIsStalled(t *testing.T) {
-	noRoom := api.RunSummary{Waits: tasks.FilesWaitText + "n1"}
+	noRoom := api.RunSummary{Waits: tasks.FilesWaitText + "n1", Wait: &tasks.Wait{Code: tasks.WaitFiles}}
 	noWorker := api.RunSummary{Waits: "1 is too old", Wait: &tasks.Wait{Code: tasks.WaitNoMatch}}
 
 	synctest.Test(t, func(t *testing.T) {

@@ -70,7 +70,7 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
 		run.Waits = withListedID(run.Waits, &last)
 		loadAttempts(ctx, cl, run.Tasks[:min(len(run.Tasks), maxShown)], nil)
-		saved, _ := cl.Checkpoints(ctx, id) // an older agent has none
+		saved, _ := cl.Checkpoints(ctx, id) // the status is useful without them
 		return formatRun(&run, &report, saved, usages, time.Now(), width), nil
 	}
 

@@ -179,16 +179,13 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 }
 
 // runs returns the jobs to list. known is false if tasks must be listed instead, because the
-// options ask for tasks or the agent is too old to list jobs.
+// options ask for tasks.
 func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.RunSummary, known bool, err error) {
 	if o.JSON || len(o.states) > 0 || o.after != "" {
 		return nil, false, nil
 	}
 
 	list, err = cl.Runs(ctx, o.request())
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return nil, false, nil
-	}
 	return list, err == nil, err
 }
 

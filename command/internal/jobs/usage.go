@@ -16,7 +16,7 @@ func measure(ctx context.Context, cl *client.Client, id tasks.ID, run *api.RunOv
 		return nil
 	}
 
-	list, _ := cl.Usage(ctx, id) // an older agent lacks the route, and the status is useful without figures
+	list, _ := cl.Usage(ctx, id) // the status is useful without figures
 	return render.UsagesOf(list)
 }
 

@@ -19,7 +19,6 @@ func TestStatusShowsUsageOfRunningTasks(t *testing.T) {
 	}{
 		{api.TaskUsage{CPUSeconds: 192, CPUPercent: 198, MemoryBytes: 3 << 20}, "3m12s so far, 198% now", "CPU 3m12s (198%), 3.0 MiB"},
 		{api.TaskUsage{MemoryBytes: 1 << 20}, "1.0 MiB now", "CPU 0.0s (0%), 1.0 MiB"},
-		{api.TaskUsage{Unmeasured: api.UnmeasuredOldWorker}, "too old", "too old"},
 	} {
 		if got := formatTask(&run.Tasks[0], run, &api.Report{}, &c.usage, time.Now(), 0); !strings.Contains(got, c.ofTask) {
 			t.Errorf("the status of the task lacks %q:\n%s", c.ofTask, got)

@@ -189,8 +189,6 @@ func (w *waiter) hasAllInputs(ctx context.Context, id tasks.ID) bool {
 func (w *waiter) checkWholeJob(ctx context.Context, id tasks.ID, seen *outcome.Tally) error {
 	run, err := finalOverview(ctx, w.client, follow.NewResumer(w.env, id, follow.RestartPatience), id)
 	switch {
-	case cmdutil.HasCode(err, api.CodeNotFound): // an older agent gives only the results
-		return nil
 	case err != nil:
 		return err
 	case run.Found:

@@ -50,9 +50,6 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 	sent := 0
 	said := time.Now()
 	req := m.request()
-	if err := m.CheckDays(&req.Options); err != nil {
-		return none, err
-	}
 	jobflags.WarnOfUnknownZone(e, &req.Options)
 
 	// Once the last input is sent, the job may start. After a signal, the request must then still

@@ -27,7 +27,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/outputs"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -133,13 +132,13 @@ func (m *mapper) request() api.BatchRequest {
 	r.Options.Halt = m.o.haltOfRun().Text()
 	r.Detachable = !m.o.Detach
 
-	if o := m.o; o.sendsBeyondLimit() && m.AgentHas(release.Reservations) {
+	if o := m.o; o.sendsBeyondLimit() {
 		r.Options.AtOnce = o.AtOnce
 		r.Limit = min(o.AtOnce+minOrderedWindow, master.MaxBatchLimit)
 	}
 
-	r.Starts = !m.o.Detach && m.o.packsEach() && m.AgentHas(release.BatchStarts) // isFull needs to know when tasks start
-	r.Ordered = m.o.keep && (m.o.Detach || m.AgentHas(release.StoredOrder))
+	r.Starts = !m.o.Detach && m.o.packsEach() // isFull needs to know when tasks start
+	r.Ordered = m.o.keep
 	return r
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -36,7 +35,7 @@ func (m *mapper) feed(ctx context.Context) {
 		if !more {
 			isDue := m.whenDue(func() { m.inputErr = err })
 			givesUp := isDue && err != nil || m.brokeOff.Load()
-			if givesUp && m.AgentHas(release.Rejoining) {
+			if givesUp {
 				m.sendUnsent(in.Index) // errors are reported through the batch's events
 			}
 			return
@@ -160,7 +159,6 @@ func (m *mapper) taskWithFiles(ctx context.Context, job *openJob) (*tasks.Task, 
 		job.files = item.UploadedBytes
 	}
 
-	m.FitToAgent(item.Task) // result paths may be dropped: job.places has them, or the agent rejects -detach
 	return item.Task, nil
 }
 
@@ -203,15 +201,10 @@ func (m *mapper) printAtOnce(level message.Level, text string) {
 
 // reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.
 func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
-	more = m.whenDue(func() { m.countUnsent(in, err) })
-
-	switch {
-	case more && m.AgentHas(release.Drafts):
-		return m.sendDraft(in, err) == nil
-	case more && m.o.haltCountsFailures():
-		return m.sendUnsent(in.Index) == nil
+	if !m.whenDue(func() { m.countUnsent(in, err) }) {
+		return false
 	}
-	return more
+	return m.sendDraft(in, err) == nil
 }
 
 // sendDraft adds a failed task to the job, for an input whose real task couldn't be built. This

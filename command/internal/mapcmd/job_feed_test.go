@@ -8,7 +8,6 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func TestFilesOfSilentRunningTasksDoNotHoldUpOthers(t *testing.T) {
@@ -26,7 +25,6 @@ func TestFilesOfSilentRunningTasksDoNotHoldUpOthers(t *testing.T) {
 			}
 
 			l := cmdtest.NewResultLab(t, awaitOther)
-			l.Self.Release = release.Current
 			cmdtest.WriteText(t, "a", strings.Repeat("a", 1<<20))
 			cmdtest.WriteText(t, "b", strings.Repeat("b", 1<<20))
 

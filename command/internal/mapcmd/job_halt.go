@@ -21,9 +21,6 @@ func (o *mapOptions) haltOfRun() tasks.Halt {
 	return halt
 }
 
-// haltCountsFailures reports whether the master must know of inputs that failed before they had a task.
-func (o *mapOptions) haltCountsFailures() bool { return o.Halt.What == "fail" || o.Halt.What == "done" }
-
 // haltMessage returns the message that -halt has stopped the job, or "" if the results so far don't
 // meet its condition. The master's own message isn't enough: it comes only with cancelled tasks,
 // and doesn't count the tasks that ended later.

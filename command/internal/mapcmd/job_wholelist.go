@@ -18,7 +18,6 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -70,7 +69,7 @@ func isRegular(name string) bool {
 // openLister returns a lister for the job's inputs, or nil if their list can't be stored. It must
 // be called before the joblog is modified.
 func (m *mapper) openLister() *lister {
-	if !m.o.hasFiniteList() || m.o.table.total > maxDetachedTasks || !m.AgentHas(release.Drafts) {
+	if !m.o.hasFiniteList() || m.o.table.total > maxDetachedTasks {
 		return nil
 	}
 

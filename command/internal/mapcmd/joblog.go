@@ -20,7 +20,6 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -245,9 +244,9 @@ func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 	}
 
 	resumes := (o.resume || o.resumeFailed) && isRegular(o.joblog)
-	if o.pipe.on || !m.AgentHas(release.Resuming) {
+	if o.pipe.on {
 		if resumes {
-			m.adviseAtOnce("tasks start from the beginning, because checkpoints can't be resumed with -pipe or an older agent")
+			m.adviseAtOnce("tasks start from the beginning, because checkpoints can't be resumed with -pipe")
 		}
 		return
 	}
@@ -258,7 +257,8 @@ func (m *mapper) nameJoblog(ctx context.Context, r *api.BatchRequest) {
 	r.Resumes = resumes
 }
 
-// firstHostname returns the name that this host had at the first start of its agent. With an older agent, it returns the present one.
+// firstHostname returns the name that this host had at the first start of its agent. If that is unknown,
+// it returns the present name.
 func (m *mapper) firstHostname(ctx context.Context) string {
 	info, _ := m.Client.Info(ctx) // if the agent doesn't answer, the submission will report it
 	present, _ := ownership.Hostname()

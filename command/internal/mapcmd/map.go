@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/sender"
-	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -72,17 +71,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	}
 
 	return sender.With(e, &o.Job, o.builder, func(ctx context.Context, s *sender.Sender) (int, error) {
-		if err := s.CheckPatterns(&o.Target); err != nil {
-			return 0, err
-		}
+		s.Client = s.Client.WithSyntax(o.syntaxText())
 
-		if s.AgentHas(release.StoredSyntax) {
-			s.Client = s.Client.WithSyntax(o.syntaxText())
-		}
-
-		if err := s.ChooseShell(common, template.lineWithoutInputs()); err != nil {
-			return 0, err
-		}
+		s.ChooseShell(common, template.lineWithoutInputs())
 		s.ExpectPrograms(common, template.lineWithoutInputs())
 		s.AvoidWindows(common, template.lineWithoutInputs())
 		s.AskForBuilds(common)
@@ -103,7 +94,6 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		}
 
 		sample := m.template.task(sampleInput(o.width(), 1, 1))
-		s.FitToAgent(sample)
 		m.sample = sample
 		s.WarnOfTokenHosts(ctx, sample, o.Target)
 		if err := o.countSlots(ctx, s.Client, sample); err != nil {

@@ -236,9 +236,8 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 	return false, ""
 }
 
-// takeShortLine finds and removes the joblog row that older releases wrote for a short table row,
-// which they didn't pad with empty cells. moved reports that later arguments had shifted into the
-// place of a missing cell.
+// takeShortLine finds and removes a joblog row for a short table row that wasn't padded with empty
+// cells. moved reports that later arguments had shifted into the place of a missing cell.
 func (d *doneJobs) takeShortLine(in *replacement.Input) (found, moved bool) {
 	if in.Short == nil {
 		return false, false

@@ -13,7 +13,6 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/programs"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
@@ -21,7 +20,6 @@ func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {
 		fmt.Fprint(a.Stdout, programs.Expected(a.Task, filepath.FromSlash))
 		return tasks.Outcome{}
 	})
-	lab.Self.Release = release.Current
 
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("script", []byte("#!/usr/bin/env sed\n"), 0o755); err != nil {
@@ -48,7 +46,6 @@ func TestInputsDoNotChooseShellOrSystem(t *testing.T) {
 		fmt.Fprint(a.Stdout, programs.BashSyntax(a.Task), programs.NeedsUnix(a.Task))
 		return tasks.Outcome{}
 	})
-	lab.Self.Release = release.Current
 
 	for line, want := range map[string]string{
 		"map -shell {} ::: source":   "[] false",
@@ -70,7 +67,6 @@ func TestInputsDoNotChooseShellOrSystem(t *testing.T) {
 
 func TestMessagesForUsersOfBashAndParallel(t *testing.T) {
 	lab := cmdtest.NewResultLab(t, func(context.Context, *tasks.Attempt, string) tasks.Outcome { return tasks.Outcome{} })
-	lab.Self.Release = release.Current
 
 	for line, want := range map[string]string{
 		"map cat {1} ::: a":       "{1} is left unchanged",

@@ -7,13 +7,12 @@
 //
 // # Hints
 //
-// A message is a single line of text wherever it is made, because errors also end up in JSON, in logs
-// and in older commands. It marks a remedy with "; hint: " and a further fact with "; note: ":
+// A message is a single line of text wherever it is made, because errors also end up in JSON and in
+// logs. It marks a remedy with "; hint: " and a further fact with "; note: ":
 //
 //	errors.New("conv.sh isn't executable; hint: make it executable with: chmod +x conv.sh")
 //
-// The Printer starts a new line at each marker. Text without markers, such as an error from an older
-// agent, stays on one line.
+// The Printer starts a new line at each marker. Text without markers stays on one line.
 package message
 
 import (

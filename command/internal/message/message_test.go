@@ -14,7 +14,7 @@ func TestFormat(t *testing.T) {
 		want  string
 	}{
 		"status":          {Status, "cancelled 2 jobs", true, "scagent: cancelled 2 jobs\n"},
-		"older agent":     {Error, "it is full; make room", false, "scagent: error: it is full; make room\n"},
+		"no markers":      {Error, "it is full; make room", false, "scagent: error: it is full; make room\n"},
 		"markers":         {Warning, "a; note: b; hint: c; hint: d", false, "scagent: warning: a\nscagent: note: b\nscagent: hint: c\nscagent: hint: d\n"},
 		"command to copy": {Note, "a; hint: run:\n  make", false, "scagent: note: a\nscagent: hint: run:\nscagent:   make\n"},
 		"color":           {Error, "a; hint: b", true, "scagent: \x1b[1;31merror:\x1b[0m a\nscagent: \x1b[1;36mhint:\x1b[0m b\n"},

@@ -9,7 +9,6 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -139,7 +138,7 @@ var longPath = text.MustCompile(`(in the PATH of the task), "(?:[^"\\]|\\.){40,}
 // still shows.
 func endingText(label, failure string, t *api.TaskStatus) string {
 	failure = withAdvice(longPath.ReplaceAllString(failure, "$1"), t)
-	if _, namesWorkers := oldtext.NoWorkerLeft(t.Error); namesWorkers {
+	if namesWorkers := causeOf(t).FailedOn != ""; namesWorkers {
 		return failure
 	}
 	return label + ": " + failure

@@ -169,23 +169,26 @@ func TargetText(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", words, errorText(t))
 }
 
+// causeOf returns the cause of a task's failure, with the fields that only its text may have.
+func causeOf(t *api.TaskStatus) tasks.Cause { return oldtext.CompleteCause(t.Cause, t.Error).OrZero() }
+
 // errorText returns a task's error, escaped for printing. When a task has run out of workers to
-// try, the agent lists those workers at the end of the error, where older commands expect them.
-// errorText moves that list to where it reads better.
+// try, it puts the list of those workers where it reads better than at the end.
 func errorText(t *api.TaskStatus) string {
-	text := printable.Text(t.Error)
-	barred, found := oldtext.NoWorkerLeft(text)
-	if !found {
-		return text
+	cause := causeOf(t)
+	if cause.FailedOn == "" {
+		return printable.Text(t.Error)
 	}
 
-	summary := message.Summary(barred.Failure)
-	rest := render.Prefixed("; note: it failed with another error on ", barred.Others) + barred.Failure[len(summary):]
+	failure := printable.Text(cause.PrepareError)
+	workers := printable.Text(cause.FailedOn)
+	summary := message.Summary(failure)
+	rest := render.Prefixed("; note: it failed with another error on ", printable.Text(cause.FailedOtherwiseOn)) + failure[len(summary):]
 
 	if how, isOfSetup := strings.CutPrefix(summary, "setup failed"); isOfSetup {
-		return "setup failed on " + barred.Workers + how + rest
+		return "setup failed on " + workers + how + rest
 	}
-	return summary + " (on " + barred.Workers + ")" + rest
+	return summary + " (on " + workers + ")" + rest
 }
 
 // errorWithoutWarning returns a task's error without the warning about its setup, which is printed

@@ -7,8 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// GPUs returns how many of a member's GPUs are in use, such as "1/2", or "" if it has none. Older releases don't report
-// their use, which gives "?/2".
+// GPUs returns how many of a member's GPUs are in use, such as "1/2", or "" if it has none. If their
+// use is unknown, it returns "?/2".
 func GPUs(m *api.Member) string {
 	offered := m.Resources[tasks.GPU]
 	switch {

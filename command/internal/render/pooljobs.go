@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
-// PoolJobOwner returns the owner of a job. Older releases don't record one, so it then returns "?@"
-// and the agent's name.
+// PoolJobOwner returns the owner of a job. If its record has none, it returns "?@" and the agent's
+// name.
 func PoolJobOwner(j *api.PoolJob) string { return cmp.Or(j.Owner, "?@"+j.Agent) }
 
 // waitNotes are appended to the names of jobs that are waiting for one of these reasons.
@@ -44,13 +44,10 @@ func SlotsByOwner(jobs []api.PoolJob) string {
 }
 
 // UnlistedAgents returns warnings about the agents whose jobs are missing from the list, because
-// they didn't respond or are too old.
+// they didn't respond.
 func UnlistedAgents(all *api.PoolJobs) (lines []string) {
 	if len(all.Silent) > 0 {
 		lines = append(lines, "the list omits jobs on agents that didn't respond: "+firstNames(all.Silent))
-	}
-	if len(all.TooOld) > 0 {
-		lines = append(lines, "the list omits jobs on agents that need an upgrade: "+firstNames(all.TooOld))
 	}
 	return lines
 }

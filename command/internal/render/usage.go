@@ -56,8 +56,6 @@ func NotMeasured(why api.Unmeasured) string {
 	switch why {
 	case api.UnmeasuredNoAnswer:
 		return "not measured: the worker didn't respond"
-	case api.UnmeasuredOldWorker:
-		return "not measured: the worker's scagent is too old"
 	case api.UnmeasuredPlatform:
 		return "not measured: the worker doesn't run Linux"
 	}

@@ -26,13 +26,8 @@ func (r *retrier) sendsDirs() bool {
 // preview is needed only for warnings, so errors are ignored.
 func (r *retrier) preview(ctx context.Context, j *retried) (api.RetryPreview, error) {
 	preview, err := r.askPreview(ctx, j.id)
-	switch {
-	case !r.sendsDirs():
+	if !r.sendsDirs() {
 		preview.UsesImageConfig = preview.UsesImageConfig || err != nil // unknown tasks may use it
-		return preview, nil
-	case cmdutil.LacksRoute(err):
-		return preview, cmdutil.OldAgentError{What: "-in of retry", Forwarded: true}
-	case isNothingToRepeat(err) && jobs.IsActiveSchedule(&j.job) && len(r.perInput) == 0: // an older agent can't preview a schedule
 		return preview, nil
 	}
 	return preview, err

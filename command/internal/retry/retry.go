@@ -206,9 +206,6 @@ func describeJobs(ctx context.Context, cl *client.Client, ids []tasks.ID) (descr
 		if err != nil {
 			return nil, err
 		}
-		if err := jobs.CheckScheduleIsKnown(id, &job, "retry"); err != nil {
-			return nil, err
-		}
 		described = append(described, retried{id: id, job: job})
 	}
 
@@ -317,9 +314,6 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	r.warnOfTokenHosts(ctx, j.id)
 
 	j.round, err = cl.Retry(ctx, j.id, request)
-	if cmdutil.UnknownField(err) == "clear" {
-		return false, cmdutil.OldAgentError{What: "a value of 0 in retry", Forwarded: true}
-	}
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
 		r.env.Messages().Print(message.Status, "%s", printable.Text(err.Error()))
 		return false, nil

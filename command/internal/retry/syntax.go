@@ -69,7 +69,7 @@ func (r *retrier) warnOfWords(preview *api.RetryPreview) {
 		note(whole + " is left unchanged in -env, because a retry gives all tasks the same value")
 	}
 
-	if len(preview.Inputs) == 0 { // older agents have no preview, and the retry works without it
+	if len(preview.Inputs) == 0 { // the retry works without a preview
 		return
 	}
 	first := &preview.Inputs[0]

@@ -92,7 +92,7 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 		if err != nil {
 			return err
 		}
-		if now.Done < now.Count { // an older agent doesn't count the results of retries
+		if now.Done < now.Count { // some tasks haven't succeeded, whether or not inputs are left
 			continue
 		}
 		if err := jobs.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {

@@ -68,12 +68,6 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 	run(1, "no records could be recovered", "salvage", dir)
 }
 
-func TestBackupNamesOlderAgent(t *testing.T) {
-	t.Parallel()
-	args := []string{"journal", "backup", "-addr", cmdtest.KeptAgent(t, nil, nil), t.TempDir()}
-	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: error: journal backup needs a newer scagent on this host's agent\nscagent: hint: upgrade and restart the agent\n")
-}
-
 func TestSalvageRefusesCopyOfKeeperWhoseAgentRuns(t *testing.T) {
 	t.Parallel()
 	state := t.TempDir()

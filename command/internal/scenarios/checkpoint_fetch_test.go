@@ -3,7 +3,6 @@
 package scenarios
 
 import (
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,21 +69,6 @@ func TestFetchSelectsFilesOfCheckpointByPattern(t *testing.T) {
 		p.wantFiles(map[string]string{"log": "text"})
 		p.run(0, "fetch %s state", id)
 		p.wantFiles(map[string]string{"log": "text", "state": "1"})
-	})
-}
-
-func TestFetchOfCheckpointThroughOlderAgentSaysToUpgrade(t *testing.T) {
-	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
-		id := p.detach("")
-		p.next("").save("1")
-		awaitCopy()
-
-		newer := p.api
-		p.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			r.URL.Path = strings.Replace(r.URL.Path, "/checkpoints", "/unknown", 1)
-			newer.ServeHTTP(w, r)
-		})
-		p.wantSaid(1, "fetch "+id, "downloading a checkpoint needs a newer scagent")
 	})
 }
 

@@ -75,8 +75,8 @@ func TestEditBeforeRetryStays(t *testing.T) {
 	cmdtest.WantFiles(t, map[string]string{"d/p.csv": "edit"})
 }
 
-// An older worker does not say which files the task has changed.
-func TestTimeOfFileDecidesWithOlderWorker(t *testing.T) {
+// A stored result may not say which files the task has changed.
+func TestTimeOfFileDecidesWithoutListOfChanges(t *testing.T) {
 	cmdtest.EnterDir(t, "input", "made")
 	content := filepath.Join(t.TempDir(), "content")
 	cmdtest.WriteText(t, content, "new")

@@ -4,8 +4,6 @@ package scenarios
 
 import (
 	"context"
-	"io"
-	"net/http"
 	"os"
 	"strings"
 	"syscall"
@@ -63,20 +61,6 @@ func TestMissingFileOfOutAlwaysIsMentioned(t *testing.T) {
 
 	if !strings.Contains(said, `"a.xml" was not made`) || strings.Contains(said, "a.bin") {
 		t.Errorf("the messages are %q, want one about a.xml only", said)
-	}
-}
-
-func TestOutAlwaysWithOlderAgentIsExplained(t *testing.T) {
-	t.Parallel()
-	l := &cmdtest.ResultLab{T: t}
-	l.Addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusBadRequest)
-		io.WriteString(w, `{"error":{"code":"bad_request","message":"unknown field \"outputs_always\""}}`)
-	}))
-
-	if _, said := l.RunLine("submit -out-always a.xml test", cmdutil.ExitOwn); !strings.Contains(said, "-out-always needs a newer scagent") {
-		t.Errorf("the message is %q", said)
 	}
 }
 

@@ -24,6 +24,6 @@
 //	output       how the output of tasks is printed
 //	message      hints, notes and warnings
 //	session      exec and forward
-//	compat       older agents, and the requests that they rely on
+//	compat       the requests that commands send, as recorded
 //	model        random commands, compared with a model of jobs
 package scenarios

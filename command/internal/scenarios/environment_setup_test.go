@@ -184,32 +184,6 @@ func TestSetupFlagErrors(t *testing.T) {
 	}
 }
 
-func TestSetupOnOlderAgentSaysToUpgrade(t *testing.T) {
-	t.Parallel()
-	b := apitest.NewDurable(t, cmdtest.Script)
-	h := server.NewHandler(b, server.Options{})
-	older := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Body = renamedSetup{r.Body}
-		h.ServeHTTP(w, r)
-	}))
-
-	l := &cmdtest.ResultLab{T: t, Addr: older}
-	for _, line := range []string{"submit -setup make run", "map -setup make run ::: 1", "map -detach -setup make run ::: 1"} {
-		if _, said := l.RunLine(line, cmdutil.ExitOwn); !isErrorWithHint(said, "hint: upgrade and restart") {
-			t.Errorf("%s says %q, want one error with the remedy", line, said)
-		}
-	}
-}
-
-// renamedSetup is a body in which the field "setup" has a name that the agent does not know.
-type renamedSetup struct{ io.ReadCloser }
-
-func (r renamedSetup) Read(p []byte) (int, error) {
-	n, err := r.ReadCloser.Read(p)
-	copy(p, bytes.ReplaceAll(p[:n], []byte(`"setup":"make"`), []byte(`"setup_":"mak"`)))
-	return n, err
-}
-
 func TestRetryChangesSetup(t *testing.T) {
 	for _, c := range []struct{ first, changes, want, said string }{
 		{"submit -setup make -setup-in lock -in a fail", "", "make sees [lock]; task [a]", "lock has changed, but"},

@@ -3,8 +3,6 @@
 package scenarios
 
 import (
-	"io"
-	"net/http"
 	"testing"
 
 	"github.com/scagent/scagent/agent/api/server"
@@ -47,15 +45,4 @@ func TestChangeRejectsBadInput(t *testing.T) {
 
 	waitFor(t, func() bool { return len(backend.Tasks(tasks.ID{}, nil, 1)) > 0 })
 	a.run("change -hold "+backend.Tasks(tasks.ID{}, nil, 1)[0].ID.String(), 1, "use the job's ID, "+id)
-}
-
-func TestChangeAsksToRestartOlderAgent(t *testing.T) {
-	t.Parallel()
-	id := newJobAgent(t).run("submit -detach -at +1h x", 0, "")
-	older := jobAgent{t, cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusNotFound)
-		io.WriteString(w, `{"error":{"code":"not_found","message":"there is nothing there"}}`)
-	}))}
-	older.run("change -hold "+id, 1, "too old to change jobs\nscagent: hint: restart it")
 }

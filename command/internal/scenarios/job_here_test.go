@@ -68,15 +68,10 @@ func TestAvailableNowWaitsForStoppedTasks(t *testing.T) {
 
 func TestErrorsOfHereAndAvailableAreOneLine(t *testing.T) {
 	t.Parallel()
-	olderAgent := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if r.Method == http.MethodPut {
-			w.WriteHeader(http.StatusBadRequest)
-			io.WriteString(w, `{"error":{"code":"bad_request","message":"unknown field \"now\""}}`)
-			return
-		}
-		w.WriteHeader(http.StatusNotFound)
-		io.WriteString(w, `{"error":{"code":"not_found","message":"there is nothing"}}`)
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"error":{"code":"bad_request","message":"unknown field \"now\"","unknown_field":"now"}}`)
 	}))
 
 	for _, c := range []struct {
@@ -84,7 +79,6 @@ func TestErrorsOfHereAndAvailableAreOneLine(t *testing.T) {
 		status int
 		says   string
 	}{
-		{"tasks -here", 1, "restart"},
 		{"available -now off", 1, "restart"},
 		{"tasks -here -state done", 2, "-state can't be used with -here"},
 		{"available -now on", 2, "only be used with: scagent available off"},
@@ -93,7 +87,7 @@ func TestErrorsOfHereAndAvailableAreOneLine(t *testing.T) {
 		{"available -for 9000h off", 2, "at most"},
 	} {
 		console := cmdtest.NewConsole("")
-		status := command.Run(&console.Env, append(strings.Fields(c.line), "-addr", olderAgent))
+		status := command.Run(&console.Env, append(strings.Fields(c.line), "-addr", addr))
 		if said := console.Err.String(); status != c.status || !isErrorWithHint(said, c.says) {
 			t.Errorf("%s = %d, %q; want %d and one error and a hint with %q", c.line, status, said, c.status, c.says)
 		}

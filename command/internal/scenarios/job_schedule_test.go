@@ -5,7 +5,6 @@ package scenarios
 import (
 	"context"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -103,18 +102,4 @@ func TestScheduleNamesLastRunAsItIsListed(t *testing.T) {
 	if status := a.run("status "+id, 0, "; last "+short); strings.Contains(status, "Attempt") {
 		t.Errorf("the status of a schedule is %q, want no attempt", status)
 	}
-}
-
-func TestNameInPlaceOfIDKeepsErrorOfAgentWithoutListOfRuns(t *testing.T) {
-	t.Parallel()
-	handler := server.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), server.Options{})
-	a := jobAgent{t, cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/runs" {
-			r.URL.Path = "/v1/unknown"
-		}
-		handler.ServeHTTP(w, r)
-	}))}
-
-	a.run("submit -detach -name nightly x", 0, "")
-	a.run("status nightly", 1, `no job matches "nightly"`)
 }

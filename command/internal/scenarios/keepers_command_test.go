@@ -71,17 +71,6 @@ func TestListsShowKeepers(t *testing.T) {
 	}
 }
 
-func TestDetachNamesOlderWorkers(t *testing.T) {
-	t.Parallel()
-	addr := cmdtest.KeptAgent(t, nil, map[string]any{"/v1/tasks": api.Submitted{Run: tasks.ID{1}, OlderWorkers: "n2, n3"}})
-
-	e := cmdtest.NewConsole("")
-	status := command.Run(&e.Env, []string{"submit", "-addr", addr, "-detach", "true"})
-	if status != 0 || !strings.HasSuffix(e.Err.String(), "10 minutes\nscagent: hint: upgrade n2, n3\n") {
-		t.Errorf("submit = %d, %q; want the names of the older workers", status, &e.Err)
-	}
-}
-
 func TestDetachSaysWhichHostMustStayOn(t *testing.T) {
 	t.Parallel()
 	here := cmdtest.KeptAgent(t, nil, nil)
@@ -102,7 +91,7 @@ func TestKeepNamesJobsThatStayOnThisHost(t *testing.T) {
 	t.Parallel()
 	schedule, job, kept := tasks.ID{1, 15: 1}, tasks.ID{1, 15: 2}, tasks.ID{2, 15: 3}
 	elsewhere := []api.RunSummary{{Run: kept}, {Run: tasks.ID{1}, FinishedAt: &api.Time{Time: time.Now()}}}
-	here := append([]api.RunSummary{{Run: schedule, Waits: "every 1h: next at noon"}, {Run: job}}, elsewhere...)
+	here := append([]api.RunSummary{{Run: schedule, Wait: &tasks.Wait{Code: tasks.WaitSchedule, Schedule: &tasks.ScheduleState{Every: "1h"}}}, {Run: job}}, elsewhere...)
 
 	for want, runs := range map[string][]api.RunSummary{
 		"1 schedule (" + schedule.Short() + ") and 1 unfinished job (" + job.Short() + ") stay on laptop and still need that host\n" +

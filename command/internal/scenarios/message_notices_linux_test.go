@@ -37,6 +37,8 @@ var factualFields = []string{
 	"Code", "Program", "Image", "WithoutEntrypoint", "FilesDroppedOn", "Blob",
 	"KeptSeconds", "NotKept", "NoMemoryLimit",
 	"NotReused", "FilesAtSubmitter", "Builds",
+	"FailedOn", "FailedOtherwiseOn", "PrepareError",
+	"JoinedOutput", "ProjectPathReason", "ProjectPathFile", "ProjectPathExposed", // details of advisory fields
 }
 
 func TestEachFieldOfCauseIsClassed(t *testing.T) {

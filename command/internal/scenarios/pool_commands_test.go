@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
@@ -18,8 +19,15 @@ import (
 
 func TestSimpleCommands(t *testing.T) {
 	t.Parallel()
-	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	b, _ := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Pool[0].Data = json.RawMessage(`{"a":1}`)
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{ChangeData: func(change api.DataChange) error {
+		data, err := change.Apply(b.Pool[0].Data)
+		if err != nil {
+			return err
+		}
+		return b.SetData(data)
+	}}))
 	b.Pool[0].Addr, b.Pool[0].Port = "10.0.0.1", 44201
 	run := func(args ...string) []string { return append(args, "-addr", addr) }
 

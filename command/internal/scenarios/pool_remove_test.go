@@ -26,10 +26,10 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 		removes           bool
 		says              []string
 	}{
-		{"no terminal", "laptop", "", false, 1, false, []string{"will be removed", "add -yes", "too old to receive the new secret: old\nscagent: hint: upgrade"}},
+		{"no terminal", "laptop", "", false, 1, false, []string{"will be removed", "add -yes"}},
 		{"declined", "laptop", "n\n", false, 1, false, []string{"[y/N]", "nothing was changed"}},
 		{"confirmed", "laptop", "y\n", false, 0, true, []string{"or worker token on its return", "uses the new secret"}},
-		{"yes", "-yes laptop", "", false, 0, true, []string{"job from laptop: backup\nscagent: hint: stop it with: scagent cancel", "old\nscagent: hint: copy this host's secret file"}},
+		{"yes", "-yes laptop", "", false, 0, true, []string{"job from laptop: backup\nscagent: hint: stop it with: scagent cancel"}},
 		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"haven't confirmed it: nas (disk full)"}},
 		{"repeated", "gone", "", false, 0, true, []string{"you already removed laptop"}},
 		{"warnings", "-yes laptop", "", false, 0, true, []string{"tv won't get the new secret, because it is known to nas", "only in its state directory: read-only", "invite it again"}},
@@ -50,7 +50,6 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 					Removed: []api.KnownHost{{ID: "id-laptop", Name: "laptop", RemovedBefore: c.line == "gone"}},
 					Stay: []api.KnownHost{
 						{ID: "id-nas", Name: "nas", Present: true, Updated: !r.DryRun && !c.silent, Problem: problem, FileProblem: "read-only"},
-						{ID: "id-old", Name: "old", Present: true, Outdated: true},
 						{ID: "id-pi", Name: "pi"},
 					},
 				}, nil
@@ -86,7 +85,7 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 				return
 			}
 			r := <-applied
-			if !slices.Equal(r.Hosts, []string{"id-laptop"}) || !slices.Equal(r.Stay, []string{"id-nas", "id-old", "id-pi"}) {
+			if !slices.Equal(r.Hosts, []string{"id-laptop"}) || !slices.Equal(r.Stay, []string{"id-nas", "id-pi"}) {
 				t.Errorf("the request is %+v, want the ids of the list", r)
 			}
 		})

@@ -167,10 +167,3 @@ func TestFilesOfTaskThatMovedBranchCanBeFetchedAside(t *testing.T) {
 		}
 	})
 }
-
-func TestOtherChangeInRepositoryGetsHintForOlderWorkers(t *testing.T) {
-	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.edit("write,.git/HEAD")
-		p.says(1, "submit -project -in .git edit write,.git/config", "workers with release 7 or older")
-	})
-}

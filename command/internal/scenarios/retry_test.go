@@ -477,30 +477,3 @@ func TestRetryOfStoppingJobFails(t *testing.T) {
 		u.run(cmdutil.ExitCancelled, "wait %s", id)
 	})
 }
-
-func TestRetryRejectsOptionThatBoundWorkerLacks(t *testing.T) {
-	t.Setenv("TOKEN", "a secret value")
-
-	asRetryUser(t, func(u *retryUser) {
-		named := u.failedJob(3, "submit -detach -on w1 fail")
-		onAll := u.run(0, "submit -detach -all fail-on w1")
-		list := u.run(0, "map -detach fail ::: a b")
-		time.Sleep(time.Minute)
-
-		// An older release reports none of the later features.
-		w1 := u.backend.Tasks(tasks.ID{}, nil, 1)[0].WorkerID
-		u.backend.Update(tasks.Worker{ID: w1, Boot: "1", Name: "w1", Slots: 2, Available: true, Known: true, Kinds: []tasks.Kind{tasks.Command}})
-
-		for _, id := range []string{named, onAll, "-on w1 " + list} {
-			for option, value := range map[string]string{"-keep-failed": "1h", "-secret-env": "TOKEN"} {
-				start := time.Now()
-				u.run(cmdutil.ExitOwn, "retry -wait %s %s %s", option, value, id)
-
-				u.wantMessage(`worker "w1" is too old for ` + option)
-				if took := time.Since(start); took > 5*time.Second {
-					u.t.Errorf("retry %s was rejected only after %v", option, took)
-				}
-			}
-		}
-	})
-}

@@ -241,10 +241,18 @@ func TestKilledProcessesAreNamedOnceInRun(t *testing.T) {
 	}
 }
 
+// withoutInfo returns an agent that doesn't describe itself, and passes other requests to handle.
+func withoutInfo(handle http.HandlerFunc) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/v1/info", http.NotFoundHandler())
+	mux.Handle("/", handle)
+	return mux
+}
+
 // The events of a real agent depend on the speed of its tasks.
 func TestRestartedTaskPrintsNotice(t *testing.T) {
 	t.Parallel()
-	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	addr := cmdtest.Serve(t, withoutInfo(func(w http.ResponseWriter, _ *http.Request) {
 		for _, e := range []api.StreamEvent{
 			{Type: api.StreamSubmitted, Submitted: &api.Submitted{Tasks: make([]api.SubmittedTask, 1)}},
 			{Type: api.StreamOutput, Worker: "w1", WorkerID: "a", Attempt: 1, Stream: "stdout", DataBase64: []byte("x 1\n")},
@@ -269,7 +277,7 @@ func TestBrokenStreamIsReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	addr := cmdtest.Serve(t, withoutInfo(func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: id, Tasks: []api.SubmittedTask{{ID: id}}}})
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamOutput, Stream: "stdout", DataBase64: []byte("begun")})
 	}))

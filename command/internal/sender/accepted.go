@@ -57,9 +57,6 @@ func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *c
 	}
 
 	noteHostMustStayOn(ctx, e, cl, run, savesCheckpoints)
-	if run.OlderWorkers != "" {
-		e.Warn("older workers stop their tasks if this host is off for 10 minutes; hint: upgrade %s", printable.Text(run.OlderWorkers))
-	}
 	return nil
 }
 

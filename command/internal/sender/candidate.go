@@ -6,11 +6,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Candidate is a task whose earlier result may be reusable. It has placeholders instead of uploaded
@@ -30,8 +28,8 @@ type Candidate struct {
 
 // Find asks the agent which candidates have a reusable result, and records the answers in them.
 func (r *Reuser) Find(ctx context.Context, s *Sender, req api.ReusableRequest, list ...*Candidate) error {
-	if err := r.checkAgent(s); err != nil || len(list) == 0 {
-		return err
+	if len(list) == 0 {
+		return nil
 	}
 
 	// If the job starts later, the result may be gone by then. So may temporary files.
@@ -74,18 +72,6 @@ func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req api.Reusable
 		s.Env.Messages().Advise(message.Warning,
 			"the keepers may still have old results for these tasks; hint: remove them with: scagent cache -clear -all")
 	}
-}
-
-func (r *Reuser) checkAgent(s *Sender) error {
-	feature := release.Reuse
-	if r.o.RunOptions.Renew {
-		feature = release.Renewal
-	}
-
-	if number, err := s.agentRelease(); err == nil && !number.Has(feature) {
-		return cmdutil.OldAgentError{What: feature.Name}
-	}
-	return nil
 }
 
 func ask(ctx context.Context, s *Sender, req api.ReusableRequest, list []*Candidate) (none api.Reusable, _ error) {

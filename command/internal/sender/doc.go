@@ -1,7 +1,7 @@
 // Package sender connects a command that submits tasks, such as submit or map, to its agent. [With]
 // makes the connection, uploads the shared files, and passes a [Sender] to the command.
 //
-// sender.go handles the connection and signals, and oldagent.go adapts a request to an older agent.
+// sender.go handles the connection and signals.
 // accepted.go and secretreach.go print what the user should know about a submitted job.
 // earlierfiles.go uploads local copies of earlier results that the agent has removed.
 //

@@ -36,7 +36,7 @@ type lineHistory struct {
 // included.
 type pastLine struct {
 	Command, Outputs, Setup, Env uint32
-	Image, Commit, Need, Target  uint32 // zero if saved by release 6
+	Image, Commit, Need, Target  uint32 // zero in entries that were saved without them
 
 	Files map[string]uint32 // by path
 }

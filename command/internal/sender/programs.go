@@ -8,7 +8,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/programs"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // ExpectPrograms makes t prefer workers that have the programs which its shell line or script uses.
@@ -23,31 +22,23 @@ func (s *Sender) ExpectPrograms(t *tasks.Task, line string) {
 		_, err := exec.LookPath(name)
 		return err != nil
 	})
-	if len(names) > 0 && s.mayAskAboutPrograms(t) {
+	if len(names) > 0 && mayAskAboutPrograms(t) {
 		programs.Expect(t, names)
 	}
 }
 
 // ChooseShell marks t to run in bash if its shell line needs that, or warns if bash can't be used.
-// line is t.Shell without its inputs. It returns an error if t specifies a shell and the agent is
-// too old for that.
-func (s *Sender) ChooseShell(t *tasks.Task, line string) error {
-	if line != "" && t.Interpreter != "" {
-		return s.checkAgentHas(release.OwnShell)
-	}
-	if runtime.GOOS == "windows" {
-		return nil
+// line is t.Shell without its inputs.
+func (s *Sender) ChooseShell(t *tasks.Task, line string) {
+	hasOwnShell := line != "" && t.Interpreter != ""
+	if hasOwnShell || runtime.GOOS == "windows" {
+		return
 	}
 
-	chosen := *t
-	if misread := programs.RecordBashSyntax(&chosen, line); misread != "" {
+	if misread := programs.RecordBashSyntax(t, line); misread != "" {
 		s.Env.Warn("%s needs bash, but the command runs in sh, because bash's echo wouldn't expand its backslashes; "+
 			"hint: use printf instead of echo, or choose the shell with -interpreter", misread)
 	}
-	if len(chosen.Metadata) > len(t.Metadata) && s.AgentHas(release.ShellChoice) {
-		t.Metadata = chosen.Metadata
-	}
-	return nil
 }
 
 // AvoidWindows makes t avoid Windows workers as long as others match, if cmd.exe would misread one
@@ -59,21 +50,20 @@ func (s *Sender) AvoidWindows(t *tasks.Task, line string) {
 
 	marked := *t
 	programs.MarkUnixLines(&marked, line)
-	if programs.NeedsUnix(&marked) && s.AgentHas(release.ShellChoice) { // an older agent would include the mark in its -reuse keys
+	if programs.NeedsUnix(&marked) {
 		t.Metadata = marked.Metadata
 	}
 }
 
 // AskForBuilds makes the workers of a project report which builds of its programs they have.
 func (s *Sender) AskForBuilds(t *tasks.Task) {
-	if t.Project != nil && s.mayAskAboutPrograms(t) {
+	if t.Project != nil && mayAskAboutPrograms(t) {
 		programs.AskForBuilds(t)
 	}
 }
 
 // mayAskAboutPrograms reports whether t can carry a request about its workers' programs. It must be
-// a command without an image. An older agent is ruled out too, because it would include the request
-// in the -reuse key.
-func (s *Sender) mayAskAboutPrograms(t *tasks.Task) bool {
-	return t.Kind == tasks.Command && t.Image == nil && s.AgentHas(release.ProgramHints)
+// a command without an image.
+func mayAskAboutPrograms(t *tasks.Task) bool {
+	return t.Kind == tasks.Command && t.Image == nil
 }

@@ -1,38 +1,25 @@
 package sender
 
 import (
-	"context"
 	"fmt"
 
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
-// checkProject runs before a project is uploaded. It returns an error if the agent is too old for
-// projects, and warns if the project won't include the results of an -after job.
-func checkProject(ctx context.Context, e *cmdutil.Env, o *jobflags.Job, c *client.Client) error {
+// warnOfProject warns if the project won't include the results of an -after job.
+func warnOfProject(e *cmdutil.Env, o *jobflags.Job) {
 	if !o.HasProject() {
-		return nil
-	}
-
-	number, err := cmdutil.AgentRelease(ctx, c)
-	if err != nil {
-		return err
-	}
-	if !number.Has(release.Projects) {
-		return cmdutil.OldAgentError{What: release.Projects.Name}
+		return
 	}
 
 	if job := o.IgnoresEarlierFiles(); job != "" {
 		jobflags.Warner(e)(fmt.Sprintf("the project is uploaded as it is now, without the results of %s; hint: to include them, add -in %s", job, tasks.QuoteWord(job+":*")))
 	}
-	return nil
 }
 
 // NoteProject tells the user if the git repository starts above the project, so that git will not work in its tasks.

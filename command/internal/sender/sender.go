@@ -3,7 +3,6 @@ package sender
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -21,7 +20,6 @@ import (
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Sender is what a command needs to submit a run and to print its events.
@@ -32,8 +30,6 @@ type Sender struct {
 	Builder *taskbuild.Builder
 	Out     *follow.Streams
 	Hint    hints.MissingFiles
-
-	agentRelease func() (release.Number, error) // the agent's release, looked up only once
 }
 
 // With connects to this host's agent, or starts a temporary one if none is running, and calls send.
@@ -59,8 +55,12 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 		c = c.WithSources(o.FileSources()).WithPacking(o.PackingText())
 		c.Notify() // sends nothing: later streams include notices for the user
 
-		info, infoErr := c.Info(ctx) // if the agent doesn't answer, the submission will report it
-		e.NoteJoinError(&info)
+		if info, err := c.Info(ctx); err == nil { // if the agent doesn't answer, the submission will report it
+			if err := cmdutil.CheckRelease(&info); err != nil {
+				return 0, err
+			}
+			e.NoteJoinError(&info)
+		}
 
 		if err := o.ResolveHosts(ctx, e, c); err != nil {
 			return 0, err
@@ -69,9 +69,7 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			return 0, err
 		}
 
-		if err := checkProject(ctx, e, o, c); err != nil {
-			return 0, err
-		}
+		warnOfProject(e, o)
 		if err := o.FetchImage(ctx, e, c); err != nil {
 			return 0, err
 		}
@@ -105,21 +103,8 @@ func With(e *cmdutil.Env, o *jobflags.Job, b *taskbuild.Builder, send func(conte
 			Builder: b,
 			Out:     follow.NewStreams(e),
 			Hint:    hint,
-
-			agentRelease: sync.OnceValues(func() (release.Number, error) {
-				if infoErr != nil {
-					return release.Any, infoErr
-				}
-				return cmdutil.ReleaseOf(ctx, c, &info), nil
-			}),
 		})
 	})
-}
-
-// AgentHas reports whether the agent of this host knows a feature.
-func (s *Sender) AgentHas(f *release.Feature) bool {
-	number, err := s.agentRelease()
-	return err == nil && number.Has(f)
 }
 
 // Cancel stops a run that this command has submitted.
@@ -145,7 +130,7 @@ func (s *Sender) NewReceiver(o *jobflags.Job, flags *cmdflag.Set, c delivery.Con
 
 // OpenFeeder begins a batch, which outlasts a restart of the agent if it can.
 func (s *Sender) OpenFeeder(ctx context.Context, r api.BatchRequest) (*follow.Feeder, error) {
-	r.Rejoinable = !r.InMemory && s.AgentHas(release.Rejoining)
+	r.Rejoinable = !r.InMemory
 	r.Detachable = r.Detachable && r.Rejoinable
 	return follow.OpenFeeder(ctx, s.Client, r, func(run tasks.ID) *jobstream.Resumer { return s.NewResumer(run, follow.SubmitterPatience) })
 }

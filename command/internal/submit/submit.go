@@ -58,28 +58,19 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		if err := o.checkTTY(); err != nil {
 			return 0, err
 		}
-		if err := s.CheckPatterns(&req.Target); err != nil {
-			return 0, err
-		}
 
 		// The options are set only now, because -after names jobs that the agent had to look up.
 		o.SetOptions(&req.Options)
-		if err := s.CheckDays(&req.Options); err != nil {
-			return 0, err
-		}
 
 		jobflags.WarnOfUnknownZone(e, &req.Options)
 		s.WarnOfTokenHosts(ctx, &b.Task, req.Target)
 		if o.DryRun && o.reuser == nil {
 			req.Task.Task = b.Task
-			s.FitToAgent(&req.Task.Task)
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
 		b.Task.JobInputs = append(b.Task.JobInputs, o.JobInputsOf(nil)...)
-		if err := s.ChooseShell(&b.Task, b.Task.Shell); err != nil {
-			return 0, err
-		}
+		s.ChooseShell(&b.Task, b.Task.Shell)
 		if o.reuser != nil {
 			if err := prepareReuse(ctx, s, o, req); err != nil || o.DryRun {
 				return cmdutil.ExitOK, err
@@ -99,16 +90,6 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 
 		if hint := hints.ForHome(t, t.Shell); hint != "" && (len(req.Target.On) > 0 || req.Target.Several()) {
 			jobflags.Warner(e)(hint)
-		}
-
-		needsFetch := o.Detach || len(t.OutputsTemp) > 0
-		placesLost := s.FitToAgent(t)
-		if placesLost && needsFetch {
-			e.Warn("this host's agent is too old to store -out-dir; hint: pass -out-dir to scagent fetch instead")
-		}
-
-		if err := checkExpected(ctx, s, o, req); err != nil {
-			return 0, err
 		}
 
 		// If standard input has no data yet, check again at the end, because a pipe may fill while

@@ -54,7 +54,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 		err = errors.New(`expected an object with "task" or "kind", or with "type" for a supercluster task`)
 	}
 	if err != nil {
-		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped, or it could be mistaken for an older agent's error
+		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped, or an unknown field would get the hint to upgrade
 	}
 	return nil
 }

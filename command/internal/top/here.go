@@ -38,7 +38,7 @@ func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
 	w.start(ctx, func() func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		list, _ := c.TasksHere(ctx) // an older agent lacks this route, and other requests report any other error
+		list, _ := c.TasksHere(ctx) // other requests report any error
 		return func() {
 			m.here = list
 			w.hereDue = time.Now().Add(hereEvery)

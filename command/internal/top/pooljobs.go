@@ -79,13 +79,8 @@ func (p *poolJobs) store(all *api.PoolJobs, err error, now time.Time) {
 
 func poolJobsErrorText(err error) string {
 	var refusal *api.Error
-	if errors.As(err, &refusal) {
-		switch refusal.Code {
-		case api.CodeNotFound:
-			return "this agent needs an upgrade to list the pool's jobs"
-		case api.CodeWorkerToken:
-			return "this host has only a worker token, so list the pool's jobs on a host that can submit"
-		}
+	if errors.As(err, &refusal) && refusal.Code == api.CodeWorkerToken {
+		return "this host has only a worker token, so list the pool's jobs on a host that can submit"
 	}
 	return "can't list the pool's jobs: " + message.Summary(err.Error())
 }

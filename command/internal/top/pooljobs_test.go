@@ -30,7 +30,6 @@ func sharedPool(own tasks.ID) *model {
 			{ID: own, Agent: "n1", Owner: "bob@n1", Command: "backup /data", Waiting: 1, Wait: tasks.WaitHeld, QueuedAt: *ago(time.Minute)},
 		},
 		Silent: []string{"n7"},
-		TooOld: []string{"n8"},
 	}, nil, noon)
 	return m
 }
@@ -57,7 +56,6 @@ func TestPoolJobsNameOwnersAndMissingAgents(t *testing.T) {
 	wantOnScreen(t, sharedPool(id(2, 0)),
 		"2 unfinished jobs at 12:00:00: ann@n2 uses 6",
 		"didn't respond: n7",
-		"need an upgrade: n8",
 		`>ann@n2      6      120  1h00m  train\x1b`,
 		" bob@n1      0        1  1m00s  backup /data (held)",
 	)
@@ -77,7 +75,6 @@ func TestPoolJobsFitTheLeastScreen(t *testing.T) {
 func TestPoolJobsExplainErrors(t *testing.T) {
 	for want, err := range map[string]error{
 		"only a worker token": api.ErrWorkerToken,
-		"needs an upgrade":    &api.Error{Code: api.CodeNotFound},
 		"jobs: broken":        errors.New("broken"),
 	} {
 		m := sharedPool(id(2, 0))

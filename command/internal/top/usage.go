@@ -34,7 +34,7 @@ func (w *watcher) requestUsage(ctx context.Context, c *client.Client) {
 	w.start(ctx, func() func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		list, _ := c.Usage(ctx, id) // an older agent lacks this route, and other requests report any other error
+		list, _ := c.Usage(ctx, id) // other requests report any error
 		return func() {
 			m.usages = render.UsagesOf(list)
 			m.showTasks(time.Now())

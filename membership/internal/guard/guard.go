@@ -35,10 +35,6 @@ type Guard struct {
 	// The packet has only that message. It may be nil.
 	OnFirstSent func(name string, packet []byte)
 
-	OldLabel        []byte                    // Label of gossip version 1
-	OldVersionReply string                    // error sent to nodes of that version
-	OnOldVersion    func(from netip.AddrPort) // called for each such node
-
 	echoes echoes
 }
 

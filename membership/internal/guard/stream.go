@@ -114,11 +114,6 @@ func (s *Stream) Read(b []byte) (int, error) {
 // checkLabel checks the beginning of an accepted stream.
 func (s *Stream) checkLabel() error {
 	b, err := s.in.Peek(len(s.guard.Label))
-	if s.guard.isOldPushPull(b) {
-		s.guard.OnOldVersion(SourceOf(s.Conn.RemoteAddr()))
-		s.rejectOld()
-	}
-
 	if !bytes.HasPrefix(s.guard.Label, b) {
 		return ReasonLabel
 	}

@@ -63,7 +63,7 @@ func (l layout) recordInterpreters() error {
 
 func (l layout) readInterpreters() (listed interpreters) {
 	list, _ := os.ReadFile(l.interpreterList())
-	if err := json.Unmarshal(list, &listed); err != nil { // entries of release 4 have no list
+	if err := json.Unmarshal(list, &listed); err != nil { // an entry without a list
 		return l.findInterpreters()
 	}
 	return listed

@@ -38,7 +38,7 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	t := r.attempt.Task
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
-	if programs.NeedsBash(t) { // releases up to 8 cached the result of running such a command with sh
+	if programs.NeedsBash(t) { // an entry without this mark has the result of running the command with sh
 		fmt.Fprintln(h, "bash")
 	}
 	if r.belowCommit {

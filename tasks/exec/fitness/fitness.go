@@ -26,7 +26,7 @@ const (
 	Fit         = ""
 	DiskFull    = "disk-full"    // the disk of the work directories is full
 	InodesFull  = "inodes-full"  // the same disk has no free inodes
-	NoExec      = "noexec"       // programs in work directories can't be executed; only older agents report this
+	NoExec      = "noexec"       // programs in work directories can't be executed; no longer reported
 	NotWritable = "not-writable" // no work directory can be made
 	NoProcesses = "no-processes" // no program can be started
 	NoLimits    = "no-limits"    // no program can be started with the limits of the policy

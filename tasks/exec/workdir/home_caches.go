@@ -147,7 +147,7 @@ func (c *Config) keyOfCaches(a *tasks.Attempt) string {
 // user.
 func (c *Config) keyOfOwner(a *tasks.Attempt, scope string) string {
 	t := a.Task
-	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // older masters don't send an owner
+	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // a job's record may have no owner
 
 	h := sha256.New()
 	fmt.Fprintf(h, "owner %q\n%s\n", owner, scope)

@@ -122,7 +122,8 @@ func (c sharedCache) isBroughtBy(dir string) bool {
 
 // link makes the cache's path in the project's entry a symlink to target.
 //
-// The project may already have a directory there, from release 10 or because a task replaced the link.
+// The project may already have a directory there, from before the cache was shared, or because a task
+// replaced the link.
 // If the shared cache is still empty, that directory becomes the shared cache. Otherwise the project
 // goes on using its own directory, so no downloads are lost either way.
 func (c sharedCache) link(project, shared *os.Root, target string, u *process.User) error {

@@ -111,24 +111,27 @@ func (d *Dir) guardOriginal(ctx context.Context) *sandbox.Protection {
 	return o.protection
 }
 
-// remark returns text to append to the reason why the project isn't mounted. o may be nil.
-// oldtext.OtherProjectPath parses these sentences.
-func (o *original) remark() (text string) {
+// explain records in c that the project isn't mounted because of lack, and what follows from that.
+// o may be nil. The wording of c.NoProjectPath must stay, because some commands parse it.
+func (o *original) explain(c *tasks.Cause, lack error) {
+	c.ProjectPathReason = lack.Error()
+	if o != nil && o.protection != nil {
+		c.ProjectPathReason += fmt.Sprintf("; the task may not write to %.200s itself or directly above it, so tools that have stored this path fail", o.paths[0])
+	}
+
+	c.NoProjectPath = c.ProjectPathReason
 	if o == nil {
-		return ""
-	}
-	if o.protection != nil {
-		text = fmt.Sprintf("; the task may not write to %.200s itself or directly above it, so tools that have stored this path fail", o.paths[0])
+		return
 	}
 
-	name, _ := o.search.found.Load().(string)
-	if name == "" {
-		return text
+	c.ProjectPathFile, _ = o.search.found.Load().(string)
+	if c.ProjectPathFile == "" {
+		return
 	}
 
-	text += fmt.Sprintf("; %.200q contains the path %.200s", name, o.paths[0])
+	c.NoProjectPath += fmt.Sprintf("; %.200q contains the path %.200s", c.ProjectPathFile, o.paths[0])
 	if o.isExposed {
-		text += ", which this worker cannot protect: the task can change your real files even if it fails, and can succeed with old results"
+		c.ProjectPathExposed = true
+		c.NoProjectPath += ", which this worker cannot protect: the task can change your real files even if it fails, and can succeed with old results"
 	}
-	return text
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
@@ -35,7 +34,7 @@ func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
 			out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
 
 			why := out.Cause.OrZero().NoProjectPath
-			warns := oldtext.OtherProjectPath(why).StoredIn == `"build/cache"` && strings.Contains(why, "can change your real files")
+			warns := out.Cause.OrZero().ProjectPathFile == "build/cache" && out.Cause.ProjectPathExposed && strings.Contains(why, "can change your real files")
 			if out.Code != tasks.OK || why == "" || warns != c.wantsWarning {
 				t.Errorf("the outcome is %v %q with the reason %q; want a warning: %v", out.Code, out.Text, why, c.wantsWarning)
 			}
@@ -46,7 +45,7 @@ func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
 func TestBuildDirectoryIsReportedWhereNoRealFilesAreAtStake(t *testing.T) {
 	at := filepath.ToSlash(filepath.Join(t.TempDir(), "absent"))
 
-	for name, want := range map[string]string{"out/debug/CMakeCache.txt": `"out/debug/CMakeCache.txt"`, "main.o": ""} {
+	for name, want := range map[string]string{"out/debug/CMakeCache.txt": "out/debug/CMakeCache.txt", "main.o": ""} {
 		cfg := &Config{Root: t.TempDir()}
 		cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
 
@@ -56,7 +55,7 @@ func TestBuildDirectoryIsReportedWhereNoRealFilesAreAtStake(t *testing.T) {
 
 		out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
 
-		if got := oldtext.OtherProjectPath(out.Cause.OrZero().NoProjectPath); got.StoredIn != want || got.IsExposed {
+		if got := out.Cause.OrZero(); got.ProjectPathFile != want || got.ProjectPathExposed {
 			t.Errorf("with the path in %s, the worker reports %+v; want the file %q", name, got, want)
 		}
 	}

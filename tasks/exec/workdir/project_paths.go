@@ -85,7 +85,7 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 
 	if lack != nil {
 		cause := out.Cause.OrZero()
-		cause.NoProjectPath = lack.Error() + unmounted.remark()
+		unmounted.explain(&cause, lack)
 		out.Cause = &cause
 	}
 	return out

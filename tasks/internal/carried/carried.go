@@ -34,7 +34,7 @@ func HasFiles(r *tasks.CheckpointResults) bool {
 }
 
 func filesOfLayer(r *tasks.CheckpointResults, i int) tasks.FileNames {
-	if len(r.LayerFiles) != len(r.Layers) { // saved by release 6, which recorded no names
+	if len(r.LayerFiles) != len(r.Layers) { // old copies have no names
 		return tasks.FileNames{More: true}
 	}
 	return r.LayerFiles[i]
@@ -68,7 +68,7 @@ func Without(r *tasks.CheckpointResults, isMissing func(tasks.Content) bool) *ta
 	return &rest
 }
 
-// AddLost adds files to r.Lost. It also sets r.LacksFiles, the flag that release 6 understands.
+// AddLost adds files to r.Lost. It also sets r.LacksFiles.
 func AddLost(r *tasks.CheckpointResults, files tasks.FileNames) {
 	r.Lost = Union(r.Lost, files)
 	r.LacksFiles = r.LacksFiles || !files.IsEmpty()

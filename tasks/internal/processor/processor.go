@@ -2,7 +2,7 @@
 //
 // Only 32-bit ARM offers a choice. An image has a variant for each architecture level that it
 // supports, such as linux/arm/v7. It also lists the lowest of these as linux/arm, which is the
-// platform that workers announce, and the only one that older workers know.
+// platform that workers announce.
 package processor
 
 import (

@@ -24,8 +24,14 @@ func AddOmission(o *tasks.Outcome, r *tasks.CheckpointResults) {
 
 	cause := o.Cause.OrZero()
 	cause.Omission = strings.TrimSuffix(text+"; "+cause.Omission, "; ")
+	cause.JoinedOutput = cause.JoinedOutput || hasJoinedOutput(r)
 	o.Cause = &cause
 	o.Text = strings.TrimSuffix(text+"; "+o.Text, "; ")
+}
+
+// hasJoinedOutput reports whether a task's output continues the whole output of earlier attempts.
+func hasJoinedOutput(r *tasks.CheckpointResults) bool {
+	return r != nil && r.Output.Bytes != nil && !r.Output.HasGap && !r.Output.MayRepeat
 }
 
 func omission(r *tasks.CheckpointResults) string {
@@ -52,7 +58,7 @@ func omission(r *tasks.CheckpointResults) string {
 		parts = append(parts, "its stored output begins at a checkpoint (see earlier output with scagent logs -attempt)")
 	case r.Output.MayRepeat:
 		parts = append(parts, "its output may repeat lines from after a checkpoint (see each attempt with scagent logs -attempt)")
-	case r.Output.Bytes != nil:
+	case hasJoinedOutput(r):
 		parts = append(parts, oldtext.JoinedOutput)
 	}
 	return strings.Join(parts, "; ")

@@ -27,7 +27,7 @@ func newMirrors(cfg *Config) *dircache.Cache {
 }
 
 // Clear removes the mirrors that a dead agent was updating. It also removes the mirrors and lock
-// files left by release 4 and earlier.
+// files of an earlier layout.
 func (r *Runner) Clear() {
 	entries, _ := os.ReadDir(r.cfg.MirrorRoot) // fails if there are no mirrors yet
 	for _, e := range entries {

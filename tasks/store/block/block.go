@@ -10,7 +10,6 @@ package block
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"hash/crc32"
@@ -61,7 +60,6 @@ type Store struct {
 
 type block struct {
 	data   []byte
-	hash   string // empty before Hash
 	holds  int
 	expiry *time.Timer // nil after Drop
 }
@@ -88,32 +86,6 @@ func (s *Store) Add(name string, data []byte) bool {
 func (s *Store) Get(name string) (data []byte, found bool) {
 	s.change(name, func(b *block) { data, found = b.data, true })
 	return data, found
-}
-
-// Hash returns the hex SHA-256 of a block, and remembers it so that WithHash can find the block. If
-// there is no such block, it returns name.
-func (s *Store) Hash(name string) string {
-	data, found := s.Get(name)
-	if !found {
-		return name
-	}
-
-	hash := fmt.Sprintf("%x", sha256.Sum256(data))
-	s.change(name, func(b *block) { b.hash = hash })
-	return hash
-}
-
-// WithHash returns the data of a block for which Hash has returned hash.
-func (s *Store) WithHash(hash string) (data []byte, found bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	for _, b := range s.blocks {
-		if b.hash != "" && b.hash == hash {
-			return b.data, true
-		}
-	}
-	return nil, false
 }
 
 // Hold keeps a block until Release.

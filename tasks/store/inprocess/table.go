@@ -44,8 +44,7 @@ type Files interface {
 // Table tracks which of a worker's processes has each value in memory. It is safe for concurrent
 // use.
 type Table struct {
-	files        Files
-	hasOldWorker func() bool
+	files Files
 
 	mu     sync.Mutex // guards the maps; it is not held over I/O
 	values map[string]*value
@@ -58,23 +57,18 @@ type value struct {
 	leaves  sync.Once // ensures that only one Take or WriteOut gets the value
 }
 
-// NewTable returns an empty table. hasOldWorker reports whether a worker of the pool would reject an unhashed name.
-func NewTable(files Files, hasOldWorker func() bool) *Table {
+// NewTable returns an empty table.
+func NewTable(files Files) *Table {
 	return &Table{
-		files:        files,
-		hasOldWorker: hasOldWorker,
-		values:       map[string]*value{},
-		bytes:        map[Process]int64{},
+		files:  files,
+		values: map[string]*value{},
+		bytes:  map[Process]int64{},
 	}
 }
 
 // FreeBytes returns the size of the largest value that p may keep in memory now. The limit also
 // depends on the free disk space, because all values may have to be written out.
 func (t *Table) FreeBytes(p Process) int64 {
-	if t.hasOldWorker() {
-		return 0
-	}
-
 	onDisk := t.files.FreeDiskBytes() / 2 // running tasks need the other half
 
 	t.mu.Lock()

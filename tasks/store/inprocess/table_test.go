@@ -36,7 +36,7 @@ func newFilled() (*Table, *fakeProcess, *fakeFiles) {
 	files := &fakeFiles{free: 1 << 40}
 	p := &fakeProcess{}
 
-	table := NewTable(files, func() bool { return false })
+	table := NewTable(files)
 	for _, name := range []string{"a", "b", "c"} {
 		table.Add(name, 1, p)
 	}
@@ -76,13 +76,6 @@ func TestValueWithoutRoomOnDiskIsLostAndFreed(t *testing.T) {
 	}
 	if used := maxBytesPerProcess - table.FreeBytes(p); used != 2 {
 		t.Errorf("the process uses %d bytes, want 2", used)
-	}
-}
-
-func TestNoValueStaysBesideOlderWorker(t *testing.T) {
-	table := NewTable(&fakeFiles{free: 1 << 40}, func() bool { return true })
-	if free := table.FreeBytes(&fakeProcess{}); free != 0 {
-		t.Errorf("FreeBytes = %d, want 0", free)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
-// salvagedFile marks a journal that may lack records. Its text says why. Releases up to 7 do not read the text.
+// salvagedFile marks a journal that may lack records. Its text says why.
 const salvagedFile = "salvaged"
 
 const (

@@ -29,9 +29,7 @@ const (
 	formerRemoved  Change = 4
 )
 
-// nameOfFormer is the name stored in a Former's head. Readers up to release 6 reject such a head
-// because of its mode, and print this name in their error. If they accepted the tree, they would
-// replace files that the user has edited.
+// nameOfFormer is the name stored in a Former's head. Stored trees have it, so it must not change.
 const nameOfFormer = "-project needs release 7"
 
 // Former adds the earlier state of an entry.

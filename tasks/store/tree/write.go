@@ -22,7 +22,7 @@ type Entry struct {
 	Apart   bool   // the file's content is sent separately, not in the tree
 	Change  Change // whether the task changed this file or link; only in a task's outputs
 	// Input describes a Changed file as it was when it was sent to the task. Its Sum may be empty.
-	// It is nil in a project's result, and in results from workers up to release 7.
+	// It is nil in a project's result, and in old stored results.
 	Input *Former
 
 	// NoPermissions says that the entry comes from a system without permission bits. ModeWith then
@@ -35,11 +35,10 @@ type Change uint8
 
 // The values of Change. They are stored in trees as these numbers.
 const (
-	ChangeUnknown Change = 0 // the worker has not compared the file, or is of an older version
+	ChangeUnknown Change = 0 // the worker has not compared the file
 	Unchanged     Change = 1 // it is an input, with the content and mode that were sent
 	Changed       Change = 2 // the task has changed it, or may have created it
 
-	// Releases up to 7 don't know the following values.
 	Made    Change = 5 // the task created it; no input had that name
 	Missing Change = 6 // comes with a note, and says that no file has matched the pattern in Entry.Name
 	Partial Change = 7 // comes with a note, and says that the tree lacks some changes of a failed task

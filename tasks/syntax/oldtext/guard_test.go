@@ -92,7 +92,7 @@ func isWording(e ast.Expr) bool {
 
 func isGuarded(name string) bool {
 	if path.Dir(name) == "agent/ui/page" {
-		return path.Ext(name) == ".js" && path.Base(name) != "oldtext.js"
+		return path.Ext(name) == ".js"
 	}
 	isTest := strings.HasSuffix(name, "_test.go") || path.Dir(name) == "agent/internal/agentlab"
 	return path.Ext(name) == ".go" && !isTest

@@ -7,27 +7,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-func TestWaitOfOlderAgent(t *testing.T) {
-	hourly := &tasks.ScheduleState{Every: "1h"}
-	for text, want := range map[string]*tasks.Wait{
-		"":                                     nil,
-		"it starts at 2026-01-01 22:00:00 UTC": {Code: tasks.WaitTime},
-		"every 1h: next at 2026-01-01 22:00:00 UTC": {Code: tasks.WaitSchedule, Schedule: hourly},
-		"every 1h: it is held; to continue":         {Code: tasks.WaitHeld, Schedule: hourly},
-		"its files wait for room on the disk of n1": {Code: tasks.WaitFiles, Host: "n1"},
-		"2 workers match, all slots busy":           {Code: tasks.WaitOther},
-	} {
-		if got := Wait(text); !reflect.DeepEqual(got, want) {
-			t.Errorf("Wait(%q) = %+v, want %+v", text, got, want)
-		}
-	}
-
-	if got := LastRun("every 1h: next at noon; last abcdefgh done; 2 missed"); got != "abcdefgh" {
-		t.Errorf("LastRun = %q, want abcdefgh", got)
-	}
-}
-
-func TestCauseOfOlderAgent(t *testing.T) {
+func TestCauseOfStoredText(t *testing.T) {
 	for _, c := range []struct {
 		code tasks.Code
 		text string

@@ -2,8 +2,7 @@
 // JSON strings. It is one of scagent's building blocks, and isn't meant for direct use, though its
 // exported names stay compatible.
 //
-// The escaped string takes the place of the original one, because older agents would reject a
-// second field for the raw bytes. They store and return an escaped string unchanged.
+// The escaped string takes the place of the original one, so agents store and return it unchanged.
 package rawtext
 
 import (

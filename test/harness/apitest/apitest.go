@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker"
 )
@@ -95,7 +96,7 @@ func newBackend(t testing.TB, run Run, j master.Journal) *Backend {
 		t.Fatal(err)
 	}
 	b := &Backend{Store: store, feed: api.NewFeed(), state: State{Available: true},
-		Self: api.Info{ID: NodeID("m"), Name: "m", Roles: []string{"master"}},
+		Self: api.Info{ID: NodeID("m"), Name: "m", Release: release.Current, Roles: []string{"master"}},
 		Pool: []api.Member{{ID: NodeID("m"), Name: "m", Roles: []string{"master"}, Status: "alive", Self: true}}}
 	c := &cluster{t: t, net: memnet.New(), addrs: map[string]string{}}
 	cfg := master.DefaultConfig()
@@ -179,7 +180,7 @@ func (c *cluster) worker(name string, m *master.Master, run Run) (stop func()) {
 		c.t.Fatal(err)
 	}
 	hub := c.newHub(name, wire.Config{Worker: w, Load: w.Load})
-	m.Update(tasks.Worker{ID: NodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Setups: true, Checkpoints: true,
+	m.Update(tasks.Worker{ID: NodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Setups: true,
 		Kinds: []tasks.Kind{tasks.Command, tasks.Function, tasks.Git, tasks.Python, tasks.Node}, Interpreters: []string{"node", "python3"}, Functions: []string{"f"}})
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -24,8 +24,6 @@ const BYTES_FILE = '.scagent-part-arguments';
 
 /** Binary data up to this size is sent as base64, which saves the round trips for a file. */
 const MAX_INLINE_BINARY_BYTES = 16 << 10;
-/** The limit on binary results for an old worker without result files. As base64, this fits its limit of 256 MiB of JSON. */
-const MAX_OLD_WORKER_BYTES = 190 << 20;
 /** The most to read or write at once, because Node.js rejects 2 GiB. */
 const MAX_IO_BYTES = 1 << 30;
 
@@ -189,20 +187,14 @@ function writeChunks(file, chunks) {
 
 /**
  * @param {unknown} value
- * @param {string} [file] where to write large binary values; undefined on an old worker
+ * @param {string} file where to write large binary values
  * @returns {object}
  */
 function packResult(value, file) {
-  const { json, hasBinary, chunks } = pack({ value }, 'the result', file ? MAX_INLINE_BINARY_BYTES : MAX_OLD_WORKER_BYTES);
+  const { json, hasBinary, chunks } = pack({ value }, 'the result', MAX_INLINE_BINARY_BYTES);
   if (!hasBinary) return { value };
 
-  if (chunks) {
-    if (!file) {
-      const message = `The worker ${process.env.SCAGENT_NODE} is too old to return more than 190 MiB of binary data. Upgrade scagent there.`;
-      throw Object.assign(new Error(message), { code: 'too_old' });
-    }
-    writeChunks(file, chunks);
-  }
+  if (chunks) writeChunks(file, chunks);
   return JSON.parse(json);
 }
 
@@ -232,8 +224,8 @@ function describe(thrown) {
  * @param {object} packed
  */
 async function call(packed = JSON.parse(fs.readFileSync(CALL_FILE, 'utf8'))) {
-  const resultName = process.env.SCAGENT_RESULT_FILE;
-  const resultFile = resultName && path.resolve(resultName); // resolved now, as the function may change directory
+  const resultName = /** @type {string} */ (process.env.SCAGENT_RESULT_FILE);
+  const resultFile = path.resolve(resultName); // resolved now, as the function may change directory
 
   try {
     /** @type {{source: string, args: {value?: unknown}[]}} */

@@ -4,8 +4,6 @@ const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
 const { test } = require('node:test');
 
-const { call } = require('../lib/call.cjs');
-const { decodeResult, encodeTask } = require('../lib/task');
 const { startPool } = require('./pool');
 
 const echo = (/** @type {unknown} */ value) => value;
@@ -47,14 +45,4 @@ test('binary values', async (t) => {
     await assert.rejects(master.sendTaskTo('w1', echo, [cycle]), /circular/);
     await assert.rejects(master.msgToAll('note', buffer), /found a Buffer/);
   });
-});
-
-test('a worker without result files returns bytes inline, up to a limit', async (t) => {
-  t.mock.method(process.stderr, 'write', () => true);
-  process.env.SCAGENT_NODE = 'old';
-  const task = encodeTask(() => Buffer.alloc(1 << 20, 1));
-
-  const result = await call(JSON.parse(task.json));
-  assert.deepEqual(decodeResult(task, { result }).result, Buffer.alloc(1 << 20, 1));
-  await assert.rejects(call({ source: '() => Buffer.alloc(200 << 20)', args: [] }), { code: 'too_old', message: /worker old/ });
 });

@@ -21,19 +21,14 @@ PROTOCOL = 1
 # in answer to each unfinished call before it exits.
 FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
 
-TOO_OLD = "the scagent binary is too old for this package; hint: upgrade it"
-
 # Replacements for phrases in the bridge's messages. The bridge mentions
 # command-line flags, but a Python user knows only the keyword options.
 TERMS = {
-    "unknown flag -stream": TOO_OLD,
-    "unknown flag -project-root": TOO_OLD,
     "-project-root: ": "project: ",
     "name files with -in": "name files with inputs=",
     "individual files with -in": "individual files with inputs=",
     "-project in place of -out": "project=True in place of outputs=",
     "-project instead of -out": "project=True instead of outputs=",
-    "too old for -py": "too old for Python functions",
     "use -interpreter or -image": "use environment=, setup= or image=",
     "only a worker token": "only a worker token (see allow_token_workers=)",
 }

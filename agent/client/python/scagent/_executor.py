@@ -229,7 +229,6 @@ class Executor(Submitter):
             "argv": command_line(),  # in a file, to stay out of logs and lists
             "script": codec.script,
             "initializer": segments,
-            "retry": retry,
             "calls": max_tasks_per_child,
             "activates": bool(interpreter),
             "expects_own_python": bool(setup and not interpreter),

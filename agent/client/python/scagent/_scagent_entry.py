@@ -142,8 +142,8 @@ def packages_with_own_files(names: list[str], inputs: str) -> set[str]:
 def has_temporary_files(work: str) -> bool:
     """Reports whether TMPDIR is inside the work directory.
 
-    Older workers may put it there, where a call's recursive glob would find
-    it.
+    A task may set it so, and a call's recursive glob would then find the
+    files in it.
     """
     temporary = os.path.realpath(os.environ.get("TMPDIR", work))
     return (temporary + os.sep).startswith(os.path.realpath(work) + os.sep)

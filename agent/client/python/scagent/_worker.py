@@ -78,7 +78,7 @@ class _Unwritten(Exception):
 
 
 class _Failure(list[Any]):
-    """An answer that fails its task. Older workers see only the list."""
+    """An answer that fails its task."""
 
     # The error in one line, and whether the function has started.
     scagent_failure = "", True
@@ -88,7 +88,6 @@ class Worker:
     def __init__(self, pickled_settings: bytes) -> None:
         settings = pickle.loads(pickled_settings)
         initializer = settings["initializer"]
-        self._retry = settings["retry"]
         self._directory = _state.path_of("")
         self._calls_left = settings["calls"] or sys.maxsize
         self._broken: tuple[BaseException, bool] | None = None
@@ -127,8 +126,6 @@ class Worker:
         relay.is_initializing = False
 
     def call(self, *args: Any) -> list[object]:
-        if isinstance(args[0], list):  # an older worker doesn't unpack groups
-            return [self.call(*args[0])]
         if isinstance(args[0], dict):
             return self._run_chunk(Loop(args[0]))
 
@@ -217,11 +214,6 @@ class Worker:
         except _Unwritten:
             raise
         except BaseException as error:
-            # An older worker treats any returned answer as a success, so raise
-            # to make it retry the task.
-            attempt = int(os.environ.get("SCAGENT_ATTEMPT", 1))
-            if not path and attempt <= self._retry:
-                raise
             return _fail(RAISED, error, is_loaded)
 
 
@@ -233,7 +225,7 @@ def call_args(index: int, segments: Iterable[object]) -> list[object]:
 def _retire() -> None:
     """Makes the agent replace this process, by closing sys.stdout.
 
-    Workers of all releases stop a process that can no longer print.
+    A worker stops a process that can no longer print.
     """
     with contextlib.suppress(Exception):
         sys.stdout.flush()
@@ -385,10 +377,7 @@ def _encode(value: object, path: str | None) -> str | list[int]:
             raise _Unwritten(f"cannot store the result: {error}") from None
 
     if size > MAX_RESULT_BYTES:
-        raise ValueError(
-            f"This worker can't return more than {MAX_RESULT_BYTES >> 20} "
-            f"MiB. Upgrade scagent on {os.environ.get('SCAGENT_NODE')}."
-        )
+        raise ValueError(f"The value exceeds {MAX_RESULT_BYTES >> 20} MiB.")
     return _base64(b"".join(sink.chunks))
 
 

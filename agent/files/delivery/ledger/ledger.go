@@ -9,7 +9,7 @@
 //
 // The ledger is stored in scagent/ledger in the user's cache directory, or else in
 // .scagent-cache/ledger in a project. Records are kept for 90 days. pages.go describes the format,
-// and release7.go reads the three ledgers of release 7.
+// and release7.go reads the earlier format, which has three ledgers.
 package ledger
 
 import (
@@ -141,8 +141,7 @@ func (l *Ledger) Delivered(task tasks.ID) bool {
 }
 
 // DeliveredTo reports whether a task's files have been delivered to the given Delivery.Destination
-// without a conflict. Release 7 didn't record destinations, so its deliveries match any
-// destination.
+// without a conflict. Deliveries in the three-ledger format have no destination, and match any.
 func (l *Ledger) DeliveredTo(task tasks.ID, destination string) bool {
 	conflict, found := l.find(task.Time(), destinationKey(task, destination))
 	return found && conflict == "" || l.release7.received(task)

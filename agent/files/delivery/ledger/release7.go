@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// release7 reads the three ledgers that scagent release 7 kept, in the scagent directory of the
+// release7 reads the earlier format of three ledgers, in the scagent directory of the
 // user's cache directory:
 //
 //   - received/DAY: one task ID per line

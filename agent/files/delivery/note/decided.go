@@ -11,11 +11,6 @@ import (
 // SameFileHint is the hint for tasks that write the same file.
 const SameFileHint = "give each task its own file, for example with {#} in the name"
 
-// OwnFiles is an earlier wording of SameFileHint.
-//
-// Deprecated: Use SameFileHint.
-const OwnFiles = "give each task a file of its own, as with {#} in its name"
-
 // sentence is the template of the note that reports one kind of decision. Its text is a format
 // string for the list of affected files.
 type sentence struct {

@@ -155,13 +155,13 @@ func Compress(frames []byte) []byte {
 const quickMark = "S2\x00\x00"
 
 // CompressQuickly returns a segment in its stored form, like Compress. It takes an eighth of the
-// time, but the result is larger, and releases up to 6 can't read it.
+// time, but the result is larger.
 func CompressQuickly(frames []byte) []byte {
 	const headBytes = len(quickMark) + crc32.Size
 
 	stored := make([]byte, headBytes+s2.MaxEncodedLen(len(frames)))
 	binary.BigEndian.AppendUint32(append(stored[:0], quickMark...), crc32.ChecksumIEEE(frames))
-	//lint:ignore SA1019 S2 is the stored format, which earlier releases must be able to read
+	//lint:ignore SA1019 S2 is the stored format
 	return stored[:headBytes+len(s2.Encode(stored[headBytes:], frames))]
 }
 

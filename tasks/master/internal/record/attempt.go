@@ -22,7 +22,7 @@ type Attempt struct {
 	Worker  string // the worker's id
 	Name    string
 	Boot    string
-	Lost    []Lost   // only releases before 5 write it
+	Lost    []Lost   // only in old records
 	Unable  []string // ids of workers that could not start it
 	Failed  []string // ids of workers on which it failed
 	Past    []Past
@@ -92,8 +92,7 @@ type Lost struct {
 	Node string
 }
 
-// Past is the form in which a tasks.PastAttempt is kept in memory and on disk. Releases up to 6
-// ignore StartFailed, which marks an attempt whose worker couldn't start the task.
+// Past is the form in which a tasks.PastAttempt is kept in memory and on disk. StartFailed marks an attempt whose worker couldn't start the task.
 type Past struct {
 	N              uint32
 	Worker, Name   string // id and name

@@ -9,8 +9,7 @@ import (
 )
 
 // Change accumulates the changes that scagent change has made to a run since its submission. The
-// Run record keeps the submitted options. Only Limits is also copied there, because that is where
-// release 10 reads it.
+// Run record keeps the submitted options.
 type Change struct {
 	Held     bool           `codec:",omitempty"`
 	Released schedule.Stamp `codec:",omitempty"` // when the last hold ended
@@ -18,8 +17,7 @@ type Change struct {
 	AtOnce   *int           `codec:",omitempty"` // nil if unchanged; 0 means no limit
 	Detached bool           `codec:",omitempty"`
 
-	// Limits replaces Options.Limits unless it is empty. Release 10 ignores this field, and finds
-	// the same text in the record of the run.
+	// Limits replaces Options.Limits unless it is empty.
 	Limits string `codec:",omitempty"`
 
 	// FromBackup is true if the master put the run on hold itself, because the journal comes from a

@@ -29,17 +29,6 @@ type Checkpoint struct {
 	// Key is the key for tasks.Options.Reuse, if all tasks that used the checkpoint had the same
 	// key.
 	Key string `codec:",omitempty"`
-
-	// Untracked has an entry, keyed by node id, for each worker of an older release whose last
-	// attempt continued from a copy.
-	Untracked map[string]*UntrackedFiles `codec:",omitempty"`
-}
-
-// UntrackedFiles stores the fields of tasks.CheckpointResults that workers of older releases don't
-// support.
-type UntrackedFiles struct {
-	Lost     tasks.FileNames
-	Outdated tasks.FileNames
 }
 
 // Resumable says which task may continue from a checkpoint.

@@ -4,7 +4,7 @@
 // msgpack. The field names are part of the format, so fields may be added but not renamed or removed.
 //
 //   - record.go: the table of all record kinds, and the basic encoding
-//   - version.go: the record versions, and the rules that let an older release skip a newer job
+//   - version.go: the record versions, and the rules for records of a later release
 //   - run.go: a submission, the progress of its start, and its totals once it has ended
 //   - change.go: changes to a run's hold, priority and limits after its submission
 //   - block.go: the tasks of a durable batch

@@ -62,7 +62,7 @@ type storedEnd struct {
 	StdoutCut, StderrCut int64
 	Order                []byte
 	Past                 []Past
-	CancelledBy          string // earlier versions neither write nor read this field and those below
+	CancelledBy          string // old records lack this field and those below
 	Cause                *tasks.Cause
 	Temp                 []tasks.OutputFile
 	TrustedWorker        bool

@@ -31,7 +31,7 @@ import (
 //	11       first task          a block of the tasks of a batch
 //	12       task of a block     the files that are kept for it
 //	13       run                 the sum of its changes
-//	13       zero                marks a backup from which no master has started; releases up to 7 ignore it
+//	13       zero                marks a backup from which no master has started
 //	                             (tasks/master/journal_backup.go)
 //	14       task                the two copies of its checkpoint, its position in the job, and the tasks that
 //	                             repeat it
@@ -39,27 +39,26 @@ import (
 //	16       a counter           a worker's result that its master has not acknowledged (tasks/worker/outbox.go)
 //	17       task and attempt    a worker's newest copy of a checkpoint, while its master is away
 //	                             (tasks/worker/checkpoint_record.go)
-//	20       first run of a job  the ids of the jobs of other nodes that take its files; releases up to 4 ignore it
+//	20       first run of a job  the ids of the jobs of other nodes that take its files
 //	                             (tasks/master/files_consumers.go)
-//	21       run                 the output of its setups; releases up to 4 ignore it
+//	21       run                 the output of its setups
 //	                             (tasks/master/prepare_setuplogs.go)
 //	22       task                the blobs with its whole output, in the format of
-//	                             tasks/master/internal/output/transcript.go; releases up to 5 ignore it
+//	                             tasks/master/internal/output/transcript.go
 //	                             (tasks/master/output_transcripts.go)
-//	23       task or run         delivered files, which kinds 10 and 12 list as removed; releases up to 5 do not
-//	                             remove them (tasks/master/internal/retention/delivered.go)
+//	23       task or run         delivered files, which kinds 10 and 12 list as removed (tasks/master/internal/retention/delivered.go)
 //	24, 25   key                 a result of -reuse: its blobs; its end, as in kind 3. Kind 25 with the zero id is
-//	                             the secret of the keys. Releases up to 5 ignore both
+//	                             the secret of the keys
 //	                             (tasks/master/reuse_storage.go)
-//	26       run                 the slowest and the largest tasks of a batch. Releases up to 5 ignore it
+//	26       run                 the slowest and the largest tasks of a batch
 //	                             (tasks/master/status_usage.go)
-//	27       run                 when and why it has lost bulk, and whether it was read. Releases up to 6 ignore it
+//	27       run                 when and why it has lost bulk, and whether it was read
 //	                             (tasks/master/internal/retention/notes.go)
-//	28       run                 the trace of a removed job: its name, owner and key. Releases up to 6 ignore it
+//	28       run                 the trace of a removed job: its name, owner and key
 //	                             (tasks/master/internal/names)
-//	29       run                 the attempts that a followed batch has recorded ahead. Releases up to 6 ignore it
+//	29       run                 the attempts that a followed batch has recorded ahead
 //	                             (tasks/master/journal_reservation.go)
-//	30       its own             a recent start under a rate of -limit, since release 10
+//	30       its own             a recent start under a rate of -limit
 //	                             (tasks/master/limit_journal.go)
 //	32       a fixed id          the total uptime, which measures the age of records (tasks/store/uptime)
 //	48       half of a hash      a file of a replica (agent/internal/keeper/storage.go)
@@ -113,15 +112,11 @@ const (
 // A record's first byte is its version, and the struct follows in msgpack. Fields may be added to
 // the struct without changing the version.
 //   - Version is the default.
-//   - StoredVersion marks a durable batch and the results of its tasks, so that releases that don't
-//     support blocks leave the batch on disk.
-//   - startVersion marks a run that needs release 3 or 4. From release 5 on, a run's version is the
-//     number of the release that it needs.
+//   - StoredVersion marks the results of the tasks of a stored batch.
 //   - DeflatedVersion marks a struct that is compressed with package flate.
 const (
 	Version         = 1
 	StoredVersion   = 2
-	startVersion    = 3
 	DeflatedVersion = 4
 )
 

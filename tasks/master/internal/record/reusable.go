@@ -16,7 +16,7 @@ type Reusable struct {
 	Segments []File // the segments of its transcript
 	Bytes    int64  // the size of both records on disk
 
-	Run              tasks.ID // the run that produced it; zero before release 7
+	Run              tasks.ID // the run that produced it; zero in old records
 	Worker, WorkerID string
 	Clock            time.Duration // the time by master.Config.Clock when its task ended
 

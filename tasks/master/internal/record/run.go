@@ -20,8 +20,7 @@ import (
 // Blocks lets the agent tell which run an unreadable block belongs to. If Unfetched isn't set, a
 // detached batch's files are protected after a restart only if a later task produces files too.
 //
-// Results and past attempts have an optional Cause, as a Run does. Releases up to 4 ignore it, and
-// for their records the cause is derived from the text.
+// Results and past attempts have an optional Cause, as a Run does. For old records without it, the cause is derived from the text.
 type Run struct {
 	Spec     []byte
 	Target   tasks.Target
@@ -31,12 +30,12 @@ type Run struct {
 	Tasks    []Task
 
 	Start   *Start       `codec:",omitempty"` // nil if the run was never pending
-	Pending bool         `codec:",omitempty"` // written by earlier versions instead of Start
+	Pending bool         `codec:",omitempty"` // old records have it instead of Start
 	Why     string       `codec:",omitempty"` // why the master cancelled the tasks that have no result
 	Cause   *tasks.Cause `codec:",omitempty"` // the machine-readable form of Why
 	// Stored is true if the run's tasks are stored in blocks. Spec, Needs and Tasks are then empty.
 	Stored bool `codec:",omitempty"`
-	Blocks int  `codec:",omitempty"` // the number of blocks in a detached batch; 0 before release 5
+	Blocks int  `codec:",omitempty"` // the number of blocks in a detached batch; 0 in old records
 	Limit  int  `codec:",omitempty"` // the most tasks that run at once, as in master.Batch.Limit
 	// Complete is true once the client has sent all tasks. If a restart ends an attended run that
 	// isn't complete, the run counts as interrupted.
@@ -161,7 +160,7 @@ func ForFiles(id tasks.ID, files []File) journal.Record {
 	return journal.Record{Kind: KindFiles, ID: id, Value: Encode(files)}
 }
 
-// The values of Start.LastResult. Earlier versions print them.
+// The values of Start.LastResult.
 const (
 	ResultDone    = "done"
 	ResultFailed  = "failed"

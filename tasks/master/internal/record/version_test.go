@@ -1,9 +1,9 @@
 package record
 
 import (
-	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,29 +15,18 @@ import (
 
 const fieldsFile = "testdata/fields.txt"
 
-// readFields returns the feature of each field in fieldsFile, which may be nil.
-func readFields(t *testing.T) map[string]*release.Feature {
+// readFields returns the fields in fieldsFile.
+func readFields(t *testing.T) map[string]bool {
 	text, err := os.ReadFile(fieldsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	features := map[string]*release.Feature{}
-	for f := range release.Features() {
-		features[f.Name] = f
-	}
-
-	fields := map[string]*release.Feature{}
+	fields := map[string]bool{}
 	for line := range strings.Lines(string(text)) {
-		field, name, hasFeature := strings.Cut(strings.TrimSpace(line), " ")
-		if field == "" || field == "#" {
-			continue
+		if field := strings.TrimSpace(line); field != "" && field[0] != '#' {
+			fields[field] = true
 		}
-
-		if hasFeature && features[name] == nil {
-			t.Fatalf("%s: package release has no feature %q", fieldsFile, name)
-		}
-		fields[field] = features[name]
 	}
 	return fields
 }
@@ -87,15 +76,15 @@ func eachField(v reflect.Value, path []string, visit func(path []string)) {
 	visit(path)
 }
 
-func TestEachStoredFieldHasRelease(t *testing.T) {
+func TestEachStoredFieldIsListed(t *testing.T) {
 	fields := readFields(t)
 	seen := map[string]bool{}
 
 	for _, record := range []any{&tasks.Task{}, &tasks.Outcome{}, &Run{}, &Block{}, &Attempt{}, &PastOutput{}, &tasks.SetupLog{}, &Change{}, &Checkpoint{}, &Delivery{}, &Reusable{}, &Reservation{}, &LimitStart{}, &Note{}, &Trace{}, &Extremes{}, &Totals{}, &endRecord{}, &storedEnd{}} {
 		eachField(reflect.ValueOf(record).Elem(), nil, func(path []string) {
 			for _, name := range path {
-				if _, listed := fields[name]; !listed && !seen[name] {
-					t.Errorf("the stored field %s is new; add it to %s, which says when it needs a release", name, fieldsFile)
+				if !fields[name] && !seen[name] {
+					t.Errorf("the stored field %s is new; read the rules in %s, and add it there", name, fieldsFile)
 				}
 				seen[name] = true
 			}
@@ -109,80 +98,26 @@ func TestEachStoredFieldHasRelease(t *testing.T) {
 	}
 }
 
-func TestRunNeedsNewestReleaseOfItsFields(t *testing.T) {
-	fields := readFields(t)
-
-	var s tasks.Submission
-	check := func(path []string) {
-		var want release.Number
-		for _, name := range path {
-			f := fields[name]
-			want = max(want, f.Need().Release)
-
-			if f != nil && !f.UsedBy(release.Job{Task: &s.Task, Target: &s.Target, Options: &s.Options}) {
-				t.Errorf("a job with %v does not use %s", path, f.Name)
-			}
-		}
-
-		single := Run{Spec: wire.AppendTask(nil, &s.Task), Target: s.Target, Options: s.Options}
-		batch := Run{Stored: true, Target: s.Target, Options: s.Options}
-		block := Block{Specs: [][]byte{wire.AppendTask(nil, &tasks.Task{}), single.Spec}}
-		for _, got := range []release.Need{single.Need(), batch.Need().Max(block.Need())} {
-			if got.Release != want {
-				t.Errorf("a run with %v needs release %d, and %s says %d; see the table of package release", path, got.Release, fieldsFile, want)
-			}
-		}
+func TestRunIsWrittenForOldestRelease(t *testing.T) {
+	rec := Run{Stored: true, Options: tasks.Options{Name: "n", Timeout: time.Hour}}
+	value := rec.Encode()
+	if value[0] != release.Oldest {
+		t.Errorf("the version is %d, want %d", value[0], release.Oldest)
 	}
 
-	eachField(reflect.ValueOf(&s.Task).Elem(), nil, check)
-	eachField(reflect.ValueOf(&s.Target).Elem(), nil, check)
-	eachField(reflect.ValueOf(&s.Options).Elem(), nil, check)
-}
-
-// releaseThreeRun has the parts of a Run in which release 3 differs.
-type releaseThreeRun struct {
-	Options struct {
-		Name    string
-		Timeout time.Duration
+	var got Run
+	if err := Decode(value, &got); err != nil || !reflect.DeepEqual(got, rec) {
+		t.Errorf("Decode = %+v, %v; want %+v", got, err, rec)
 	}
 }
 
-func TestVersionOfRunFollowsItsNeed(t *testing.T) {
-	small := Run{Stored: true, Options: tasks.Options{Name: "n", Command: "c", Timeout: time.Hour}}
-	large := small // more than 15 entries have another header
-	large.Start = &Start{}
-	large.Pending = true
-	large.Why = "why"
-	large.Blocks = 1
-	large.Limit = 1
-	large.Complete = true
-	large.Stopped = true
-	large.Unfetched = true
-	large.CancelledBy = "ann"
+func TestBlockWithUnknownFieldIsLater(t *testing.T) {
+	known := wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Interpreter: "bash"})
 
-	versions := map[release.Number]byte{release.Any: StoredVersion, release.Three: 3, release.Four: 3, release.Five: 5, release.Six: 6}
-	for number, version := range versions {
-		t.Run(fmt.Sprint("release ", number), func(t *testing.T) {
-			for _, rec := range []Run{small, large} {
-				value := rec.Encode(release.Need{Release: number})
-				if value[0] != version {
-					t.Errorf("the version is %d, want %d", value[0], version)
-				}
-
-				if got := ReleaseOf(value); max(got, release.Three) != max(number, release.Three) {
-					t.Errorf("ReleaseOf = %d", got)
-				}
-
-				var got Run
-				if err := Decode(value, &got); err != nil || !reflect.DeepEqual(got, rec) {
-					t.Errorf("Decode = %+v, %v; want %+v", got, err, rec)
-				}
-
-				threeReads := value[0] <= DeflatedVersion && tasks.Unpack(value[1:], &releaseThreeRun{}) == nil
-				if want := number <= release.Three; threeReads != want {
-					t.Errorf("release 3 reads the record: %v, want %v", threeReads, want)
-				}
-			}
-		})
+	for field, want := range map[byte]bool{63: true, 200: false} {
+		block := Block{Specs: [][]byte{known, append(slices.Clone(known), field, 0)}}
+		if got := block.IsLater(); got != want {
+			t.Errorf("with field %d, IsLater = %t", field, got)
+		}
 	}
 }

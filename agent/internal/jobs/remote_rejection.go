@@ -8,13 +8,10 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks/store/release"
-	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// Each release rejects the fields, parameters and routes that it does not know. An agent passes such a rejection of
-// another node on to its client, with the name of that node. The command then knows which host needs the upgrade.
+// A node rejects the fields, parameters and routes that it doesn't know. An agent passes such a
+// rejection on to its client with the node's name, so that the user learns which host it came from.
 
 // isRejection reports whether a node might respond with status to a field, parameter or route that
 // it doesn't know.
@@ -55,29 +52,4 @@ func (o *Owners) nameOf(node string) string {
 		}
 	}
 	return ""
-}
-
-// ReleaseOf returns the release of a member, as far as gossip shows it.
-func ReleaseOf(m *membership.Member) release.Number {
-	return release.Of(release.Peer{
-		Announced:       release.Number(m.Document.Release),
-		RunsCheckpoints: m.Document.Checkpoints,
-		KnowsRemovals:   m.Traits.Has(membership.KnowsRemovals),
-		KnowsKeepers:    m.Traits.Has(membership.KnowsKeepers),
-	})
-}
-
-// checkLeaderReads returns an error if the keepers' leader is so old that it would accept options
-// but interpret them differently.
-func (o *Owners) checkLeaderReads(pool string, options *api.OptionsSpec) error {
-	if !calendar.DaysChangedSinceRelease3(options.Every) {
-		return nil
-	}
-
-	for _, m := range o.Members() {
-		if m.ID == pool && !ReleaseOf(&m).Has(release.CronDays) {
-			return api.BadRequest("the keepers' leader is too old, and would run %q on the wrong days; hint: upgrade the hosts listed by: scagent keep", options.Every)
-		}
-	}
-	return nil
 }

@@ -1,11 +1,9 @@
 package master
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,82 +27,6 @@ func (b *cluster) submitAfter(job tasks.ID) *Run {
 }
 
 func unmatched(o *tasks.Options) { o.Unmatched = true }
-
-func TestJobNeedsReleaseOfJobsThatItWaitsFor(t *testing.T) {
-	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
-		training := cmd("train", tasks.Any(), unmatched)
-		plain := b.submit(training)
-
-		training.Task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}}
-		single := b.submit(training)
-		list, taskOfList, err := b.storeList(training.Task)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		for name, c := range map[string]struct {
-			awaited tasks.ID
-			want    release.Number
-		}{
-			"a plain job":      {plain.id, release.Any},
-			"a run":            {single.id, release.Five},
-			"a task":           {single.tasks[0].ID, release.Five},
-			"a list":           {list, release.Five},
-			"a task of a list": {taskOfList, release.Five},
-			"a job that waits": {b.submitAfter(single.id).id, release.Five},
-		} {
-			if got := b.m.ReleaseOf(b.submitAfter(c.awaited).id); got != c.want {
-				t.Errorf("a job that waits for %s needs release %d, want %d", name, got, c.want)
-			}
-		}
-	})
-}
-
-// changingOwner has an open job that needs release 5.
-type changingOwner struct {
-	Jobs
-	release atomic.Uint32
-	forgot  atomic.Bool
-}
-
-func (o *changingOwner) State(context.Context, tasks.ID) (Summary, error) {
-	if o.forgot.Load() {
-		return Summary{}, tasks.ErrUnknown
-	}
-	if o.release.Load() == uint32(release.Four) { // it omits the round that repeats the task
-		return Summary{Counts: Counts{Failed: 1}}, nil
-	}
-	return Summary{Counts: Counts{Running: 1}, Release: release.Five}, nil
-}
-
-func TestJobWaitsWhileOwnerOfAwaitedJobIsTooOld(t *testing.T) {
-	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
-		owner := &changingOwner{}
-		b.stopMaster()
-		b.change = func(cfg *Config) {
-			cfg.Jobs = owner
-			cfg.OwnerRelease = func(tasks.ID) release.Number { return release.Number(owner.release.Load()) }
-		}
-		b.startMaster()
-
-		ids, _ := tasks.NewIDs(nodeID("other")) // the id is valid
-		waiting := b.submitAfter(ids.Next())
-
-		owner.release.Store(uint32(release.Four))
-		time.Sleep(time.Minute)
-		owner.forgot.Store(true)
-		time.Sleep(time.Minute)
-		if s := waiting.summarize(); !strings.Contains(s.Waits, "upgrade that agent") {
-			t.Errorf("after the rollback the job is %+v, want it to wait for an upgrade", s)
-		}
-
-		owner.release.Store(uint32(release.Current))
-		time.Sleep(time.Minute)
-		if s := waiting.summarize(); s.Cancelled != 1 {
-			t.Errorf("after the removal of the awaited job, the job is %+v; want it cancelled", s)
-		}
-	})
-}
 
 func TestChainOfJobsOutlastsLongRollback(t *testing.T) {
 	var tally startCounter
