@@ -7,13 +7,13 @@ import (
 	"github.com/scagent/scagent/agent/internal/removal"
 )
 
-// remove shuts hosts out of the pool by giving the other members a new secret. It serves POST
+// RemoveHosts shuts hosts out of the pool by giving the other members a new secret. It serves POST
 // /v1/remove.
-func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
-	if err := a.running(); err != nil {
+func (b backend) RemoveHosts(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
+	if err := b.running(); err != nil {
 		return api.Removal{}, err
 	}
-	return a.removals.Remove(ctx, req)
+	return b.removals.Remove(ctx, req)
 }
 
 // hostRemovals returns the record of removed hosts. An agent that runs inside another one, such as

@@ -39,9 +39,9 @@ func (a *Agent) publicServer() *http.Server {
 	// Jobs stored on this node, and replication between keepers.
 	switch {
 	case a.term != nil:
-		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready).ServeHTTP)
+		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs).ServeHTTP)
 	case a.siblingsOfHost != nil:
-		takesJobs := a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready)
+		takesJobs := a.owners.PoolHandler(backend{a}, a.contents.Blobs)
 		s.Handle(server.PoolPrefix, reach.Submitters, a.siblingsOfHost.route(a.conns.Sender, takesJobs, a.owners.Handler(backend{a})))
 	default:
 		owned := a.owners.Handler(backend{a}).ServeHTTP

@@ -5,35 +5,26 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
-// become part of the Go API of Agent.
+// backend is the agent as the HTTP server and the job service see it. Methods that only they need
+// belong here, so that they don't become part of the Go API of Agent.
 type backend struct{ *Agent }
 
-var (
-	_ server.Backend    = backend{}
-	_ server.Extensions = backend{}
-)
+var _ server.Backend = backend{}
 
-// Submit is like Agent.Submit, but also accepts a job with Options.Limits.
-func (b backend) Submit(ctx context.Context, s tasks.Submission) (*master.Run, error) {
-	return b.submit(ctx, s)
-}
+// FirstHost implements server.Backend.
+func (b backend) FirstHost() string { return b.queue.firstHost }
 
-// SubmitFollowed is like Agent.SubmitFollowed, but also accepts a job with Options.Limits.
-func (b backend) SubmitFollowed(ctx context.Context, s tasks.Submission) (*master.Run, *master.Follower, error) {
-	return b.submitFollowed(ctx, s)
-}
+// CountRefusal implements server.Backend.
+func (b backend) CountRefusal() { b.parts.APIRefused.Add(1) }
 
-// APIBatch is like Agent.OpenBatchFollowed, but also accepts a job with Options.Limits.
-func (b backend) APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error) {
-	return b.openBatchFollowed(target, options, limit)
-}
+// AwaitFigures implements server.Backend.
+func (b backend) AwaitFigures(ctx context.Context) { b.awaitFigures(ctx) }
+
+// FollowFigures implements server.Backend.
+func (b backend) FollowFigures() (stop func()) { return b.figures.follow() }
 
 // Invitations serves GET /v1/invitations.
 func (b backend) Invitations() ([]api.OpenInvitation, error) {
@@ -51,64 +42,19 @@ func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 	return b.invitations.Withdraw(id)
 }
 
-// PackSize returns the size of a blob without reading it, or 0 if the blob isn't available.
-func (b backend) PackSize(hash string) int64 {
-	if store := b.layerCache(); store != nil {
-		return store.SizeOf(hash)
-	}
-	return 0
-}
-
-// layerCache returns the store for image layers, or nil if the agent isn't running.
-func (a *Agent) layerCache() *blob.Store {
-	if a.running() != nil {
+// Layers returns the store for image layers, or nil if the agent isn't running.
+func (b backend) Layers() *blob.Store {
+	if b.running() != nil {
 		return nil
 	}
-	return a.contents.Blobs
+	return b.contents.Blobs
 }
 
 // apiOptions returns the options for serving the local API on the agent's socket.
 func (a *Agent) apiOptions() server.Options {
 	return server.Options{
-		Ready:     a.Ready,
-		Temporary: a.cfg.Temporary,
-		Metrics:   metricsHandler(&a.parts, a.Ready),
-		Elsewhere: a.elsewhere,
-		Keeping:   a,
-		Owners:    a.runningOwners,
-		Session:   a.serveClientSession,
-		Remove:    a.remove,
-		Caches:    a.cachesOfHosts,
-		Backup:    a.writeBackup,
-		OwnerName: a.ownerName,
-		FirstHost: func() string { return a.queue.firstHost },
-		Refused:   func() { a.parts.APIRefused.Add(1) },
-
-		ChangeData:  a.ChangeData,
-		ChangeHosts: a.changeHosts,
-
-		AwaitFigures:  a.awaitFigures,
-		FollowFigures: a.figures.follow,
-		Usage:         a.usageOfJob,
-		PoolJobs:      a.jobsOfPool,
-
-		Layers:       a.layerCache,
+		Temporary:    a.cfg.Temporary,
+		Metrics:      metricsHandler(&a.parts, a.Ready),
 		ResolveImage: a.cfg.ResolveImage,
 	}
 }
-
-// Named implements jobs.Extensions.
-func (b backend) Named(name string, owner ownership.Identity) []master.NamedJob {
-	return b.master.Named(name, owner)
-}
-
-// ChangeLimit lets the job service change a limit in all jobs of an owner.
-func (b backend) ChangeLimit(ctx context.Context, owner ownership.Identity, limit tasks.Limit) (int, error) {
-	return b.master.ChangeLimit(ctx, owner, limit)
-}
-
-// Removal implements jobs.Extensions.
-func (b backend) Removal(run tasks.ID) *tasks.Removal { return b.master.Removal(run) }
-
-// Storage implements jobs.Extensions.
-func (b backend) Storage() master.Storage { return b.master.Storage() }

@@ -8,21 +8,21 @@ import (
 	"github.com/scagent/scagent/agent/backup"
 )
 
-// writeBackup serves /v1/backup.
-func (a *Agent) writeBackup(w io.Writer) error {
-	if err := a.running(); err != nil {
+// WriteBackup serves /v1/backup.
+func (b backend) WriteBackup(w io.Writer) error {
+	if err := b.running(); err != nil {
 		return err
 	}
-	if a.journal == nil {
+	if b.journal == nil {
 		return api.BadRequest("a temporary agent has no state to back up")
 	}
 
-	source := backup.Source{StateDir: a.home.StateDir, Node: a.id.ID, Journal: a.journal, Blobs: a.contents.Blobs, Keeper: a.keeper}
-	if err := source.WriteTar(a.ctx, w); err != nil {
-		a.logger.Warn("agent: backup failed", "err", err) // the client may see only a broken connection
+	source := backup.Source{StateDir: b.home.StateDir, Node: b.id.ID, Journal: b.journal, Blobs: b.contents.Blobs, Keeper: b.keeper}
+	if err := source.WriteTar(b.ctx, w); err != nil {
+		b.logger.Warn("agent: backup failed", "err", err) // the client may see only a broken connection
 		return fmt.Errorf("can't back up the agent's state: %w", err)
 	}
 
-	a.logger.Info("agent: backup sent")
+	b.logger.Info("agent: backup sent")
 	return nil
 }

@@ -11,10 +11,10 @@ func (a *Agent) cacheService() *caches.Service {
 	return &caches.Service{Budget: a.budget, Conns: a.conns, Members: a.directory.Members, Submits: a.access.Submits(), Log: a.logger}
 }
 
-// cachesOfHosts serves /v1/cache.
-func (a *Agent) cachesOfHosts(ctx context.Context, r api.CacheRequest) ([]api.HostCache, error) {
-	if err := a.running(); err != nil {
+// Caches serves /v1/cache.
+func (b backend) Caches(ctx context.Context, r api.CacheRequest) ([]api.HostCache, error) {
+	if err := b.running(); err != nil {
 		return nil, err
 	}
-	return a.cacheService().OfHosts(ctx, r)
+	return b.cacheService().OfHosts(ctx, r)
 }

@@ -25,12 +25,12 @@ func (a *Agent) fleetService() *fleet.Service {
 	}
 }
 
-// changeHosts serves /v1/hosts.
-func (a *Agent) changeHosts(ctx context.Context, r api.HostsRequest) ([]api.HostOutcome, error) {
-	if err := a.running(); err != nil {
+// ChangeHosts serves /v1/hosts.
+func (b backend) ChangeHosts(ctx context.Context, r api.HostsRequest) ([]api.HostOutcome, error) {
+	if err := b.running(); err != nil {
 		return nil, err
 	}
-	return a.fleetService().Change(ctx, r)
+	return b.fleetService().Change(ctx, r)
 }
 
 // refusalOfRemoteChanges returns why other members may not change this host, or nil if they may.

@@ -160,7 +160,3 @@ func (a *Agent) Page(prefix string) http.Handler {
 	o.BehindLogin = true
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), server.NewHandler(backend{a}, o))
 }
-
-// Existing programs may pass an Agent to server.NewHandler, so it must keep implementing
-// server.Backend.
-var _ server.Backend = (*Agent)(nil)

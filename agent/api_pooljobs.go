@@ -11,10 +11,10 @@ func (a *Agent) poolJobsService() *pooljobs.Service {
 	return &pooljobs.Service{Master: a.master, Conns: a.conns, Submits: a.access.Submits(), IsPool: a.term != nil}
 }
 
-// jobsOfPool serves /v1/pool/jobs.
-func (a *Agent) jobsOfPool(ctx context.Context) (api.PoolJobs, error) {
-	if err := a.running(); err != nil {
+// PoolJobs serves /v1/pool/jobs.
+func (b backend) PoolJobs(ctx context.Context) (api.PoolJobs, error) {
+	if err := b.running(); err != nil {
 		return api.PoolJobs{}, err
 	}
-	return a.poolJobsService().OfPool(ctx)
+	return b.poolJobsService().OfPool(ctx)
 }

@@ -21,15 +21,15 @@ func (a *Agent) sessionService() *session.Service {
 	}
 }
 
-// serveClientSession serves an exec or forward request from a client of the local API.
-func (a *Agent) serveClientSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error {
-	if err := a.running(); err != nil {
+// ServeSession serves an exec or forward request from a client of the local API.
+func (b backend) ServeSession(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error {
+	if err := b.running(); err != nil {
 		return err
 	}
 
-	a.transfers.begin()
-	defer a.transfers.end()
-	return a.sessionService().ServeClient(w, r, id, req)
+	b.transfers.begin()
+	defer b.transfers.end()
+	return b.sessionService().ServeClient(w, r, id, req)
 }
 
 // serveNodeSession serves an exec or forward request that another node relays for its client.

@@ -12,11 +12,11 @@ func (a *Agent) usageService() *usage.Service {
 	return &usage.Service{Self: a.conns.ID, Worker: a.worker, Client: a.conns.Client}
 }
 
-// usageOfJob serves /v1/runs/{id}/usage.
-func (a *Agent) usageOfJob(ctx context.Context, id tasks.ID) ([]api.TaskUsage, error) {
-	job, err := a.overviewOf(ctx, id)
+// JobUsage serves /v1/runs/{id}/usage.
+func (b backend) JobUsage(ctx context.Context, id tasks.ID) ([]api.TaskUsage, error) {
+	job, err := b.overviewOf(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	return a.usageService().Of(ctx, job.Tasks), nil
+	return b.usageService().Of(ctx, job.Tasks), nil
 }

@@ -141,9 +141,8 @@ package agent
 //
 // # The local API
 //
-// An adapter (api_backend.go) makes an Agent the backend of the local HTTP API (agent/api/server).
-// The deprecated methods of Agent exist only for that API. Add new methods of this kind to the
-// adapter instead.
+// The type backend (api_backend.go, job_backend.go) serves the local HTTP API (agent/api/server) and
+// the job service. A method that only they call belongs to backend, not to Agent.
 //
 // # Trust
 //

@@ -172,16 +172,12 @@ func (s *events) Send(ctx context.Context, to tasks.Target, event string, data a
 	return nil
 }
 
-// Feed is for scagent's HTTP API. It returns the agent's feed of events.
-//
-// Deprecated: use Events or On.
-func (s *events) Feed() *api.Feed { return s.feed }
+// Feed serves GET /v1/events.
+func (b backend) Feed() *api.Feed { return b.feed }
 
-// SendEvent is for scagent's HTTP API. It sends an event as Send does.
-//
-// Deprecated: use Send.
-func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
-	nodes, failed, err := s.send(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
+// SendEvent serves POST /v1/events. It sends an event as Send does.
+func (b backend) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
+	nodes, failed, err := b.send(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
 
 	out := api.Sent{Sent: nodes - len(failed)}
 	for i := range failed {
@@ -246,11 +242,9 @@ func (s *events) Request(ctx context.Context, to tasks.Target, event string, dat
 	return replies, nil
 }
 
-// RequestEvent is for scagent's HTTP API. It sends a request as Request does, and calls reply for
-// each reply.
-//
-// Deprecated: use Request.
-func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error {
+// RequestEvent serves POST /v1/events with a request. It sends the request as Request does, and
+// calls reply for each reply.
+func (b backend) RequestEvent(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error {
 	patience := bus.DefaultPatience
 	if r.TimeoutSeconds > 0 {
 		patience = time.Duration(r.TimeoutSeconds * float64(time.Second))
@@ -258,7 +252,7 @@ func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 
-	replies, err := s.request(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
+	replies, err := b.request(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
 	if err != nil {
 		return err
 	}

@@ -170,3 +170,6 @@ func (a *Agent) JobService() *jobs.Service { return a.service }
 
 // PortStats returns the counters of the agent's port.
 func (a *Agent) PortStats() port.Stats { return a.port.Stats() }
+
+// DropFiles deletes the output files of a job that a stores itself.
+func DropFiles(a *Agent, run tasks.ID) error { return backend{a}.DropFiles(run) }

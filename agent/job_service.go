@@ -15,10 +15,11 @@ import (
 // newJobService returns the job service, which implements Agent's job methods wherever a job is
 // stored.
 func (a *Agent) newJobService() *jobs.Service {
-	return jobs.New(backend{a}, jobs.Config{
+	b := backend{a}
+	return jobs.New(b, jobs.Config{
 		Locate:       a.locate,
-		Owners:       func() *jobs.Owners { return (*jobs.Owners)(a.runningOwners()) },
-		Layers:       a.layerCache,
+		Owners:       func() *jobs.Owners { return (*jobs.Owners)(b.Owners()) },
+		Layers:       b.Layers,
 		Temporary:    a.cfg.Temporary,
 		ResolveImage: a.cfg.ResolveImage,
 	})
@@ -86,20 +87,18 @@ func (q *queue) locate(ctx context.Context, id tasks.ID) (*jobs.Remote, error) {
 	return (*jobs.Owners)(q.owners).Locate(ctx, id)
 }
 
-// elsewhere relays a request about a task or job to the other node that stores it. It implements
-// server.Options.Elsewhere.
-func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
-	if err := q.checkReachable(id); err != nil {
+// Elsewhere relays a request about a task or job to the other node that stores it.
+func (b backend) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
+	if err := b.checkReachable(id); err != nil {
 		return true, err
 	}
-	return q.owners.Elsewhere(w, r, id)
+	return b.owners.Elsewhere(w, r, id)
 }
 
-// runningOwners returns q.owners, which reaches the jobs of other nodes, or nil if the agent isn't
-// running.
-func (q *queue) runningOwners() *server.Owners {
-	if q.running() != nil {
+// Owners returns the way to the jobs of other nodes, or nil if the agent isn't running.
+func (b backend) Owners() *server.Owners {
+	if b.running() != nil {
 		return nil
 	}
-	return q.owners
+	return b.owners
 }

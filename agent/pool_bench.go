@@ -8,23 +8,21 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// ErrBenching is returned by Agent.Bench if another benchmark is already running.
+// ErrBenching is the error with which an agent refuses a benchmark while another one is running.
 var ErrBenching error = bench.ErrRunning
 
-// Bench benchmarks the pool by submitting tasks through this agent, and calls report with each
+// Bench serves POST /v1/bench. It submits tasks through this agent, and calls report with each
 // figure as soon as it is measured. It stops early, with the corresponding error, if ctx ends,
 // report returns an error, or a task fails. Its tasks are not stored.
-//
-// Deprecated: use client.Client.Bench, see APIHandler.
-func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.Figure) error) error {
+func (b backend) Bench(ctx context.Context, r api.BenchRequest, report func(api.Figure) error) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	if err := a.maySubmit(); err != nil {
+	if err := b.maySubmit(); err != nil {
 		return err
 	}
 
-	return a.bench.Run(ctx, benchAgent{&a.queue}, a.id.ID, r, report)
+	return b.bench.Run(ctx, benchAgent{&b.queue}, b.id.ID, r, report)
 }
 
 // benchAgent implements bench.Agent.

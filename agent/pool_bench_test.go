@@ -156,7 +156,7 @@ func TestBenchWithoutWorkersFailsSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := agenttest.New(t, 1, agenttest.Option(func(_ int, cfg *agent.Config) { cfg.Roles = []membership.Role{membership.RoleMaster} }))
 		start := time.Now()
-		err := c.Agent(1).Bench(t.Context(), api.BenchRequest{}, func(api.Figure) error { return nil })
+		_, err := benched(t, c.Agent(1), api.BenchRequest{})
 		if !errors.Is(err, tasks.ErrNoMatch) || !strings.Contains(err.Error(), `there are no workers; hint: run "scagent agent"`) || time.Since(start) > 5*time.Second {
 			t.Errorf("Bench = %v after %v", err, time.Since(start))
 		}

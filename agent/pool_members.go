@@ -174,25 +174,23 @@ func words[To, From ~string](list []From) []To {
 	return out
 }
 
-// APIMembers is for scagent's HTTP API; programs use Members. It returns the members in the API's
+// APIMembers is for scagent's own use; programs use Members. It returns the members in the API's
 // format, followed by nodes with a copied identity, and hosts that speak only the sc-discovery
 // protocol. Like KnownMembers, it doesn't refresh the busy slots and the load.
 func (a *Agent) APIMembers() []api.Member {
 	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.directory.Externals())
 }
 
-// ForceLeave is for scagent's HTTP API. It removes a failed member from the member lists of all
+// ForceLeave serves POST /v1/force-leave. It removes a failed member from the member lists of all
 // nodes, and returns its last state.
-//
-// Deprecated: use client.Client.ForceLeave, see APIHandler.
-func (a *Agent) ForceLeave(node string) (api.Member, error) {
-	if err := a.running(); err != nil {
+func (b backend) ForceLeave(node string) (api.Member, error) {
+	if err := b.running(); err != nil {
 		return api.Member{}, err
 	}
 
-	m, err := a.pool.ForceLeave(node)
-	if a.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // the keepers' pool member may be remembered but not listed
-		if pool, ok := a.keeperMemory.forget(node); ok {
+	m, err := b.pool.ForceLeave(node)
+	if b.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // the keepers' pool member may be remembered but not listed
+		if pool, ok := b.keeperMemory.forget(node); ok {
 			return pool, nil
 		}
 	}
@@ -200,10 +198,10 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 		return api.Member{}, err
 	}
 
-	if a.keeperMemory != nil {
-		a.keeperMemory.forget(m.ID)
+	if b.keeperMemory != nil {
+		b.keeperMemory.forget(m.ID)
 	}
-	return a.directory.Member(&m), nil
+	return b.directory.Member(&m), nil
 }
 
 // Diagnose looks for reasons why nodes don't see each other or get no work, as `scagent doctor`

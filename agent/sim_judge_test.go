@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -130,7 +131,7 @@ func (w *simWorld) checkLeftovers() {
 
 	master := w.Agent(simMaster)
 	for _, s := range w.submitted {
-		if err := master.DropFiles(s.result.Run); !errors.Is(err, tasks.ErrUnknown) { // the run has no files left
+		if err := agent.DropFiles(master, s.result.Run); !errors.Is(err, tasks.ErrUnknown) { // the run has no files left
 			w.must(err)
 		}
 	}

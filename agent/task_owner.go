@@ -3,19 +3,19 @@ package agent
 import (
 	"cmp"
 
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/ownership"
 )
 
-// ownerName returns the job owner, as USER@HOST, for a user on this host. If user is empty, as for
+// OwnerName returns the job owner, as USER@HOST, for a user on this host. If user is empty, as for
 // a client that uses the API token, it returns the agent's own owner name.
-func (a *Agent) ownerName(user string) string {
+func (b backend) OwnerName(user string) string {
 	if user == "" {
-		return a.queue.owner
+		return b.queue.owner
 	}
-	return tasks.OwnerName(user, a.name)
+	return tasks.OwnerName(user, b.name)
 }
 
 // setOwner fills in this process's owner name if o has none.
@@ -28,7 +28,7 @@ func (q *queue) setOwner(o *tasks.Options) {
 
 // OwnedBy returns lists that contain only the jobs of owner, for API requests with the owner
 // parameter.
-func (b backend) OwnedBy(owner ownership.Identity) server.Lister { return ownedLists{&b.queue, owner} }
+func (b backend) OwnedBy(owner ownership.Identity) jobs.Lister { return ownedLists{&b.queue, owner} }
 
 // ownedLists lists the jobs and tasks of one owner. The lists are empty unless the agent is
 // running.
@@ -63,9 +63,6 @@ func (o ownedLists) list(of func(master.Owned, tasks.ID, []tasks.State, int) []t
 	return of(o.q.master.OwnedBy(o.owner), id.OwnedBy(o.q.contents.Node), states, limit)
 }
 
-// CancellingAs serves POST /v1/tasks/{id}/cancel.
-func (b backend) CancellingAs(user string) server.Canceller { return canceller{&b.queue, user} }
-
 // SilentWorkers returns the names of unresponsive workers that may still be running these tasks or
 // jobs. It serves the response to a cancel request.
 func (b backend) SilentWorkers(ids []tasks.ID) []string {
@@ -75,16 +72,13 @@ func (b backend) SilentWorkers(ids []tasks.ID) []string {
 	return b.queue.master.SilentWorkers(ids)
 }
 
-// canceller stops tasks in the name of a user.
-type canceller struct {
-	q    *queue
-	user string
+// CancelAs stops a task or a job in the name of user.
+func (b backend) CancelAs(user string, id tasks.ID, reason tasks.StopReason) (int, error) {
+	return lookUp(&b.queue, id, func(m *master.Master, id tasks.ID) (int, error) { return m.CancelAs(user, id, reason) })
 }
 
-func (c canceller) Cancel(id tasks.ID, reason tasks.StopReason) (int, error) {
-	return lookUp(c.q, id, func(m *master.Master, id tasks.ID) (int, error) { return m.CancelAs(c.user, id, reason) })
-}
-
-func (c canceller) Drop(run tasks.ID) (int, error) {
-	return lookUp(c.q, run, func(m *master.Master, run tasks.ID) (int, error) { return m.DropAs(c.user, run) })
+// DropAs cancels the tasks of a job that haven't started in the name of user, and returns about how
+// many.
+func (b backend) DropAs(user string, run tasks.ID) (int, error) {
+	return lookUp(&b.queue, run, func(m *master.Master, run tasks.ID) (int, error) { return m.DropAs(user, run) })
 }

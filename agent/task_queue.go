@@ -22,7 +22,6 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
@@ -254,17 +253,6 @@ func (q *queue) openBatchFollowed(target tasks.Target, options tasks.Options, li
 	return &Batch{b, q}, f, nil
 }
 
-// APIBatch is for scagent's HTTP API. It opens a batch as OpenBatchFollowed does.
-//
-// Deprecated: use OpenBatchFollowed.
-func (q *queue) APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error) {
-	return q.OpenBatchFollowed(target, options, limit)
-}
-
-// APIBatchOf is for scagent's HTTP API. It wraps an existing batch, so that a client that has
-// reconnected can add tasks to it.
-func (q *queue) APIBatchOf(b *master.Batch) api.Batch { return &Batch{Batch: b, q: q} }
-
 // Call runs t on the worker that the target selects, with the default options, and waits for the
 // result. Nothing is stored. If ctx ends first, the task is cancelled, and the error is a
 // *tasks.RunError. Use Result.Err to find out whether the task succeeded.
@@ -481,25 +469,6 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 	return q.master.DryRun(ctx, s)
 }
 
-// APIFindReusable is for scagent's HTTP API. It returns nil if s would reuse an earlier result (see
-// tasks.Options.Reuse), and otherwise the reason why not. See master.Master.FindReusable for
-// promise.
-func (q *queue) APIFindReusable(ctx context.Context, s tasks.Submission, promise bool) (*reuse.Miss, error) {
-	done, err := q.prepare(ctx, &s)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	return q.master.FindReusable(ctx, s, promise)
-}
-
-// APIReusable is for scagent's HTTP API. It is like APIFindReusable, but only reports whether s
-// would reuse an earlier result.
-func (q *queue) APIReusable(ctx context.Context, s tasks.Submission, promise bool) (bool, error) {
-	miss, err := q.APIFindReusable(ctx, s, promise)
-	return miss == nil && err == nil, err
-}
-
 // lookUp asks the master about a task or run that was submitted here.
 func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T, error)) (found T, err error) {
 	if err := q.running(); err != nil {
@@ -535,58 +504,6 @@ func (q *queue) AttemptOutput(id tasks.ID, attempt uint32) ([]master.Event, erro
 	return lookUp(q, id, func(m *master.Master, id tasks.ID) ([]master.Event, error) { return m.AttemptOutput(id, attempt) })
 }
 
-// Overview is for scagent's HTTP API. It returns the summary of a job and up to 1,000 of its tasks.
-//
-// Deprecated: use client.Client.Run, see APIHandler.
-func (q *queue) Overview(run tasks.ID) (s master.Summary, failed []tasks.Result, err error) {
-	s, err = lookUp(q, run, func(m *master.Master, run tasks.ID) (s master.Summary, err error) {
-		s, failed, err = m.Overview(run)
-		return s, err
-	})
-	return s, failed, err
-}
-
-// Repeat is for scagent's HTTP API. It returns a submission that reruns the unsuccessful tasks of a
-// job.
-//
-// Deprecated: keep the submission and submit it again, or use POST /v1/tasks/{id}/retry of
-// APIHandler.
-func (q *queue) Repeat(id tasks.ID) (tasks.Submission, error) {
-	return lookUp(q, id, (*master.Master).Repeat)
-}
-
-// Unfinished is for scagent's HTTP API. It returns the tasks to rerun for a batch that is stored on
-// disk.
-//
-// Deprecated: use POST /v1/tasks/{id}/retry of APIHandler.
-func (q *queue) Unfinished(id tasks.ID) (*master.Repetition, error) {
-	return lookUp(q, id, (*master.Master).Unfinished)
-}
-
-// Drop is for scagent's HTTP API. It cancels the tasks of a job that haven't started, and returns
-// about how many.
-//
-// Deprecated: use client.Client.Drop, see APIHandler.
-func (q *queue) Drop(run tasks.ID) (int, error) { return lookUp(q, run, (*master.Master).Drop) }
-
-// DropFiles is for scagent's HTTP API. It deletes the output files of an ended task or job.
-//
-// Deprecated: use client.Client.DropOutputs, see APIHandler.
-func (q *queue) DropFiles(id tasks.ID) error {
-	_, err := lookUp(q, id, func(m *master.Master, id tasks.ID) (any, error) { return nil, m.DropFiles(id) })
-	return err
-}
-
-// FindID is for scagent's HTTP API. It returns up to five IDs of tasks and jobs that end with e.
-//
-// Deprecated: use client.Client.FindID, see APIHandler.
-func (q *queue) FindID(e tasks.Ending) ([]tasks.ID, error) {
-	if err := q.running(); err != nil {
-		return nil, err
-	}
-	return q.master.FindID(e)
-}
-
 // list calls one of the master's list methods. It returns nil unless the agent is running.
 func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []tasks.Result, id tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	if q.running() != nil {
@@ -600,29 +517,4 @@ func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []task
 // in those states are listed. The results lack output, values and files; use Task for those.
 func (q *queue) Tasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
 	return list(q, (*master.Master).List, after, states, limit)
-}
-
-// NewestTasks is for scagent's HTTP API. It is like Tasks, but returns the last limit tasks instead
-// of the first.
-//
-// Deprecated: use client.Client.Tasks, see APIHandler.
-func (q *queue) NewestTasks(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return list(q, (*master.Master).Newest, after, states, limit)
-}
-
-// TasksBefore is for scagent's HTTP API. It returns the last limit tasks before the given ID.
-//
-// Deprecated: use GET /v1/tasks?newest=1&before=ID of APIHandler.
-func (q *queue) TasksBefore(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return list(q, (*master.Master).Before, before, states, limit)
-}
-
-// Runs is for scagent's HTTP API. It lists up to limit jobs that were submitted to this agent.
-//
-// Deprecated: use client.Client.Runs, see APIHandler.
-func (q *queue) Runs(limit int) []master.Summary {
-	if q.running() != nil {
-		return nil
-	}
-	return q.master.Runs(limit)
 }

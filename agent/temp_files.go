@@ -115,12 +115,12 @@ func (j otherJobs) followTemp(ctx context.Context, id tasks.ID, held map[heldTem
 	}
 }
 
-// OpenTemp implements jobs.Extensions.
+// OpenTemp implements jobs.Backend.
 func (b backend) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	return b.contents.OpenTemp(ctx, c)
 }
 
-// OpenTempTree implements jobs.Extensions.
+// OpenTempTree implements jobs.Backend.
 func (b backend) OpenTempTree(ctx context.Context, holder string, hashes []string) (io.ReadCloser, error) {
 	return b.contents.OpenTempTree(ctx, holder, hashes)
 }

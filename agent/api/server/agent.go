@@ -26,9 +26,7 @@ func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
-	if h.o.AwaitFigures != nil {
-		h.o.AwaitFigures(r.Context())
-	}
+	h.b.AwaitFigures(r.Context())
 	return answer(w, append([]api.Member{}, h.b.APIMembers()...), nil) // never null
 }
 

@@ -169,7 +169,7 @@ func everywhere(f func(method, path string)) {
 
 func TestGuardRejects(t *testing.T) {
 	refused := 0
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts, Refused: func() { refused++ }})
+	h := server.NewHandler(noAgent{refused: func() { refused++ }}, server.Options{Token: ownToken, Hosts: ownHosts})
 	sent := 0
 	try := func(t *testing.T, a attack, method, path string) {
 		t.Helper()
@@ -218,7 +218,7 @@ func TestGuardRejects(t *testing.T) {
 
 // TestGuardAccepts checks that the requests of the test above are valid without their changes.
 func TestGuardAccepts(t *testing.T) {
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts, Refused: func() { t.Error("a good request was refused") }})
+	h := server.NewHandler(noAgent{refused: func() { t.Error("a good request was refused") }}, server.Options{Token: ownToken, Hosts: ownHosts})
 	for name, change := range map[string]func(*http.Request){
 		"a program":            func(*http.Request) {},
 		"a scheme in any case": header("Authorization", "bearer "+ownToken),
@@ -235,7 +235,8 @@ func TestGuardAccepts(t *testing.T) {
 				for _, method := range methods {
 					a, through := send(t, h, method, path, change)
 					has := slices.Contains(has, method)
-					if bad := a.Code == 401 || a.Code == 403 || a.Code == 421; !through && (bad || has == (a.Code == 405)) {
+					forbidden := a.Code == 403 && !strings.Contains(a.Body.String(), api.CodeOwnerOnly) // that code is the route's, not the guard's
+					if bad := a.Code == 401 || forbidden || a.Code == 421; !through && (bad || has == (a.Code == 405)) {
 						t.Errorf("%s %s: %d %s", method, path, a.Code, a.Body)
 					}
 				}
@@ -258,7 +259,7 @@ func TestGuardAccepts(t *testing.T) {
 // with socat.
 func TestSocketRejectsBrowsers(t *testing.T) {
 	refused := 0
-	h := server.NewHandler(nil, server.Options{Refused: func() { refused++ }})
+	h := server.NewHandler(noAgent{refused: func() { refused++ }}, server.Options{})
 	for _, a := range []attack{
 		{"a page", header("Origin", "http://"+ownHost), 403, "bad_origin"},
 		{"a page of a file", header("Origin", "null"), 403, "bad_origin"},
@@ -287,7 +288,7 @@ func TestSocketRejectsBrowsers(t *testing.T) {
 }
 
 func TestUnknownParametersAreRejected(t *testing.T) {
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts})
+	h := server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: ownHosts})
 	for _, r := range server.Routes() {
 		path := strings.NewReplacer("{id}", tasks.ID{1}.String(), "{hash}", strings.Repeat("0", 64)).Replace(r.Pattern)
 		for _, query := range []string{"token=" + ownToken, "access_token=x", "x", "=", "a=%zz", "state=done;limit=1"} {
@@ -307,7 +308,7 @@ func TestUnknownParametersAreRejected(t *testing.T) {
 // TestFormBodiesAreRejected checks all routes that change something. Where browsers can connect,
 // these reject every content type that a form, or a script without a preflight, can send.
 func TestFormBodiesAreRejected(t *testing.T) {
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts})
+	h := server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: ownHosts})
 	for _, r := range server.Routes() {
 		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/layers", "/v1/trees", "/v1/streams/{name}"}, r.Pattern) // by PUT
 		if r.Method == "GET" || r.Method == "HEAD" || acceptsAnyBytes {
@@ -360,7 +361,8 @@ func TestGetChangesNothing(t *testing.T) {
 			missing := a.Code == 404 && slices.Contains(notInBackend, r.Pattern)
 			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry" // the backend has no journal
 			notEnded := a.Code == 400 && r.Pattern == "/v1/tasks/{id}/outputs"
-			rejected := missing || notKept || notEnded
+			notOwner := a.Code == 403 && r.Pattern == "/v1/backup"
+			rejected := missing || notKept || notEnded || notOwner
 			if through != endless || a.Code != 200 && !rejected {
 				t.Errorf("%s %s: %d %s, panicked: %t; want an answer", r.Method, r.Pattern, a.Code, a.Body, through)
 			}

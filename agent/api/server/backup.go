@@ -19,16 +19,13 @@ var errOwnerOnly = &api.Error{
 
 // backup answers with the state of the agent as a tar archive.
 func (h *handler) backup(w http.ResponseWriter, r *http.Request) error {
-	if h.o.Backup == nil {
-		return notFound(r)
-	}
 	if !api.IsFromOwner(r.Context()) {
 		return errOwnerOnly
 	}
 
 	w.Header().Set("Content-Type", "application/octet-stream")
 	body := &backupBody{w: w}
-	err := h.o.Backup(body)
+	err := h.b.WriteBackup(body)
 	if err != nil && body.hasBegun {
 		panic(http.ErrAbortHandler) // the status is sent already
 	}

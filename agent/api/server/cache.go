@@ -13,9 +13,6 @@ func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
 	if err := noBody(r); err != nil && clears {
 		return err
 	}
-	if h.o.Caches == nil {
-		return notFound(r)
-	}
 
 	query := r.URL.Query()
 	req := api.CacheRequest{All: isOn(query, "all", false), Clear: clears}
@@ -26,6 +23,6 @@ func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
 		return api.BadRequest("on and all can't be used together")
 	}
 
-	hosts, err := h.o.Caches(r.Context(), req)
+	hosts, err := h.b.Caches(r.Context(), req)
 	return answer(w, hosts, err)
 }

@@ -17,11 +17,11 @@ func withCaller(r *http.Request, find func() jobs.Caller) *http.Request {
 
 // withLocalCaller records in r's context which user of this host sent the request.
 func (h *handler) withLocalCaller(r *http.Request) *http.Request {
-	if h.o.OwnerName == nil {
+	if !h.isLocal {
 		return r
 	}
 	return withCaller(r, func() jobs.Caller {
-		return jobs.Caller{Owner: h.o.OwnerName(api.UserOf(r.Context())), FirstHost: h.o.FirstHost()}
+		return jobs.Caller{Owner: h.b.OwnerName(api.UserOf(r.Context())), FirstHost: h.b.FirstHost()}
 	})
 }
 

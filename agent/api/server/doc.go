@@ -8,8 +8,8 @@
 //
 // # Tasks of other agents
 //
-// A client can ask about a task or run that was submitted elsewhere. Owners, installed as
-// Options.Elsewhere, relays such a request to the node that owns the task, or to the keepers. On
+// A client can ask about a task or run that was submitted elsewhere. Owners, called by
+// Backend.Elsewhere, relays such a request to the node that owns the task, or to the keepers. On
 // that node, Owners.Handler or Owners.PoolHandler serves it.
 //
 // # Trust

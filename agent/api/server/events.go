@@ -57,8 +57,8 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	sub := feed.Subscribe(after, patterns...)
 	defer sub.Close()
 
-	if h.o.FollowFigures != nil && wantsUpdates(patterns) {
-		stop := h.o.FollowFigures()
+	if wantsUpdates(patterns) {
+		stop := h.b.FollowFigures()
 		defer stop()
 	}
 

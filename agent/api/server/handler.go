@@ -1,9 +1,7 @@
 package server
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -23,8 +21,6 @@ import (
 // Options configure a handler. The zero Options are for a unix socket, which the file
 // system protects.
 type Options struct {
-	// Ready reports whether the agent is up, for /readyz. Default: always.
-	Ready func() bool
 	// Token is the bearer token that every request needs, except /healthz, /readyz and, with Page,
 	// the page's files and the routes that take a code. Default: no token is needed.
 	Token string
@@ -35,45 +31,10 @@ type Options struct {
 	// BehindLogin replaces Hosts for a server that authenticates clients itself, which it must do.
 	// Any Host is then accepted, and pages from that same host may use the API.
 	BehindLogin bool
-	// Elsewhere answers requests about tasks and runs that were submitted to another
-	// agent, and reports whether it did. If it returns an error, it has written nothing.
-	// Default: the API serves only tasks of this agent.
-	Elsewhere func(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error)
-	// Keeping serves /v1/keepers. Default: the route is not found.
-	Keeping Keeping
-	// Remove serves /v1/remove. Default: the route is not found.
-	Remove func(context.Context, api.RemoveRequest) (api.Removal, error)
-	// Caches serves /v1/cache. Default: the route is not found.
-	Caches func(context.Context, api.CacheRequest) ([]api.HostCache, error)
-	// ChangeData serves PATCH /v1/data. Default: the route is not found.
-	ChangeData func(api.DataChange) error
-	// ChangeHosts serves /v1/hosts. Default: the route is not found.
-	ChangeHosts func(context.Context, api.HostsRequest) ([]api.HostOutcome, error)
-	// Session serves an exec or forward request, and returns when the session ends. If it returns
-	// an error, it must not have written anything. Default: the routes are not found.
-	Session func(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error
-	// Owners returns the Owners that forwards detached jobs to the keepers, or nil. Default: all
-	// jobs stay with this agent.
-	Owners func() *Owners
-	// Layers returns the store that caches image layers and large inputs, or nil. Default: they are
-	// stored as ordinary blobs.
-	Layers func() *blob.Store
-	// Temporary is set if the store from Layers won't be reopened after this agent stops.
+	// Temporary is set if the store from Backend.Layers won't be reopened after this agent stops.
 	Temporary bool
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
 	ResolveImage api.ImageResolver
-	// AwaitFigures is called before /v1/members responds, to refresh the members' busy slots and
-	// load. It is optional.
-	AwaitFigures func(context.Context)
-	// FollowFigures keeps the members' busy slots and load up to date for a client of /v1/events,
-	// until stop is called. It is optional.
-	FollowFigures func() (stop func())
-	// Usage serves /v1/runs/{id}/usage. Default: the route is not found.
-	Usage func(context.Context, tasks.ID) ([]api.TaskUsage, error)
-	// PoolJobs serves /v1/pool/jobs. Default: the route is not found.
-	PoolJobs func(context.Context) (api.PoolJobs, error)
-	// Backup writes the archive of /v1/backup. Default: the route is not found.
-	Backup func(io.Writer) error
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -81,21 +42,14 @@ type Options struct {
 	// Codes stores the single-use codes that the web page exchanges for the token. Default: a new,
 	// empty set.
 	Codes *Codes
-	// OwnerName returns the USER@HOST that owns the jobs of a local user. user is "" if unknown.
-	// Default: the backend chooses the owner.
-	OwnerName func(user string) string
-
-	// FirstHost returns the value of tasks.Options.FirstHost for local users: this host's original
-	// name, if it has been renamed. Default: none.
-	FirstHost func() string
-	// Refused is called, possibly concurrently, for each request that fails the token or origin
-	// checks, or sends an invalid code. It is optional.
-	Refused func()
 }
 
 // handler serves the API. Its fields are constant.
 type handler struct {
-	b        fullBackend
+	b Backend // nil in a gate
+	// isLocal is set for the API of this host's clients. It is false for requests of other nodes,
+	// which are never relayed again, and in a gate.
+	isLocal  bool
 	o        Options
 	jobs     *jobs.Service
 	served   func() http.Handler // the routes, built on first use because an idle agent may never need them
@@ -193,12 +147,12 @@ func (h *handler) jobRoutes() []route {
 }
 
 // owned returns the routes that only the owner of a task or run can answer. That is the agent to
-// which it was submitted, or the keepers. Options.Elsewhere relays the requests if necessary.
+// which it was submitted, or the keepers. Backend.Elsewhere relays the requests if necessary.
 func (h *handler) owned() []route {
 	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 		return h.withID(func(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-			if h.o.Elsewhere != nil {
-				if answered, err := h.o.Elsewhere(w, r, id); answered || err != nil {
+			if h.isLocal {
+				if answered, err := h.b.Elsewhere(w, r, id); answered || err != nil {
 					return err
 				}
 			}
@@ -234,36 +188,34 @@ const (
 )
 
 // NewHandler returns the handler of the local API.
-func NewHandler(b Backend, o Options) http.Handler { return newHandler(b, o, (*handler).routes, nil) }
-
-// NewTaskHandler returns a handler for other agents' requests about this agent's tasks and runs.
-func NewTaskHandler(b Backend) http.Handler {
-	return newHandler(b, Options{}, (*handler).owned, nil)
-}
-
-// newHandler returns a handler for the given routes. rest serves all other paths, and may be nil.
-func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
-	h := &handler{b: adaptBackend(b), o: o, watchers: make(chan struct{}, maxWatchers)}
-	if h.o.Refused == nil {
-		h.o.Refused = func() {}
-	}
-	if h.o.FirstHost == nil {
-		h.o.FirstHost = func() string { return "" }
-	}
-	if h.o.Owners == nil {
-		h.o.Owners = func() *Owners { return nil }
-	}
-	if h.o.Codes == nil {
-		h.o.Codes = &Codes{}
-	}
+func NewHandler(b Backend, o Options) http.Handler {
+	h := newHandler(b, o, (*handler).routes, nil)
+	h.isLocal = true
 
 	// The service needs no Locate, because Elsewhere relays the requests about jobs of other nodes.
 	h.jobs = jobs.New(b, jobs.Config{
-		Owners:       func() *jobs.Owners { return h.o.Owners().locator() },
-		Layers:       o.Layers,
+		Owners:       func() *jobs.Owners { return b.Owners().locator() },
+		Layers:       func() *blob.Store { return b.Layers() },
 		Temporary:    o.Temporary,
 		ResolveImage: o.ResolveImage,
 	})
+	return h
+}
+
+// NewTaskHandler returns a handler for other agents' requests about this agent's tasks and runs.
+func NewTaskHandler(b Backend) http.Handler {
+	h := newHandler(b, Options{}, (*handler).owned, nil)
+	h.jobs = jobs.New(b, jobs.Config{})
+	return h
+}
+
+// newHandler returns a handler for the given routes. rest serves all other paths, and may be nil.
+// If the routes concern jobs, the caller must set the field jobs.
+func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
+	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
+	if h.o.Codes == nil {
+		h.o.Codes = &Codes{}
+	}
 
 	h.served = sync.OnceValue(func() http.Handler { return newMux(routes(h), rest) })
 	return h
@@ -341,7 +293,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NewResponseController(w).SetReadDeadline(time.Now().Add(api.HeaderTimeout)) // best effort
 	}
 	if err != nil {
-		h.o.Refused()
+		h.countRefusal()
 		writeError(w, err)
 		return
 	}
@@ -351,6 +303,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.served().ServeHTTP(w, h.withLocalCaller(r))
+}
+
+// countRefusal records that a request has failed the guard, or sent an invalid code.
+func (h *handler) countRefusal() {
+	if h.isLocal {
+		h.b.CountRefusal()
+	}
 }
 
 // checkQuery rejects query parameters that aren't in names, are repeated, or are invalid booleans.
@@ -400,7 +359,7 @@ func (h *handler) metrics(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
-	if h.o.Ready != nil && !h.o.Ready() {
+	if !h.b.Ready() {
 		return errNotUp
 	}
 	return h.healthz(w, r)

@@ -520,7 +520,7 @@ func TestDataIsAnyJSON(t *testing.T) {
 
 func TestHealth(t *testing.T) {
 	ready := false
-	h := server.NewHandler(apitest.New(t, run), server.Options{Ready: func() bool { return ready }})
+	h := server.NewHandler(startingAgent{apitest.New(t, run), &ready}, server.Options{})
 	if a := ask(t, h, "GET", "/healthz", ""); a.Code != 200 || a.Body.String() != "ok\n" {
 		t.Errorf("healthz is %d %q", a.Code, a.Body)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func (h *handler) here(w http.ResponseWriter, r *http.Request) error {
-	list, err := h.b.tasksHere(r)
+	list, err := h.b.TasksHere(r.Context())
 	return answer(w, append([]api.HostTask{}, list...), err) // never null
 }
 
@@ -15,5 +15,5 @@ func (h *handler) setAvailable(_ *http.Request, req api.AvailableRequest) (any, 
 	if err := req.Check(); err != nil {
 		return nil, err
 	}
-	return h.b.changeAvailability(req)
+	return h.b.ChangeAvailability(req)
 }

@@ -13,10 +13,7 @@ func (h *handler) changeData(w http.ResponseWriter, r *http.Request) error {
 	if err := h.decode(w, r, maxDataBody, &change, "set"); err != nil {
 		return err
 	}
-	if h.o.ChangeData == nil {
-		return notFound(r)
-	}
-	return answer(w, struct{}{}, h.o.ChangeData(change))
+	return answer(w, struct{}{}, h.b.ChangeData(change))
 }
 
 // changeHosts applies one operation to several hosts, and answers when all of them have finished.
@@ -31,11 +28,8 @@ func (h *handler) changeHosts(w http.ResponseWriter, r *http.Request) error {
 	if err := req.Change.Check(); err != nil {
 		return err
 	}
-	if h.o.ChangeHosts == nil {
-		return notFound(r)
-	}
 
 	http.NewResponseController(w).SetWriteDeadline(time.Time{}) // draining takes as long as the tasks
-	outcomes, err := h.o.ChangeHosts(r.Context(), req)
+	outcomes, err := h.b.ChangeHosts(r.Context(), req)
 	return answer(w, outcomes, err)
 }

@@ -3,7 +3,7 @@ package server
 import "net/http"
 
 func (h *handler) invitations(w http.ResponseWriter, r *http.Request) error {
-	list, err := h.b.invitations(r)
+	list, err := h.b.Invitations()
 	return answer(w, list, err)
 }
 
@@ -12,6 +12,6 @@ func (h *handler) withdrawInvitation(w http.ResponseWriter, r *http.Request) err
 		return err
 	}
 
-	withdrawn, err := h.b.withdrawInvitation(r, r.PathValue("id"))
+	withdrawn, err := h.b.WithdrawInvitation(r.PathValue("id"))
 	return answer(w, withdrawn, err)
 }

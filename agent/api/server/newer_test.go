@@ -18,7 +18,7 @@ import (
 
 // newerKeepers is the transport to keepers that give one answer to each request about jobs.
 type newerKeepers struct {
-	server.Keeping
+	jobs.Keeping
 	status int
 	body   string
 }
@@ -51,7 +51,7 @@ func TestAnswersOfNewerKeepersKeepUnknownFields(t *testing.T) {
 				return context.WithCancel(ctx)
 			},
 		}
-		h := server.NewHandler(apitest.New(t, run), server.Options{Elsewhere: owners.Elsewhere, Owners: func() *server.Owners { return owners }})
+		h := server.NewHandler(linkedAgent{apitest.New(t, run), owners, owners.Elsewhere}, server.Options{})
 
 		const submission = `{"task":{"kind":"command","argv":["echo"]},"options":{"key":"k"}}`
 		requests := []struct{ method, path, body string }{

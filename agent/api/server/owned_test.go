@@ -77,7 +77,7 @@ func TestElsewhere(t *testing.T) {
 	b := apitest.New(t, run)
 	var here, away, broken tasks.ID
 	asked := 0
-	h := server.NewHandler(b, server.Options{Elsewhere: func(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
+	elsewhere := func(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
 		asked++
 		switch id {
 		case away:
@@ -87,7 +87,8 @@ func TestElsewhere(t *testing.T) {
 			return true, errors.New("no\nway")
 		}
 		return false, nil
-	}})
+	}
+	h := server.NewHandler(linkedAgent{Backend: b, elsewhere: elsewhere}, server.Options{})
 	s := submitted(t, h, `{"task":{"kind":"command","argv":["echo","x"]}}`)
 	ended(t, b, s.Run)
 	here, away, broken = s.Tasks[0].ID, tasks.ID{1}, tasks.ID{2}

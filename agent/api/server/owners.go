@@ -35,7 +35,7 @@ type Owners jobs.Owners
 func (o *Owners) locator() *jobs.Owners { return (*jobs.Owners)(o) }
 
 // Elsewhere relays a request to the node that owns id, and reports whether it handled the request.
-// Use it as Options.Elsewhere.
+// It implements Backend.Elsewhere.
 func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error) {
 	owner, err := o.locator().Locate(r.Context(), id)
 	if owner == nil {
@@ -107,12 +107,15 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 
 // PoolHandler serves other nodes' requests to submit and list jobs. It runs in the member "pool",
 // through which the keepers manage their jobs. blobs must be b's blob store.
-func (o *Owners) PoolHandler(b Backend, blobs *blob.Store, ready func() bool) http.Handler {
-	served := o.serve(newHandler(b, Options{Ready: ready, ResolveImage: o.ResolveImage}, (*handler).pooled, nil))
+func (o *Owners) PoolHandler(b Backend, blobs *blob.Store) http.Handler {
+	h := newHandler(b, Options{}, (*handler).pooled, nil)
+	h.jobs = jobs.New(b, jobs.Config{ResolveImage: o.ResolveImage})
+	served := o.serve(h)
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
 		senderIsNew := !known && r.URL.Path == PoolPrefix+"ready" // make a node that has just joined wait
-		if !ready() || senderIsNew {
+		if !b.Ready() || senderIsNew {
 			writeError(w, errNotUp)
 			return
 		}

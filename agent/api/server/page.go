@@ -128,7 +128,7 @@ func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
 func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 	o, err := h.o.Codes.take(r, r.PathValue("code"), true)
 	if err != nil {
-		h.o.Refused()
+		h.countRefusal()
 		return err
 	}
 
@@ -144,7 +144,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 // exchange answers a valid code with the token.
 func (h *handler) exchange(r *http.Request, req api.Code) (any, error) {
 	if _, err := h.o.Codes.take(r, req.Code, false); err != nil {
-		h.o.Refused()
+		h.countRefusal()
 		return nil, err
 	}
 	return api.Token{Token: h.o.Token}, nil

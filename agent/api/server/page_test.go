@@ -28,7 +28,7 @@ func exchange(t *testing.T, h http.Handler, code string) answer {
 func TestCodeIsValidOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refused := 0
-		h := server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Refused: func() { refused++ }})
+		h := server.NewHandler(noAgent{refused: func() { refused++ }}, server.Options{Token: ownToken, Page: page})
 		code := func() string {
 			var c api.Code
 			ask(t, h, "POST", "/v1/codes", "", "Authorization", "Bearer "+ownToken).into(&c)
@@ -60,7 +60,7 @@ func TestCodeIsValidOnce(t *testing.T) {
 
 func TestCodesAreLimited(t *testing.T) {
 	var c server.Codes
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Codes: &c})
+	h := server.NewHandler(noAgent{}, server.Options{Token: ownToken, Page: page, Codes: &c})
 	first := c.New(nil)
 	for range 200 {
 		c.New(nil)
@@ -79,7 +79,7 @@ func TestCodeForOneUser(t *testing.T) {
 			t.Logf("%s: %v", addr, err) // the host may have no IPv6
 			continue
 		}
-		srv := api.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Page: page, Codes: &codes}))
+		srv := api.NewServer(server.NewHandler(noAgent{}, server.Options{Token: ownToken, Page: page, Codes: &codes}))
 		go srv.Serve(l)
 		defer srv.Close()
 		try := func(user int) (int, string) {
@@ -105,7 +105,7 @@ func TestCodeForOneUser(t *testing.T) {
 }
 
 func TestPageNeedsNoToken(t *testing.T) {
-	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts, Page: page})
+	h := server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: ownHosts, Page: page})
 	for _, path := range []string{"/", "/page/main.js"} {
 		if a, _ := send(t, h, "GET", path, without("Authorization", func(*http.Request) {})); a.Code != 200 || a.Body.String() != "page "+path {
 			t.Errorf("GET %s = %d %s; want the page", path, a.Code, a.Body)
@@ -132,7 +132,7 @@ func TestPageNeedsNoToken(t *testing.T) {
 		got, _ := send(t, h, "POST", "/v1/codes", a.change)
 		got.refused(a.status, a.code)
 	}
-	if a, _ := send(t, server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts}), "GET", "/", func(*http.Request) {}); a.Code != 404 {
+	if a, _ := send(t, server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: ownHosts}), "GET", "/", func(*http.Request) {}); a.Code != 404 {
 		t.Errorf("without a page, GET / gets %d; want 404", a.Code)
 	}
 }

@@ -12,8 +12,12 @@ import (
 func TestPoolIsNotReadyForUnknownSender(t *testing.T) {
 	o := &Owners{Sender: func(*http.Request) (membership.Member, bool) { return membership.Member{}, false }}
 	w := httptest.NewRecorder()
-	o.PoolHandler(nil, nil, func() bool { return true }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, PoolPrefix+"ready", nil))
+	o.PoolHandler(readyAgent{}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, PoolPrefix+"ready", nil))
 	if w.Code != http.StatusServiceUnavailable {
 		t.Errorf("status %d, want %d", w.Code, http.StatusServiceUnavailable)
 	}
 }
+
+type readyAgent struct{ Backend }
+
+func (readyAgent) Ready() bool { return true }

@@ -8,11 +8,8 @@ import (
 
 // remove shuts hosts out of the pool.
 func (h *handler) remove(r *http.Request, req api.RemoveRequest) (any, error) {
-	if h.o.Remove == nil {
-		return nil, notFound(r)
-	}
 	if len(req.Hosts) == 0 {
 		return nil, api.BadRequest("hosts is missing: expected the names or IDs of the members to remove")
 	}
-	return h.o.Remove(r.Context(), req)
+	return h.b.RemoveHosts(r.Context(), req)
 }

@@ -13,7 +13,7 @@ func (h *handler) exec(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	if err := h.decode(w, r, maxDataBody, &req); err != nil {
 		return err
 	}
-	return h.session(w, r, id, api.SessionRequest{Exec: &req})
+	return h.b.ServeSession(w, r, id, api.SessionRequest{Exec: &req})
 }
 
 // forward carries connections to a port of a task.
@@ -22,12 +22,5 @@ func (h *handler) forward(w http.ResponseWriter, r *http.Request, id tasks.ID) e
 	if err := h.decode(w, r, maxSmallBody, &req); err != nil {
 		return err
 	}
-	return h.session(w, r, id, api.SessionRequest{Forward: &req})
-}
-
-func (h *handler) session(w http.ResponseWriter, r *http.Request, id tasks.ID, req api.SessionRequest) error {
-	if h.o.Session == nil {
-		return notFound(r)
-	}
-	return h.o.Session(w, r, id, req)
+	return h.b.ServeSession(w, r, id, api.SessionRequest{Forward: &req})
 }

@@ -84,7 +84,7 @@ func TestSlowClientsWithoutToken(t *testing.T) {
 // served too.
 func TestConnectionsAreLimited(t *testing.T) {
 	l := &counting{Listener: listenTCP(t, "127.0.0.1:0"), full: make(chan struct{})}
-	srv := api.NewServer(server.NewHandler(nil, server.Options{Token: ownToken, Hosts: []string{"agent"}}))
+	srv := api.NewServer(server.NewHandler(noAgent{}, server.Options{Token: ownToken, Hosts: []string{"agent"}}))
 	srv.ReadHeaderTimeout = time.Hour // otherwise a busy machine closes the first ones before it has opened the others
 	go srv.Serve(l)
 	defer srv.Close()

@@ -46,7 +46,7 @@ func TestFileOfAnotherAgentTravelsCompressed(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	owner := &fileOwner{h: &handler{b: adaptBackend(oneFile{path: path})}}
+	owner := &fileOwner{h: &handler{b: oneFile{path: path}}}
 	o := &Owners{
 		Transport: owner,
 		WhilePresent: func(ctx context.Context, _ string) (context.Context, context.CancelFunc) {

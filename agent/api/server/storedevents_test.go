@@ -15,7 +15,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -92,31 +91,5 @@ func TestBatchWhoseBodyBreaksEndsAsInterrupted(t *testing.T) {
 	}
 	if s := b.Runs(1)[0]; !s.Interrupted {
 		t.Errorf("the run is %+v, want that it was interrupted", s)
-	}
-}
-
-// releasedBatches is a Backend whose batches have only the methods of api.Batch.
-type releasedBatches struct{ *apitest.Backend }
-
-func (b releasedBatches) APIBatch(target tasks.Target, o tasks.Options, limit int) (api.Batch, *master.Follower, error) {
-	batch, f, err := b.Backend.APIBatch(target, o, limit)
-	return struct{ api.Batch }{batch}, f, err
-}
-
-func TestBatchWithOnlyReleasedMethodsEnds(t *testing.T) {
-	b := apitest.New(t, run)
-	h := server.NewHandler(releasedBatches{b}, server.Options{})
-	a := ask(t, h, "POST", "/v1/batches", "{}\n"+`{"kind":"command"}`+"\n", "Content-Type", api.NDJSON)
-	if !strings.Contains(a.Body.String(), `"type":"error"`) {
-		t.Errorf("the answer to a bad task is %s, want an error event", a.Body)
-	}
-
-	ctx, cancel := context.WithCancel(t.Context())
-	body := io.MultiReader(strings.NewReader("{}\n"+`{"kind":"command","argv":["hold"]}`+"\n"), lostClient{cancel})
-	r := httptest.NewRequestWithContext(ctx, "POST", "/v1/batches", body)
-	r.Header.Set("Content-Type", api.NDJSON)
-	h.ServeHTTP(httptest.NewRecorder(), r)
-	if types, _ := events(t, ask(t, h, "GET", "/v1/runs/"+b.Runs(1)[0].Run.String()+"/events?output=0", "")); b.Runs(1)[0].Cancelled != 1 {
-		t.Errorf("the run of a client that is gone has the events %s, and was not cancelled", types)
 	}
 }

@@ -10,11 +10,7 @@ import (
 // usage reports the CPU and memory usage of a job's running tasks. This agent asks the workers
 // directly, even if another agent manages the job.
 func (h *handler) usage(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	if h.o.Usage == nil {
-		return notFound(r)
-	}
-
-	list, err := h.o.Usage(r.Context(), id)
+	list, err := h.b.JobUsage(r.Context(), id)
 	return answer(w, append([]api.TaskUsage{}, list...), err) // never null
 }
 
@@ -26,10 +22,6 @@ func (h *handler) report(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 
 // poolJobs lists the unfinished jobs of all agents, to show who is using the pool's slots.
 func (h *handler) poolJobs(w http.ResponseWriter, r *http.Request) error {
-	if h.o.PoolJobs == nil {
-		return notFound(r)
-	}
-
-	all, err := h.o.PoolJobs(r.Context())
+	all, err := h.b.PoolJobs(r.Context())
 	return answer(w, all, err)
 }

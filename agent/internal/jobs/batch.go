@@ -114,11 +114,7 @@ func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, er
 
 // openBatch begins a batch. A detached one has no events.
 func (svc *Service) openBatch(req *BatchRequest, options tasks.Options) (*Batch, error) {
-	if !svc.backend.canRejoin() {
-		options.Rejoinable = false
-	}
-
-	run, f, err := svc.backend.beginBatch(req.Target, options, req.Limit)
+	run, f, err := svc.backend.BeginBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -132,24 +128,19 @@ func (svc *Service) rejoinBatch(req *BatchRequest) (*Batch, error) {
 		return nil, svc.unknown(req.Rejoin.Run, err)
 	}
 
-	backend, err := svc.backend.rejoiner()
-	if err != nil {
-		return nil, err
-	}
-
 	batch, f, count, err := run.Rejoin(req.Rejoin.Had)
 	if err != nil {
 		return nil, err
 	}
 
-	b := svc.newBatch(req, adaptBatch(backend.APIBatchOf(batch)), f, run.Options)
+	b := svc.newBatch(req, batch, f, run.Options)
 	b.Submitted.Accepted = count
 	b.Submitted.Unsent = batch.Unsent()
 	b.index = uint32(count)
 	return b, nil
 }
 
-func (svc *Service) newBatch(req *BatchRequest, run *fullBatch, f *master.Follower, options *tasks.Options) *Batch {
+func (svc *Service) newBatch(req *BatchRequest, run *master.Batch, f *master.Follower, options *tasks.Options) *Batch {
 	if f != nil && req.Notices {
 		f.Notify()
 	}
@@ -164,14 +155,14 @@ func (svc *Service) newBatch(req *BatchRequest, run *fullBatch, f *master.Follow
 }
 
 // submittedBatch returns the description of a batch.
-func submittedBatch(b *fullBatch, o *tasks.Options) api.Submitted {
+func submittedBatch(b *master.Batch, o *tasks.Options) api.Submitted {
 	return api.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []api.SubmittedTask{}}
 }
 
 // commit starts the detached batch b, and returns first, which describes it. If an earlier job has
 // the same key, it returns that job's description instead. err is the error from adding the tasks.
 // If it isn't nil, commit cancels the batch.
-func commit(ctx context.Context, b *fullBatch, first api.Submitted, err error) (api.Submitted, error) {
+func commit(ctx context.Context, b *master.Batch, first api.Submitted, err error) (api.Submitted, error) {
 	if err == nil {
 		err = endUpload(ctx)
 	}
@@ -194,7 +185,7 @@ type Batch struct {
 	Events
 
 	svc    *Service
-	run    *fullBatch
+	run    *master.Batch
 	target tasks.Target
 	index  uint32 // index of the next task
 	events *batchEvents
@@ -250,7 +241,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 			b.run.Hold(&t) // the other tasks mostly use the same contents
 			held = inputSizes(&t)
 		}
-		if _, err := b.run.AddAt(ctx, b.index, &t); err != nil {
+		if _, err := b.svc.backend.AddToBatch(ctx, b.run, b.index, &t); err != nil {
 			return err
 		}
 

@@ -10,7 +10,7 @@ import (
 
 // Cancel stops a task, or all the tasks of a job or run, on behalf of the caller.
 func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason) (api.Stopped, error) {
-	cancel := func(c Canceller, id tasks.ID) (int, error) { return c.Cancel(id, reason) }
+	cancel := func(user string, id tasks.ID) (int, error) { return svc.backend.CancelAs(user, id, reason) }
 	return svc.stop(ctx, ref, api.CancelRequest{Reason: reason.String()}, cancel)
 }
 
@@ -25,11 +25,11 @@ func (svc *Service) CancelUnlessDetached(ctx context.Context, ref Ref, reason ta
 
 // Drop cancels only the tasks that haven't started yet.
 func (svc *Service) Drop(ctx context.Context, ref Ref) (api.Stopped, error) {
-	return svc.stop(ctx, ref, api.CancelRequest{Queued: true}, Canceller.Drop)
+	return svc.stop(ctx, ref, api.CancelRequest{Queued: true}, svc.backend.DropAs)
 }
 
-// stopper stops one run or task of this agent.
-type stopper func(c Canceller, id tasks.ID) (stopped int, err error)
+// stopper stops one run or task of this agent, in the name of user.
+type stopper func(user string, id tasks.ID) (stopped int, err error)
 
 // stop forwards req if another node owns the job. Otherwise, it calls the stopper for each of the
 // job's rounds.
@@ -46,9 +46,9 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req api.CancelRequest, st
 			total.SilentWorkers = &names
 		}
 
-		canceller := svc.backend.cancellerFor(ctx)
+		user := CallerOf(ctx)
 		for _, part := range parts {
-			n, err := stop(canceller, part)
+			n, err := stop(user, part)
 			hasEnded := len(parts) > 1 && errors.Is(err, tasks.ErrUnknown) // Drop knows only open runs
 			if err != nil && !hasEnded {
 				return total, svc.unknown(ref.ID, err)

@@ -21,10 +21,6 @@ func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, l
 	if err := (tasks.Change{Limit: limit}).Validate(); err != nil {
 		return none, err
 	}
-	own, err := svc.backend.limitChanger()
-	if err != nil {
-		return none, err
-	}
 
 	if owner.Owner == "" {
 		owner.Owner = CallerOf(ctx)
@@ -36,7 +32,7 @@ func (svc *Service) ChangeLimit(ctx context.Context, owner ownership.Identity, l
 		return none, err
 	}
 
-	here, err := own.ChangeLimit(ctx, owner, limit)
+	here, err := svc.backend.ChangeLimit(ctx, owner, limit)
 	return api.ChangedJobs{Changed: elsewhere + here}, err
 }
 

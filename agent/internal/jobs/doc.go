@@ -2,7 +2,7 @@
 // command line goes through the HTTP API.
 //
 // A Service submits, gets, lists, follows, cancels, retries and changes jobs, and opens their
-// output and files. Its arguments and results are types from the packages schema and tasks. Use
+// output and files. Its arguments and results are types from the packages api and tasks. Use
 // api.ErrorOf to get the code of an error.
 //
 // # Rounds
@@ -32,7 +32,7 @@
 // Files are named TOPIC_SUBJECT.go, and so are their tests. Start with TOPIC.go, if there is one.
 //
 //	service    the Service, and the caller of an operation
-//	backend    the released Backend, and the adapters that complete it and its batches
+//	backend    what the service needs from its agent
 //	submit     single submissions, their contents, the search for reusable results
 //	batch      batches and their stored lists
 //	image      images by name, and their layers

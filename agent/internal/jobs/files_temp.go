@@ -27,12 +27,8 @@ func tempOf(t *tasks.Result, hash string) *tasks.Content {
 
 // openTemp opens a file that a task has left on its worker.
 func (svc *Service) openTemp(ctx context.Context, t *tasks.Result, hash string) (io.ReadSeekCloser, error) {
-	opener, err := svc.backend.tempFiles()
-	if err != nil {
-		return nil, err
-	}
 
-	f, err := opener.OpenTemp(ctx, tempOf(t, hash))
+	f, err := svc.backend.OpenTemp(ctx, tempOf(t, hash))
 
 	var missing *tasks.TempError
 	switch {
@@ -73,8 +69,7 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 		}
 	}
 
-	opener, err := svc.backend.tempFiles()
-	if err != nil || len(hashes) == 0 {
+	if len(hashes) == 0 {
 		return emptyTree(), nil
 	}
 
@@ -92,7 +87,7 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 	}
 	hashes = slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return !made[hash] })
 
-	packed, err := opener.OpenTempTree(ctx, maker.WorkerID, hashes)
+	packed, err := svc.backend.OpenTempTree(ctx, maker.WorkerID, hashes)
 	if err != nil { // the client's requests for single files will find a copy or report why
 		return emptyTree(), nil
 	}

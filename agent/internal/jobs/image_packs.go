@@ -14,15 +14,6 @@ import (
 
 // The layers of a snapshot are accepted without a comparison with their hashes, see blob.Store.OpenUnchecked.
 
-// packBackend is the optional interface of a Backend that looks up a snapshot's layers, called
-// packs, without checking them against their hashes.
-type packBackend interface {
-	// PackSize returns the size of a blob, or 0 if the agent lacks it.
-	PackSize(hash string) int64
-}
-
-func (backendDefaults) PackSize(string) int64 { return 0 }
-
 // KeepPack protects a pack (a layer of a snapshot) from eviction for the next few minutes, and
 // returns its size. link is the value of api.LinkHeader, or empty.
 func (svc *Service) KeepPack(hash, link string) (size int64, err error) {
@@ -54,8 +45,8 @@ func (l layerStore) KeepPack(_ context.Context, hash, path string) (bool, error)
 // pack checks that the agent has a snapshot's layer, and sets its size. Unlike blob, it doesn't
 // verify the hash of a layer that is already here.
 func (c *converter) pack(to *tasks.Content, field string) error {
-	if sizer, ok := c.b.(packBackend); ok && tasks.IsHash(to.Blob) {
-		if to.Size = sizer.PackSize(to.Blob); to.Size > 0 {
+	if tasks.IsHash(to.Blob) {
+		if to.Size = c.b.PackSize(to.Blob); to.Size > 0 {
 			return nil
 		}
 	}

@@ -17,6 +17,8 @@ import (
 // fullKeeper is a backend that cannot store the layer that it is asked for.
 type fullKeeper struct{ Backend }
 
+func (fullKeeper) PackSize(string) int64 { return 0 }
+
 func (fullKeeper) OpenBlob(string) (io.ReadSeekCloser, int64, error) { return nil, 0, blob.ErrFull }
 
 func TestFullKeepersNameTheImageAndTheRemedy(t *testing.T) {
@@ -33,6 +35,8 @@ type listingKeeper struct {
 	Backend
 	path string // its base is the hash
 }
+
+func (listingKeeper) PackSize(string) int64 { return 0 }
 
 func (k listingKeeper) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
 	if hash != filepath.Base(k.path) {

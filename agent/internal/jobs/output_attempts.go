@@ -37,12 +37,8 @@ func errNoAttempt(id tasks.ID, n uint32) error {
 
 // attemptOutput returns one stream of one attempt of a task.
 func (svc *Service) attemptOutput(task tasks.ID, n uint32, from wire.Stream) (*Output, error) {
-	backend, err := svc.backend.attempts()
-	if err != nil {
-		return nil, err
-	}
 
-	events, err := backend.AttemptOutput(task, n)
+	events, err := svc.backend.AttemptOutput(task, n)
 	if errors.Is(err, master.ErrNoAttempt) {
 		return nil, errNoAttempt(task, n)
 	}
@@ -54,10 +50,6 @@ func (svc *Service) attemptOutput(task tasks.ID, n uint32, from wire.Stream) (*O
 
 // followAttempt returns the events of one attempt of a task, or of each task of a run that has had this attempt.
 func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
-	backend, err := svc.backend.attempts()
-	if err != nil {
-		return nil, err
-	}
 
 	first, err := svc.submitted(ref.ID)
 	if err != nil {
@@ -70,7 +62,7 @@ func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
 
 	// Load the first task that has this attempt now, so that we can return an error if there is
 	// none.
-	a := &attemptEvents{backend: backend, attempt: n}
+	a := &attemptEvents{backend: svc.backend, attempt: n}
 	a.nextTask, a.stop = iter.Pull(results)
 	a.load()
 
@@ -88,7 +80,7 @@ func (svc *Service) followAttempt(ref Ref, n uint32) (*Events, error) {
 // attemptEvents yields the events of the same attempt number for several tasks. It loads one task's
 // events at a time.
 type attemptEvents struct {
-	backend  attemptBackend
+	backend  Backend
 	attempt  uint32
 	nextTask func() (tasks.Result, bool)
 	stop     func()
@@ -143,7 +135,7 @@ func (svc *Service) resultsOf(ref Ref) (iter.Seq[tasks.Result], error) {
 
 // eventsOfAttempt returns the output events of attempt n of a task. If that attempt produced the
 // task's final result, a result event follows.
-func eventsOfAttempt(backend attemptBackend, res *tasks.Result, n uint32) ([]master.Event, error) {
+func eventsOfAttempt(backend Backend, res *tasks.Result, n uint32) ([]master.Event, error) {
 	events, err := backend.AttemptOutput(cmp.Or(res.Retry, res.ID), n)
 	if err != nil {
 		return nil, err

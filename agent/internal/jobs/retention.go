@@ -34,10 +34,7 @@ func (svc *Service) Forget(ctx context.Context, id tasks.ID, req api.ForgetReque
 // removalOf returns when and why a run's files were removed, or nil if the backend knows of no
 // removal.
 func (svc *Service) removalOf(run tasks.ID) *tasks.Removal {
-	if svc.backend.retention == nil {
-		return nil
-	}
-	return svc.backend.retention.Removal(run)
+	return svc.backend.Removal(run)
 }
 
 // ExplainRemoval extends an error about the missing files of a job or task, to say when and why
@@ -60,14 +57,11 @@ func (svc *Service) ExplainRemoval(ctx context.Context, id tasks.ID, err error) 
 // Storage returns the state of this agent's job storage, followed by the keepers' if they respond.
 // The result is never nil.
 func (svc *Service) Storage(ctx context.Context) []api.Storage {
-	all := []api.Storage{}
-	if svc.backend.retention != nil {
-		s := svc.backend.retention.Storage()
-		own := api.Storage{Host: s.Host, Full: s.IsFull, LimitBytes: s.LimitBytes, UnfetchedBytes: s.UnfetchedBytes}
-		own.Largest = each(s.Largest, func(j master.UnfetchedJob) api.UnfetchedJob { return api.UnfetchedJob(j) })
-		all = append(all, own)
-	}
-	return append(all, slices.Concat(askPools[[]api.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
+	s := svc.backend.Storage()
+	own := api.Storage{Host: s.Host, Full: s.IsFull, LimitBytes: s.LimitBytes, UnfetchedBytes: s.UnfetchedBytes}
+	own.Largest = each(s.Largest, func(j master.UnfetchedJob) api.UnfetchedJob { return api.UnfetchedJob(j) })
+
+	return append([]api.Storage{own}, slices.Concat(askPools[[]api.Storage](ctx, svc.cfg.Owners(), "/v1/storage")...)...)
 }
 
 // checkNotForgotten returns an error if run, an earlier job with the same key as a new submission,

@@ -123,7 +123,7 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none api
 		return none, err
 	}
 
-	b, _, err := svc.backend.beginBatch(s.Target, s.Options, batch.Limit)
+	b, _, err := svc.backend.BeginBatch(s.Target, s.Options, batch.Limit)
 	if err != nil {
 		return none, err
 	}
@@ -274,12 +274,12 @@ func filesGone(err error) error {
 }
 
 // addRepeated adds the changed tasks of a retry to its batch.
-func (svc *Service) addRepeated(ctx context.Context, b api.Batch, again *master.Repetition, c *retryChanges) error {
+func (svc *Service) addRepeated(ctx context.Context, b *master.Batch, again *master.Repetition, c *retryChanges) error {
 	for index, t := range again.Tasks {
 		if err := svc.changeInput(ctx, &t, index, c); err != nil {
 			return filesGone(err)
 		}
-		if _, err := b.AddAt(ctx, index, &t); err != nil {
+		if _, err := svc.backend.AddToBatch(ctx, b, index, &t); err != nil {
 			return err
 		}
 	}

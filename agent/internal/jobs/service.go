@@ -34,7 +34,7 @@ type Config struct {
 // Service implements the operations on jobs. It has no state of its own, and is safe for concurrent
 // use. Each operation gets its caller from the context (see WithCaller).
 type Service struct {
-	backend *fullBackend
+	backend Backend
 	cfg     Config
 }
 
@@ -49,7 +49,7 @@ func New(backend Backend, cfg Config) *Service {
 	if cfg.Layers == nil {
 		cfg.Layers = func() *blob.Store { return nil }
 	}
-	return &Service{backend: adaptBackend(backend), cfg: cfg}
+	return &Service{backend: backend, cfg: cfg}
 }
 
 // Ref identifies the run, task or job that an operation applies to.

@@ -78,7 +78,7 @@ type senderKey struct{}
 // WithSender returns the context for a request that node has forwarded to the keepers on behalf of
 // user. Operations with this context copy any missing contents from node into blobs, which must be
 // b's store. Call done after the operation.
-func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, blobs *blob.Store) (_ context.Context, done func()) {
+func (o *Owners) WithSender(ctx context.Context, node, user string, b Backend, blobs *blob.Store) (_ context.Context, done func()) {
 	s := &sender{node: node, user: user, peers: o.Pool, blobs: blobs, spread: o.Spread}
 	done = func() {
 		for _, hash := range s.fetched { // any accepted tasks hold these blobs themselves

@@ -82,7 +82,7 @@ func (svc *Service) listerFor(f Filter) (Lister, error) {
 	case !f.hasOwner():
 		return svc.backend, nil
 	}
-	return svc.backend.ownedBy(f.Owner)
+	return svc.backend.OwnedBy(f.Owner), nil
 }
 
 // List lists the most recent runs or jobs. If there are more than the limit, finished ones are left

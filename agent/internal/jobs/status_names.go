@@ -20,12 +20,12 @@ func (svc *Service) Named(ctx context.Context, name string, owner ownership.Iden
 
 	list, err := listOfPool[api.NamedJob](ctx, svc.cfg.Owners(), "/v1/names", query)
 	list.Items = append([]api.NamedJob{}, list.Items...)
-	if err != nil || svc.backend.retention == nil {
+	if err != nil {
 		list.Incomplete = true
 		return list, err
 	}
 
-	for _, j := range svc.backend.retention.Named(name, owner) {
+	for _, j := range svc.backend.Named(name, owner) {
 		list.Items = append(list.Items, api.NamedJob{ID: j.Listed, Open: j.IsOpen, Directory: j.Dir, Removed: j.Removal})
 	}
 	byAge(list.Items, func(j *api.NamedJob) tasks.ID { return j.ID })

@@ -72,3 +72,5 @@ func FuzzSubmission(f *testing.F) {
 		}
 	})
 }
+
+func (noBlobs) PackSize(string) int64 { return 0 }

@@ -26,11 +26,6 @@ func (svc *Service) Reusable(ctx context.Context, req api.ReusableRequest) (none
 		}
 	}
 
-	backend, err := svc.backend.earlierResults()
-	if err != nil {
-		return none, err
-	}
-
 	s := tasks.Submission{Target: req.Target, Options: options}
 	s.Target.N = 1 // as in a batch
 
@@ -42,7 +37,7 @@ func (svc *Service) Reusable(ctx context.Context, req api.ReusableRequest) (none
 		}
 
 		s.Task = parsed.Task
-		miss, err := backend.APIFindReusable(ctx, s, req.Promise)
+		miss, err := svc.backend.FindReusable(ctx, s, req.Promise)
 		if err != nil {
 			return none, err
 		}

@@ -210,8 +210,7 @@ func TestJobReturnsLargeResult(t *testing.T) {
 		if got, err := job.Wait(t.Context()); len(got) != 2*tasks.MaxValueBytes || err != nil {
 			t.Errorf("Wait = %d bytes, %v", len(got), err)
 		}
-		//lint:ignore SA1019 the method is released, and must keep working
-		if err := a.DropFiles(a.Tasks(tasks.ID{}, nil, 1)[0].ID); err != nil {
+		if err := a.Jobs().DropFiles(t.Context(), a.Tasks(tasks.ID{}, nil, 1)[0].ID); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := job.Wait(t.Context()); err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/suite"
@@ -27,8 +28,7 @@ func TestForceLeaveRemovesMemberEverywhere(t *testing.T) {
 		listed := func(i int) bool {
 			return slices.ContainsFunc(c.Agent(i).APIMembers(), func(m api.Member) bool { return m.Name == "n3" })
 		}
-		//lint:ignore SA1019 the method is released, and must keep working
-		if _, err := c.Agent(1).ForceLeave("n3"); !errors.Is(err, membership.ErrPresent) {
+		if _, err := agentlab.ClientOf(t, c, 1).ForceLeave(t.Context(), "n3"); err == nil || api.ErrorOf(err).Code != api.ErrorOf(membership.ErrPresent).Code {
 			t.Errorf("ForceLeave of a member that is alive = %v, want ErrPresent", err)
 		}
 		c.Kill(3)
@@ -36,8 +36,7 @@ func TestForceLeaveRemovesMemberEverywhere(t *testing.T) {
 		if !listed(1) || !listed(2) {
 			t.Fatal("a member that failed is not listed")
 		}
-		//lint:ignore SA1019 the method is released, and must keep working
-		if m, err := c.Agent(1).ForceLeave("n3"); err != nil || m.Name != "n3" || m.Status != "failed" {
+		if m, err := agentlab.ClientOf(t, c, 1).ForceLeave(t.Context(), "n3"); err != nil || m.Name != "n3" || m.Status != "failed" {
 			t.Fatalf("ForceLeave = %+v, %v", m, err)
 		}
 		time.Sleep(3 * time.Second)
@@ -72,8 +71,7 @@ func TestFailedWorkerIsNamedUntilForceLeave(t *testing.T) {
 					t.Errorf("%v after the failure Submit for %+v that expects all = %v, want ErrNoMatch and the remedy", after, target, err)
 				}
 			}
-			//lint:ignore SA1019 the method is released, and must keep working
-			if _, err := c.Agent(1).ForceLeave("n3"); err != nil {
+			if _, err := agentlab.ClientOf(t, c, 1).ForceLeave(t.Context(), "n3"); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)

@@ -27,7 +27,6 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/agent/home"
@@ -123,7 +122,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 
 // runningAgent is the part of agent.Agent that an agentProcess uses.
 type runningAgent interface {
-	server.Doctor
+	Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, error)
 	Info() api.Info
 	APIMembers() []api.Member
 	WatchMembers(context.Context) iter.Seq[membership.Change]

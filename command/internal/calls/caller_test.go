@@ -46,7 +46,7 @@ func inBubble(t *testing.T, test func(c *caller)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &caller{T: t, console: cmdtest.NewConsole(""), status: make(chan int, 1)}
 		c.backend = apitest.NewDurable(t, c.function)
-		c.handler = server.NewHandler(c.backend, server.Options{Layers: func() *blob.Store { return c.backend.Store }})
+		c.handler = server.NewHandler(cachingAgent{c.backend}, server.Options{})
 		test(c)
 	})
 }
@@ -209,3 +209,8 @@ func (c *caller) job() api.RunSummary {
 	}
 	return runs[0]
 }
+
+// cachingAgent is a backend with a cache for large inputs.
+type cachingAgent struct{ *apitest.Backend }
+
+func (a cachingAgent) Layers() *blob.Store { return a.Store }

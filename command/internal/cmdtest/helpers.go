@@ -133,12 +133,24 @@ func (f *FakeKeepers) Keep(_ context.Context, r api.KeepRequest) error {
 	return nil
 }
 
+// keptBackend is a backend with keepers.
+type keptBackend struct {
+	*apitest.Backend
+	keepers *FakeKeepers
+}
+
+func (b keptBackend) Keepers(ctx context.Context) api.Keepers { return b.keepers.Keepers(ctx) }
+
+func (b keptBackend) Keep(ctx context.Context, r api.KeepRequest) error {
+	return b.keepers.Keep(ctx, r)
+}
+
 // KeptAgent starts a fake agent named "nas" whose keepers are f, and returns its address. A request
 // for a path in fixed is answered with that value as JSON.
 func KeptAgent(t *testing.T, f *FakeKeepers, fixed map[string]any) string {
 	b := apitest.New(t, Script)
 	b.Self = api.Info{ID: "id-nas", Name: "nas", Release: b.Self.Release}
-	h := server.NewHandler(b, server.Options{Keeping: f})
+	h := server.NewHandler(keptBackend{b, f}, server.Options{})
 	return Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if v, ok := fixed[r.URL.Path]; ok {
 			w.Header().Set("Content-Type", "application/json")

@@ -92,13 +92,19 @@ func (u *imageUser) wantDigest(job, want string) {
 		u.t.Fatal(err)
 	}
 
-	//lint:ignore SA1019 no route returns the stored task with its variants
-	s, err := u.agent().Repeat(id)
-	//lint:ignore SA1019 the same for a batch
-	again, batchErr := u.agent().Unfinished(id)
-	if err != nil && batchErr == nil {
-		for _, task := range again.Tasks {
-			s.Task = task
+	runID := id
+	if task, err := u.agent().Task(id); err == nil { // a job with one task has that task's ID
+		runID = task.Run
+	}
+	run, err := u.agent().Run(runID)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+
+	s, err := run.Repeat(id, nil)
+	if err != nil { // a batch stores each task separately
+		for res := range run.Each() {
+			s.Task, _, _ = run.StoredTask(res.ID)
 		}
 	}
 	if got := s.Task.Image; got == nil || got.Digest != want || got.For(ownPlatform).Env[0] != "FOR="+ownPlatform {

@@ -15,19 +15,25 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
+
+// mergingData is a backend that serves PATCH /v1/data.
+type mergingData struct{ *apitest.Backend }
+
+func (b mergingData) ChangeData(change api.DataChange) error {
+	data, err := change.Apply(b.Pool[0].Data)
+	if err != nil {
+		return err
+	}
+	return b.SetData(data)
+}
 
 func TestSimpleCommands(t *testing.T) {
 	t.Parallel()
 	b, _ := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Pool[0].Data = json.RawMessage(`{"a":1}`)
-	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{ChangeData: func(change api.DataChange) error {
-		data, err := change.Apply(b.Pool[0].Data)
-		if err != nil {
-			return err
-		}
-		return b.SetData(data)
-	}}))
+	addr := cmdtest.Serve(t, server.NewHandler(mergingData{b}, server.Options{}))
 	b.Pool[0].Addr, b.Pool[0].Port = "10.0.0.1", 44201
 	run := func(args ...string) []string { return append(args, "-addr", addr) }
 

@@ -54,7 +54,7 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 					},
 				}, nil
 			}
-			h := server.NewHandler(apitest.New(t, cmdtest.Script), server.Options{Remove: remove})
+			h := server.NewHandler(hostRemover{apitest.New(t, cmdtest.Script), remove}, server.Options{})
 			addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path != "/v1/runs" {
 					h.ServeHTTP(w, r)
@@ -90,4 +90,14 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 			}
 		})
 	}
+}
+
+// hostRemover is a backend that calls remove to remove hosts.
+type hostRemover struct {
+	*apitest.Backend
+	remove func(context.Context, api.RemoveRequest) (api.Removal, error)
+}
+
+func (b hostRemover) RemoveHosts(ctx context.Context, r api.RemoveRequest) (api.Removal, error) {
+	return b.remove(ctx, r)
 }

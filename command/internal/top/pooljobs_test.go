@@ -127,13 +127,7 @@ func TestPoolJobsAreRequestedLessOftenInALargePool(t *testing.T) {
 func TestPoolJobsAreRequestedOnlyWhileVisibleAndBlockNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var forJobs, forMembers atomic.Int32
-		agent := server.NewHandler(apitest.NewDurable(t, nil), server.Options{
-			PoolJobs: func(context.Context) (api.PoolJobs, error) {
-				forJobs.Add(1)
-				time.Sleep(40 * time.Second)
-				return api.PoolJobs{}, nil
-			},
-		})
+		agent := server.NewHandler(slowPool{apitest.NewDurable(t, nil), &forJobs}, server.Options{})
 		c := client.ForHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/v1/members" {
 				forMembers.Add(1)
@@ -166,4 +160,16 @@ func TestPoolJobsAreRequestedOnlyWhileVisibleAndBlockNothing(t *testing.T) {
 			}
 		}
 	})
+}
+
+// slowPool is a backend that takes 40 seconds to list the pool's jobs.
+type slowPool struct {
+	*apitest.Backend
+	requests *atomic.Int32
+}
+
+func (p slowPool) PoolJobs(context.Context) (api.PoolJobs, error) {
+	p.requests.Add(1)
+	time.Sleep(40 * time.Second)
+	return api.PoolJobs{}, nil
 }

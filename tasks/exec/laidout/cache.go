@@ -132,23 +132,6 @@ func (c *Cache) Helps(job Job) bool {
 	return helps
 }
 
-// Take returns a directory for a plan at once, or nil if the plan is too small. The caller must call Return or Abandon.
-//
-// Deprecated: use Admit, which waits for disk space.
-func (c *Cache) Take(job Job, plan *Plan) *Dir {
-	if plan.weight < minWeight {
-		return nil
-	}
-
-	d, last := c.claimIdle(job, plan, time.Time{}, 0)
-	if d == nil {
-		d = c.addDir(job, plan)
-	}
-
-	c.prepare(d, last, job, plan)
-	return d
-}
-
 // prepare makes a directory ready for a plan. last is its last use, which is zero for a new directory.
 func (c *Cache) prepare(d *Dir, last usage, job Job, plan *Plan) {
 	previous := d.plan

@@ -2,7 +2,6 @@ package blob
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -91,8 +90,3 @@ func (v vouchedFile) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
-
-// FromTrustedSender returns ctx. The context has no effect on whether Fetch hashes a blob.
-//
-// Deprecated: set Bulk.Trusts, which decides for each connection.
-func FromTrustedSender(ctx context.Context) context.Context { return ctx }

@@ -76,19 +76,6 @@ func (b *Budget) Space() (free, reserve int64) {
 	return math.MaxInt64 / 2, 0
 }
 
-// Shortfall returns how much must be freed before the given bytes can be written without using the reserve. b may be nil.
-//
-// Deprecated: use Space.
-func (b *Budget) Shortfall(bytes int64) int64 {
-	free, reserve := b.Space()
-	return max(0, bytes+reserve-free)
-}
-
-// Reserve returns the space that Shortfall keeps free.
-//
-// Deprecated: use Space.
-func (b *Budget) Reserve() int64 { return reserveOf(b.disk().TotalBytes) }
-
 func reserveOf(totalBytes int64) int64 { return min(totalBytes/reserveDivisor, maxReserveBytes) }
 
 func (b *Budget) startWatchLocked() {

@@ -1,4 +1,4 @@
-// Package apitest provides an server.Backend for tests of the API and its clients. The backend has real
+// Package apitest provides a server.Backend for tests of the API and its clients. The backend has real
 // blobs, and a real master with two workers on an in-memory network. These also work in a
 // testing/synctest bubble. The fields of Backend determine everything else.
 package apitest
@@ -43,14 +43,14 @@ func (r runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // missing has the methods that no test of a Backend calls.
 type missing struct{ server.Backend }
 
-// Backend is an server.Backend.
+// Backend is a server.Backend.
 type Backend struct {
 	*master.Master
 	missing
 	Store *blob.Store
 	Self  api.Info
 	Pool  []api.Member
-	// Fail is the error that SetData, SetAvailable, Drain, Join and Leave return.
+	// Fail is the error that SetData, ChangeAvailability, Drain, Join and Leave return.
 	Fail error
 	// Bench calls OnBench; nil: no figures.
 	OnBench func(ctx context.Context, r api.BenchRequest, report func(api.Figure) error) error
@@ -218,18 +218,14 @@ func (b *Backend) TasksBefore(before tasks.ID, states []tasks.State, limit int) 
 	return b.Before(before, states, limit)
 }
 
-// batch is a batch of the master, whose tasks need no interpreters.
-type batch struct{ *master.Batch }
-
-// AddAt calls AddAt of the master.
-func (b batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.ID, error) {
-	return b.Batch.AddAt(ctx, index, t)
+// BeginBatch calls OpenBatchFollowed of the master.
+func (b *Backend) BeginBatch(target tasks.Target, options tasks.Options, limit int) (*master.Batch, *master.Follower, error) {
+	return b.OpenBatchFollowed(target, options, limit)
 }
 
-// APIBatch calls OpenBatchFollowed of the master.
-func (b *Backend) APIBatch(target tasks.Target, options tasks.Options, limit int) (api.Batch, *master.Follower, error) {
-	m, f, err := b.OpenBatchFollowed(target, options, limit)
-	return batch{m}, f, err
+// AddToBatch adds a task that needs no interpreter.
+func (b *Backend) AddToBatch(ctx context.Context, batch *master.Batch, index uint32, t *tasks.Task) (tasks.ID, error) {
+	return batch.AddAt(ctx, index, t)
 }
 
 // State is what clients have changed.
@@ -262,9 +258,9 @@ func (b *Backend) SetData(data json.RawMessage) error {
 	return b.change(func(s *State) { s.Data = data })
 }
 
-// SetAvailable sets State.Available.
-func (b *Backend) SetAvailable(available bool) error {
-	return b.change(func(s *State) { s.Available = available })
+// ChangeAvailability sets State.Available.
+func (b *Backend) ChangeAvailability(r api.AvailableRequest) (api.Availability, error) {
+	return api.Availability{Available: *r.Available}, b.change(func(s *State) { s.Available = *r.Available })
 }
 
 // Drain sets State.Drained.
