@@ -87,7 +87,7 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 	s := tasks.Submission{Task: t}
 	done, err = a.queue.prepare(tasks.WithMetadata(ctx, o.Metadata), &s)
 	return api.SubmitRequest{
-		Task:      api.TaskSpec{Task: s.Task},
+		Task:      api.TaskSpec(s.Task),
 		Target:    target,
 		Options:   api.OptionsSpecOf(options),
 		Unmatched: true,
@@ -229,7 +229,7 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	defer done()
 
 	req.Options.Every = schedule
-	req.Task.Task.Metadata = o.Metadata // leave out the trace of ctx, which doesn't apply to later calls
+	req.Task.Metadata = o.Metadata // leave out the trace of ctx, which doesn't apply to later calls
 
 	// The job's name ends with a digest of the request, so that a later call of Every detects any
 	// change.
@@ -267,7 +267,7 @@ func (a *Agent) ensureSchedule(ctx context.Context, name string, req api.SubmitR
 		if err != nil || old.Name == req.Options.Name {
 			return s.Run, err
 		}
-		if err := a.checkReplaceable(&old, name, &req.Task.Task); err != nil {
+		if err := a.checkReplaceable(&old, name, req.Task.Task()); err != nil {
 			return tasks.ID{}, err
 		}
 

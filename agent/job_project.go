@@ -47,7 +47,7 @@ func (s *jobSender) inputsOf(files []File) []transfer.InputFile {
 // sharedOfRetry returns the settings for packing the files of a retry, including the job's project.
 func (s *jobSender) sharedOfRetry(ctx context.Context, id tasks.ID, spec *RetrySpec, preview *api.RetryPreview) (taskbuild.Shared, error) {
 	s.project = preview.Project
-	shared := taskbuild.Shared{Task: tasks.Task{Project: s.project}}
+	shared := taskbuild.Shared{Task: tasks.Task{Added: tasks.Added{Project: s.project}}}
 	if !spec.Project {
 		return shared, nil
 	}

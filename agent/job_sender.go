@@ -125,7 +125,7 @@ func (s *jobSender) writeItems(ctx context.Context, w io.Writer, items []BatchIt
 			return fmt.Errorf("item %d: %w", i, err)
 		}
 
-		if err := lines.Encode(api.TaskSpec{Task: *t}); err != nil {
+		if err := lines.Encode(api.TaskSpec(*t)); err != nil {
 			return err
 		}
 	}

@@ -135,7 +135,7 @@ func TestSubmitterResolvesImagesOfBatchAndRetryForKeepers(t *testing.T) {
 			head := api.BatchRequest{Target: tasks.Where(`name == "later"`), Options: api.OptionsSpec{WaitWorkersSeconds: &wait}}
 			return c.HandOver(t.Context(), head, func(send func(any) error) error {
 				for _, name := range images {
-					task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"true"}, Image: &api.ImageSpec{Name: name}}
+					task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"true"}, Image: &tasks.Image{Name: name}}
 					if err := send(&api.BatchTask{TaskSpec: task}); err != nil {
 						return err
 					}

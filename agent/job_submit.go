@@ -22,7 +22,7 @@ import (
 // gives an error that wraps tasks.ErrBadTask, tasks.ErrBadTarget or tasks.ErrBadOptions.
 func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
 	return j.submit(ctx, spec, nil, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
-		req := api.SubmitRequest{Task: api.TaskSpec{Task: s.builder.Task}, Target: spec.Target, Options: s.options, Unmatched: true}
+		req := api.SubmitRequest{Task: api.TaskSpec(s.builder.Task), Target: spec.Target, Options: s.options, Unmatched: true}
 		if spec.Options.WaitWorkers == 0 { // don't wait 7 days for workers that the job names or expects
 			req.Wait = tasks.DefaultOptions().WaitWorkers
 		}

@@ -31,7 +31,7 @@ func TestInputsAreWithKeepersWhenIDIsReturned(t *testing.T) {
 			t.Fatal(err)
 		}
 		hour := time.Hour.Seconds()
-		task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, StdinBlob: hash}
+		task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Stdin: &tasks.Content{Blob: hash}}
 		if _, err := laptop.Submit(t.Context(), api.SubmitRequest{Task: task, Target: tasks.Target{N: 1, Where: "data.never == 1"}, Unmatched: true,
 			Options: api.OptionsSpec{WaitWorkersSeconds: &hour}}); err != nil {
 			t.Fatal(err)
@@ -69,7 +69,7 @@ func TestBrokenSubmissionLeavesNothingWithKeepers(t *testing.T) {
 				return err == nil && body.Close() == nil
 			}
 			_, err = c.HandOver(t.Context(), api.BatchRequest{}, func(send func(any) error) error {
-				send(&api.BatchTask{TaskSpec: api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, StdinBlob: hash}})
+				send(&api.BatchTask{TaskSpec: api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Stdin: &tasks.Content{Blob: hash}}})
 				for i := range 2000 { // enough for some to be on disk
 					send(&api.BatchTask{TaskSpec: agentlab.NapTask(i)})
 				}

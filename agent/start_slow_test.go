@@ -163,7 +163,7 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 		},
 		"large argument": func(j *agent.JobSpec) {
 			j.Target = noWorker
-			j.Task = tasks.Task{Kind: tasks.Function, Name: "f", ArgInBlob: true, Content: &blob}
+			j.Task = tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{ArgInBlob: true}, Content: &blob}
 		},
 		"setup": func(j *agent.JobSpec) {
 			j.Target = noWorker
@@ -188,13 +188,13 @@ func (s *slowStarts) jobsThatWait() jobChanges {
 		},
 		"python": func(j *agent.JobSpec) {
 			j.Target = noWorker
-			j.Task = tasks.Task{Kind: tasks.Python, Name: "f", Callee: &tasks.Callee{File: "f.py"}, Project: &tasks.Project{Path: "/p"}}
+			j.Task = tasks.Task{Kind: tasks.Python, Name: "f", Callee: &tasks.Callee{File: "f.py"}, Added: tasks.Added{Project: &tasks.Project{Path: "/p"}}}
 			j.Task.Always = true
 			j.Task.Discard = []string{"*.log"}
 		},
 		"shipped": func(j *agent.JobSpec) {
 			j.Target = noWorker
-			j.Task = tasks.Task{Kind: tasks.Function, Name: "f", Ship: "linux/amd64", Inputs: []tasks.Input{{Name: "program", Content: blob}}}
+			j.Task = tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Ship: "linux/amd64"}, Inputs: []tasks.Input{{Name: "program", Content: blob}}}
 		},
 	}
 }

@@ -77,8 +77,8 @@ func (t *Task) calleeName() string {
 	switch {
 	case t.Callee == nil:
 		return t.Name
-	case t.Metadata[taskmeta.Function] != "":
-		return Line(t.Metadata[taskmeta.Function])
+	case t.Notes[taskmeta.Function] != "":
+		return Line(t.Notes[taskmeta.Function])
 	case t.Name == "":
 		return t.Callee.File
 	}

@@ -62,11 +62,9 @@ func (f Func[In, Out]) Task(in In) (Task, error) {
 		return Task{}, fmt.Errorf("%w: arguments of %s: %w", ErrBadTask, f.name, err)
 	}
 	return Task{
-		Kind:      Function,
-		Name:      f.name,
-		Packed:    b,
-		FileValue: true,
-		Ship:      f.options.platform(),
+		Kind:  Function,
+		Name:  f.name,
+		Added: Added{Packed: b, FileValue: true, Ship: f.options.platform()},
 	}, nil
 }
 

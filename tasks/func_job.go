@@ -93,10 +93,10 @@ func (f Func[In, Out]) JobTask(in In, o *JobOptions) (Task, error) {
 		return Task{}, fmt.Errorf("%w: arguments of %s: %w", ErrBadTask, f.name, err)
 	}
 	return Task{
-		Kind: Function,
-		Name: f.name,
-		Args: []json.RawMessage{b},
-		Ship: f.options.platform(),
+		Kind:  Function,
+		Name:  f.name,
+		Args:  []json.RawMessage{b},
+		Added: Added{Ship: f.options.platform()},
 	}, nil
 }
 

@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"time"
 
@@ -23,24 +22,18 @@ type Source struct {
 	Path string `json:"path"` // its absolute path on the submitter's host
 }
 
-// sentKey is the key in Task.Metadata under which a Sent is stored as JSON.
-const sentKey = taskmeta.Sent
-
 // SetSent is for scagent's own use. It records in t's metadata when and where its inputs were read.
 // Other copies of t are not affected.
 func (t *Task) SetSent(s *Sent) {
 	text, _ := json.Marshal(s.converted(rawtext.Escape)) // can't fail for strings and a current time
 
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	metadata[sentKey] = string(text)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(taskmeta.Sent, string(text))
 }
 
 // Sent is for scagent's own use. It returns the value that SetSent has recorded, or nil if there is
 // no valid one.
 func (t *Task) Sent() *Sent {
-	text, found := t.Metadata[sentKey]
+	text, found := t.Notes[taskmeta.Sent]
 	if !found {
 		return nil
 	}

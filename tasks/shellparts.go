@@ -3,8 +3,9 @@ package tasks
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 // ShellPart is a piece of a shell command for Task.SetShell: either shell syntax, or a literal
@@ -15,10 +16,6 @@ type ShellPart struct {
 	// Text is shell syntax.
 	IsValue bool
 }
-
-// valuesKey is the key in Task.Metadata that lists the byte ranges of the quoted values in
-// Task.Shell, such as "5-10 14-20".
-const valuesKey = "scagent-shell-values"
 
 // SetShell builds t.Shell from parts, quoting the values for sh. It also records where the values
 // are, so that a worker with a different shell can quote them for that shell. Other copies of t are
@@ -38,17 +35,14 @@ func (t *Task) SetShell(parts []ShellPart) {
 	}
 	t.Shell = line.String()
 
-	if ranges == nil && t.Metadata[valuesKey] == "" {
+	if ranges == nil && t.Notes[taskmeta.ShellValues] == "" {
 		return
 	}
 
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	delete(metadata, valuesKey)
+	t.Notes = t.Notes.Without(taskmeta.ShellValues)
 	if ranges != nil {
-		metadata[valuesKey] = strings.Join(ranges, " ")
+		t.Notes = t.Notes.With(taskmeta.ShellValues, strings.Join(ranges, " "))
 	}
-	t.Metadata = metadata
 }
 
 // isPlainInAllShells reports whether a value needs no quotes, either in sh or in cmd.
@@ -56,7 +50,7 @@ func isPlainInAllShells(value string) bool {
 	return QuoteWord(value) == value && !strings.ContainsAny(value, "%=,")
 }
 
-var errStaleValues = errors.New("the metadata " + valuesKey + " doesn't match the shell command; hint: remove it")
+var errStaleValues = errors.New("the metadata " + string(taskmeta.ShellValues) + " doesn't match the shell command; hint: remove it")
 
 // ShellParts is for scagent's own use. It splits t.Shell into the parts that were passed to
 // SetShell, with the values unquoted. Values that need no quotes are merged into the text around
@@ -65,7 +59,7 @@ var errStaleValues = errors.New("the metadata " + valuesKey + " doesn't match th
 func (t *Task) ShellParts() ([]ShellPart, error) {
 	var parts []ShellPart
 	done := 0
-	for field := range strings.FieldsSeq(t.Metadata[valuesKey]) {
+	for field := range strings.FieldsSeq(t.Notes[taskmeta.ShellValues]) {
 		var start, end int
 		_, err := fmt.Sscanf(field, "%d-%d", &start, &end)
 		isInOrder := done <= start && start < end && end <= len(t.Shell)

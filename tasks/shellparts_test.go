@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	. "github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 func TestShellValuesComeBackWithoutQuotes(t *testing.T) {
@@ -22,11 +23,11 @@ func TestShellValuesComeBackWithoutQuotes(t *testing.T) {
 	}
 }
 
-func TestPlainShellValuesNeedNoMetadata(t *testing.T) {
+func TestPlainShellValuesNeedNoNote(t *testing.T) {
 	var task Task
 	task.SetShell([]ShellPart{{Text: "gzip "}, {Text: "dir/a-1.txt", IsValue: true}})
-	if task.Shell != "gzip dir/a-1.txt" || task.Metadata != nil {
-		t.Errorf("SetShell gives %q with the metadata %v; want the plain line alone", task.Shell, task.Metadata)
+	if task.Shell != "gzip dir/a-1.txt" || task.Notes != nil {
+		t.Errorf("SetShell gives %q with the notes %v; want the plain line alone", task.Shell, task.Notes)
 	}
 }
 
@@ -46,7 +47,7 @@ func TestSlotKeepsPlacesOfShellValues(t *testing.T) {
 
 func TestWrongRecordOfShellValuesIsAnError(t *testing.T) {
 	for _, record := range []string{"x", "5-99", "-1-3", "5-5", "5-8", "5-10 5-10"} {
-		task := Task{Shell: "echo 'a b'", Metadata: map[string]string{"scagent-shell-values": record}}
+		task := Task{Shell: "echo 'a b'", Added: Added{Notes: taskmeta.Notes{taskmeta.ShellValues: record}}}
 		if parts, err := task.ShellParts(); err == nil {
 			t.Errorf("ShellParts() with the record %q = %v, want an error", record, parts)
 		}

@@ -76,18 +76,9 @@ type Task struct {
 	// Args are the arguments, as JSON. A function takes any JSON values, and a File task takes JSON
 	// strings (see JSONWord).
 	Args []json.RawMessage `json:"args,omitempty"`
-	// Packed is set by Func.Task. It holds a Go function's argument in msgpack, instead of Args.
-	Packed []byte `json:"-"`
-	// ArgInBlob is set by scagent if Args of a Function task has a single argument, which is too
-	// large for MaxValueBytes. Content then holds that argument as JSON, instead of Args.
-	ArgInBlob bool `json:"arg_in_blob,omitempty"`
 
-	// Ship is set by scagent for calls with CallOptions.Ship. It is the Platform of the binary that
-	// contains the function. That binary is the task's only input, and the agent adds its own
-	// binary if the task has none.
-	Ship string `json:"ship,omitempty"`
 	// Metadata is passed to the task. The agent adds the metadata of the submitter's context (see
-	// WithMetadata).
+	// WithMetadata). Keys that begin with "scagent-" are reserved.
 	Metadata map[string]string `json:"metadata,omitempty"`
 
 	Content     *Content `json:"-"`                     // the script of a File task, or a function's large argument
@@ -120,10 +111,6 @@ type Task struct {
 	// JobInputs select output files of earlier jobs. The master adds them to Inputs when those jobs
 	// have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
-	// Project is filled in by scagent; programs set agent.JobSpec.Project. It makes the work
-	// directory a copy of a directory on the submitter's host. It implies PackOutputs and, outside
-	// an image, OwnHome.
-	Project *Project `json:"project,omitempty"`
 
 	// Setup prepares the work directory, once on each worker. Default: nil, so the directory
 	// contains only the task's inputs.
@@ -146,10 +133,6 @@ type Task struct {
 	// Checkpoint lists files that are saved so that a later attempt can resume from them. Default:
 	// nil, so each attempt starts from the beginning.
 	Checkpoint *Checkpoint `json:"-"`
-	// Grace, KeepFailed and Need are set only by scagent, which copies them from the Options.
-	Grace      time.Duration `json:"-"`
-	KeepFailed time.Duration `json:"-"`
-	Need       string        `json:"-"`
 	// Always applies the task's changes to its Project whatever the exit status. A task that is
 	// stopped or killed still changes nothing. Default: false, so changes are applied only after a
 	// success.
@@ -183,32 +166,9 @@ type Task struct {
 	// InputText is a label that tells a job's tasks apart, as one line of at most MaxLineBytes.
 	// `scagent map` sets it to the task's input.
 	InputText string `json:"input_text,omitempty"`
-	// Origin is set only by scagent, for the commands that download the task's results or retry it.
-	// It can also bind a task of a batch to one worker (see Origin.On).
-	Origin *Origin `json:"origin,omitempty"`
-	// Draft is set only by scagent's own commands, for a task that lacks its files and so can't
-	// run.
-	Draft *Draft `json:"draft,omitempty"`
-	// By is set only by scagent. It is the user on the submitting host who submitted the task, if
-	// that is known, as one line of at most MaxLineBytes. The worker logs it.
-	By string `json:"-"`
-	// Owner is set only by scagent, which copies Options.Owner for the worker. It is empty if the
-	// job's record has no owner.
-	Owner string `json:"-"`
-	// RunName is set only by scagent. It is a copy of Options.Name, which the worker shows to the
-	// user of its host.
-	RunName string `json:"-"`
-	// FileValue is set only by scagent. It allows a function to return a value larger than
-	// MaxValueBytes as a file. Workers of this version don't check it.
-	FileValue bool `json:"-"`
-	// Awaited is set only by scagent. It says that the function's caller is waiting for the result,
-	// so the task is stopped if the caller is gone for longer than the lease (agent.Config.Lease).
-	Awaited bool `json:"-"`
-	// Bound is set only by scagent. It tells the worker that no other worker may run the task.
-	Bound bool `json:"-"`
-	// Depth is set only by scagent. It is how deeply the call is nested inside other functions,
-	// which wait for it and lend it their slots.
-	Depth int `json:"-"`
+
+	// Added is what scagent adds to a task. Programs leave it empty.
+	Added
 }
 
 // AllOutputs returns the patterns of all files to return: Outputs, and then OutputsAlways.

@@ -24,7 +24,7 @@ func FuzzShellParts(f *testing.F) {
 			t.Fatalf("the parts of %q = %v, %v; want the value %q", task.Shell, parts, err, value)
 		}
 
-		task.Metadata = map[string]string{"scagent-shell-values": ranges}
+		task.SetAllMetadata(map[string]string{"scagent-shell-values": ranges})
 		parts, err = task.ShellParts()
 		again.SetShell(parts)
 		if err == nil && again.Shell != task.Shell {

@@ -19,13 +19,13 @@ func TestTaskKeepsInvalidUTF8(t *testing.T) {
 		{Kind: tasks.File, Name: odd, Args: []json.RawMessage{tasks.JSONWord("ü"), tasks.JSONWord(odd)}, Content: &tasks.Content{Inline: []byte("x")}},
 		{Kind: tasks.Git, URL: "u/r", Argv: []string{"x"}, Pre: [][]string{{"a"}, {"b", odd}}, Post: [][]string{{odd}}},
 	} {
-		b, err := json.Marshal(SubmitRequest{Task: TaskSpec{Task: want}})
+		b, err := json.Marshal(SubmitRequest{Task: TaskSpec(want)})
 		if err != nil || !utf8.Valid(b) {
 			t.Fatalf("%+v is sent as %q, %v", want, b, err)
 		}
 		r, err := ParseRequest(b)
-		if err != nil || !reflect.DeepEqual(r.Task.Task, want) {
-			t.Errorf("%s arrives as\n%+v, %v, want\n%+v", b, r.Task.Task, err, want)
+		if err != nil || !reflect.DeepEqual(*r.Task.Task(), want) {
+			t.Errorf("%s arrives as\n%+v, %v, want\n%+v", b, *r.Task.Task(), err, want)
 		}
 	}
 	_, err := ParseRequest([]byte(`{"task":{"kind":"command","argv":["a"],"argv_base64":["YQ=="]}}`))

@@ -11,7 +11,7 @@ import (
 var freeFields = []string{"args", "env", "env_base64", "secret_env", "secret_env_base64", "places", "need", "metadata"}
 
 // ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are errors.
-// It returns the task, with all contents from the body, in r.Task.Task. It checks only the form of
+// It returns the task, with all contents from the body, in r.Task. It checks only the form of
 // the request, and doesn't validate the task.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
@@ -21,7 +21,7 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 
 	r.Target = b.Target
 	r.Options = b.Options
-	r.Task.Task, err = b.Task.task()
+	*r.Task.Task(), err = b.Task.task()
 	return r, err
 }
 
@@ -35,7 +35,7 @@ func ParseBatchTask(line []byte) (t BatchTask, err error) {
 
 	t.Index = b.Index
 	t.Unsent = b.Unsent
-	t.Task, err = b.task()
+	*t.Task(), err = b.task()
 	return t, err
 }
 

@@ -146,24 +146,24 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Image:      &tasks.Image{Name: "debian"},
 		Mounts:     []tasks.Mount{{Dir: "/srv/data", Path: "/data"}},
 		Checkpoint: &tasks.Checkpoint{},
-		Origin:     &tasks.Origin{},
-		Draft:      &tasks.Draft{Stdin: "s"},
 		Callee:     &tasks.Callee{},
-		Project: &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC(),
-			OwnRepositories: []string{".git"}, RebuiltRepositories: []string{"\xe9/.git"}},
+		Added: tasks.Added{Origin: &tasks.Origin{}, Draft: &tasks.Draft{Stdin: "s"}, Project: &tasks.Project{Path: "/p\xe9", Alias: "/a", Start: "s", Programs: []string{"bin"}, Logs: []string{"log"}, Joblog: "/j", Umask: "077", SentAt: time.Unix(9, 0).UTC(),
+			OwnRepositories: []string{".git"}, RebuiltRepositories: []string{"\xe9/.git"}}},
 		Terminal: &tasks.Terminal{Type: "xterm", Rows: 24, Columns: 80},
 	}
 
 	onlyInGo := []string{"Packed"}
 	fromOptions := []string{"Grace", "KeepFailed", "Need", "Owner", "RunName"}
 	setByAgents := []string{"Awaited", "Bound", "By", "Depth", "FileValue"}
-	fill(t, &want, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
+	want.Notes = want.Notes.With("scagent-note", "x")
+	fill(t, &want)
+	fill(t, &want.Added, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
 	fill(t, want.Setup)
 	fill(t, want.Callee)
 	fill(t, want.Checkpoint, "From", "Work")
 
-	got := sent(t, api.SubmitRequest{Task: api.TaskSpec{Task: want}})
-	wantSameFields(t, got.Task.Task, want)
+	got := sent(t, api.SubmitRequest{Task: api.TaskSpec(want)})
+	wantSameFields(t, *got.Task.Task(), want)
 }
 
 func TestImageConfigTravelsOnlyWhereItCounts(t *testing.T) {
@@ -175,7 +175,7 @@ func TestImageConfigTravelsOnlyWhereItCounts(t *testing.T) {
 		task.Kind = tasks.Command
 		task.Image = &tasks.Image{Variants: []tasks.ImageVariant{configured}}
 
-		got := sent(t, api.SubmitRequest{Task: api.TaskSpec{Task: *task}})
-		wantSameFields(t, got.Task.Task.Image.Variants[0], want)
+		got := sent(t, api.SubmitRequest{Task: api.TaskSpec(*task)})
+		wantSameFields(t, got.Task.Image.Variants[0], want)
 	}
 }

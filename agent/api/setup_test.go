@@ -19,7 +19,7 @@ func TestSetupSurvivesJSON(t *testing.T) {
 		"no commit":     {Line: "true", Apart: true, WithoutCommit: true},
 		"all fields":    {Line: "make", Apart: true, Inputs: []tasks.Input{lock}, Tree: &tasks.Content{Blob: "ab"}, TaskEnv: []string{"N"}},
 	} {
-		body, err := json.Marshal(BatchTask{TaskSpec: SpecOf(&tasks.Task{Kind: tasks.Command, Shell: "true", Setup: setup})})
+		body, err := json.Marshal(BatchTask{TaskSpec: TaskSpec{Kind: tasks.Command, Shell: "true", Setup: setup}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,17 +28,9 @@ func TestSetupSurvivesJSON(t *testing.T) {
 		}
 
 		got, err := ParseBatchTask(body)
-		if err != nil || !reflect.DeepEqual(got.Task.Setup, setup) {
-			t.Errorf("%s: %s has the setup %+v, %v; want %+v", name, body, got.Task.Setup, err, setup)
+		if err != nil || !reflect.DeepEqual(got.Setup, setup) {
+			t.Errorf("%s: %s has the setup %+v, %v; want %+v", name, body, got.Setup, err, setup)
 		}
-	}
-}
-
-func TestSimpleSpecHasSetup(t *testing.T) {
-	body, _ := json.Marshal(TaskSpec{Kind: tasks.Command, Shell: "true", Setup: "make", SetupInputs: []InputSpec{}})
-	got, err := ParseBatchTask(body)
-	if want := (&tasks.Setup{Line: "make", Apart: true}); err != nil || !reflect.DeepEqual(got.Task.Setup, want) {
-		t.Errorf("%s has the setup %+v, %v; want %+v", body, got.Task.Setup, err, want)
 	}
 }
 
@@ -49,9 +41,9 @@ func TestSetupInputsMayNameInputs(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	names := each(got.Task.Setup.Inputs, func(in tasks.Input) string { return in.Name })
-	if strings.Join(names, " ") != "a d/x own" || len(got.Task.Inputs) != 3 {
-		t.Errorf("the setup sees %q, and the task has %d inputs; want a, d/x, own, and 3", names, len(got.Task.Inputs))
+	names := each(got.Setup.Inputs, func(in tasks.Input) string { return in.Name })
+	if strings.Join(names, " ") != "a d/x own" || len(got.Inputs) != 3 {
+		t.Errorf("the setup sees %q, and the task has %d inputs; want a, d/x, own, and 3", names, len(got.Inputs))
 	}
 }
 

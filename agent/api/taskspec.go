@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -66,6 +67,7 @@ type batchBody struct {
 // bodyOf returns a task as clients send it.
 func bodyOf(t *tasks.Task) taskBody {
 	b := taskBody{Task: *t}
+	b.Metadata = t.AllMetadata()
 	b.taskBytes = splitBytes(&b.Task)
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
@@ -114,6 +116,7 @@ func fieldsOf(c *tasks.Content) (inline *[]byte, hash string) {
 // task returns the task, with the contents from the JSON fields.
 func (b *taskBody) task() (tasks.Task, error) {
 	t := b.Task
+	t.SetAllMetadata(maps.Clone(t.Metadata))
 	t.Image = b.ImageSpec.Image()
 	err := b.join(&t)
 	if err != nil {
@@ -198,79 +201,15 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 	return c, nil
 }
 
-// TaskSpec is the task in a request. Set either Task, which supports all features, or the other
-// fields, which are enough for simple tasks. The other fields are ignored if Task.Kind is set.
-type TaskSpec struct {
-	// Task is sent unchanged. The agent must already have any contents that it refers to by hash.
-	// Client.PutBlob uploads them.
-	Task tasks.Task `json:"-"`
+// TaskSpec is the task in a request. It has the fields of tasks.Task, and TaskSpec(t) converts one.
+// The agent must already have any contents that it refers to by hash. Client.PutBlob uploads them.
+type TaskSpec tasks.Task
 
-	Kind          tasks.Kind        `json:"kind"`
-	Argv          []string          `json:"argv,omitempty"`
-	Shell         string            `json:"shell,omitempty"`
-	Name          string            `json:"name,omitempty"`
-	Args          []json.RawMessage `json:"args,omitempty"`
-	ContentBase64 []byte            `json:"content_base64,omitzero"`
-	Blob          string            `json:"blob,omitempty"`
-	Interpreter   string            `json:"interpreter,omitempty"`
-	URL           string            `json:"url,omitempty"`
-	Ref           string            `json:"ref,omitempty"`
-	Pre           [][]string        `json:"pre,omitempty"`
-	Post          [][]string        `json:"post,omitempty"`
-	Source        string            `json:"source,omitempty"`
-	Callee        *tasks.Callee     `json:"callee,omitempty"`
-	Env           map[string]string `json:"env,omitempty"`
-	Dir           string            `json:"dir,omitempty"`
-	StdinBase64   *[]byte           `json:"stdin_base64,omitempty"` // if absent, standard input is closed
-	StdinBlob     string            `json:"stdin_blob,omitempty"`   // a blob in place of stdin_base64
-	Inputs        []InputSpec       `json:"inputs,omitempty"`
-	Outputs       []string          `json:"outputs,omitempty"`
-	OutputsAlways []string          `json:"outputs_always,omitempty"`
-	OutputsTemp   []string          `json:"outputs_temp,omitempty"`
-	Image         *ImageSpec        `json:"image,omitempty"`
-	Entrypoint    bool              `json:"entrypoint,omitempty"`
-	Mounts        []tasks.Mount     `json:"mounts,omitempty"`
-	Project       *tasks.Project    `json:"project,omitempty"`
-	Always        bool              `json:"always,omitempty"`
-	OwnHome       bool              `json:"own_home,omitempty"`
-	HostHome      bool              `json:"host_home,omitempty"`
-	Discard       []string          `json:"discard,omitempty"`
-	SecretEnv     map[string]string `json:"secret_env,omitempty"`
+// Task returns s as a tasks.Task, without copying it.
+func (s *TaskSpec) Task() *tasks.Task { return (*tasks.Task)(s) }
 
-	// Setup is the setup command. It sees the files in SetupInputs, or the task's Inputs if
-	// SetupInputs is nil.
-	Setup               string      `json:"setup,omitempty"`
-	SetupInputs         []InputSpec `json:"setup_inputs,omitzero"`
-	SetupWithoutCommit  bool        `json:"setup_without_commit,omitempty"` // as in tasks.Setup
-	SetupTimeoutSeconds float64     `json:"setup_timeout_seconds,omitempty"`
-	SetupCopy           bool        `json:"setup_copy,omitempty"`
-
-	// Checkpoint and CheckpointEverySeconds correspond to Paths and Every in tasks.Checkpoint.
-	Checkpoint             []string `json:"checkpoint,omitempty"`
-	CheckpointEverySeconds float64  `json:"checkpoint_every_seconds,omitempty"`
-}
-
-// simpleSpec is a TaskSpec without the MarshalJSON method, so it encodes only the fields other than
-// Task.
-type simpleSpec TaskSpec
-
-// MarshalJSON encodes Task if its Kind is set, and otherwise the other fields.
-func (s TaskSpec) MarshalJSON() ([]byte, error) {
-	if s.Task.Kind != "" {
-		return json.Marshal(bodyOf(&s.Task))
-	}
-	return json.Marshal(simpleSpec(s))
-}
-
-// SpecOf converts t to a TaskSpec, filling in both Task and the other fields.
-func SpecOf(t *tasks.Task) TaskSpec {
-	var s simpleSpec
-	if b, err := json.Marshal(bodyOf(t)); err == nil {
-		_ = json.Unmarshal(b, &s) // for programs that read the fields; the agent gets Task
-	}
-	s.Task = *t
-	return TaskSpec(s)
-}
+// MarshalJSON encodes the task as the HTTP API describes it.
+func (s TaskSpec) MarshalJSON() ([]byte, error) { return json.Marshal(bodyOf(s.Task())) }
 
 // BatchTask is one task of a batch. Its Index appears in its events and in SCAGENT_INDEX, and
 // defaults to the previous task's index plus 1, or 0 for the first task.
@@ -285,12 +224,5 @@ type BatchTask struct {
 
 // MarshalJSON returns the task with its index.
 func (t BatchTask) MarshalJSON() ([]byte, error) {
-	if t.Task.Kind != "" {
-		return json.Marshal(batchBody{t.Index, t.Unsent, bodyOf(&t.Task)})
-	}
-	return json.Marshal(struct {
-		Index  *uint32 `json:"index,omitempty"`
-		Unsent bool    `json:"unsent,omitempty"`
-		simpleSpec
-	}{t.Index, t.Unsent, simpleSpec(t.TaskSpec)})
+	return json.Marshal(batchBody{t.Index, t.Unsent, bodyOf(t.Task())})
 }

@@ -42,7 +42,7 @@ func (t *task) noteKeptHere(other *worker, why schedule.KeepReason) {
 // user can avoid that.
 func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 	for _, name := range slices.Sorted(maps.Keys(what.Env)) {
-		if project.NeedsPath(&tasks.Task{Project: what.Project, Env: map[string]string{name: what.Env[name]}}) {
+		if project.NeedsPath(&tasks.Task{Added: tasks.Added{Project: what.Project}, Env: map[string]string{name: what.Env[name]}}) {
 			return "the variable " + name, "don't pass it with -env"
 		}
 	}

@@ -71,7 +71,7 @@ func TestRetryOnOneWorkerDoesSameWork(t *testing.T) {
 	digest := func(t tasks.Task) string { return workDigest(wire.AppendTask(nil, &t), anyUser) }
 
 	first := digest(tasks.Task{Shell: "a"})
-	if digest(tasks.Task{Shell: "a", Bound: true, By: "root", Depth: 1}) != first || digest(tasks.Task{Shell: "b"}) == first {
+	if digest(tasks.Task{Shell: "a", Added: tasks.Added{Bound: true, By: "root", Depth: 1}}) != first || digest(tasks.Task{Shell: "b"}) == first {
 		t.Error("want a digest that depends on the command, and not on the worker or the user")
 	}
 }
@@ -82,12 +82,7 @@ func TestWorkDigestIsAsStored(t *testing.T) {
 		Kind:       tasks.Python,
 		Name:       "train",
 		InputText:  "a.csv",
-		By:         "ann",
-		Owner:      "ann@n1",
-		RunName:    "sweep",
-		Need:       "gpu=1",
-		Grace:      time.Minute,
-		FileValue:  true,
+		Added:      tasks.Added{By: "ann", Owner: "ann@n1", RunName: "sweep", Need: "gpu=1", Grace: time.Minute, FileValue: true},
 		Metadata:   map[string]string{tasks.TraceParent: "trace", "scagent-sent": "sources", "scagent-occurrence": "1", "own": "x"},
 		Inputs:     []tasks.Input{{Name: "a.csv", ModTime: time.Unix(1e9, 0)}},
 		JobInputs:  []tasks.JobInput{{Job: tasks.ID{1}, Pattern: "*"}},

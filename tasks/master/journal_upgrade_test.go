@@ -76,7 +76,7 @@ func TestJournalOfEarlierVersionIsRestored(t *testing.T) {
 		{Kind: tasks.Command, Shell: "echo $HOME", Name: "a name that means nothing"},
 		{Kind: tasks.File, Name: "x.py", Content: &tasks.Content{Inline: []byte("print(1)")}, Args: []json.RawMessage{json.RawMessage(`"1"`)}, Interpreter: "python3"},
 		{Kind: tasks.Git, URL: "https://example.org/r.git", Ref: "v1", Pre: [][]string{{"make"}}, Argv: []string{"./x"}, Post: [][]string{{"rm", "x"}}},
-		{Kind: tasks.Function, Name: "resize", Packed: []byte{0xc0}},
+		{Kind: tasks.Function, Name: "resize", Added: tasks.Added{Packed: []byte{0xc0}}},
 		{Kind: tasks.JS, Source: "() => 1", Args: []json.RawMessage{json.RawMessage(`{"a":null}`)}},
 	} {
 		if !slices.ContainsFunc(ran, func(got tasks.Task) bool { return reflect.DeepEqual(got, want) }) {

@@ -319,7 +319,7 @@ func TestTaskOfBatchGoesToWorkerOfItsInput(t *testing.T) {
 		}
 		want := []string{"w3", "w1", "w3", "w2"}
 		for _, on := range append(want, "w9") {
-			if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Origin: &tasks.Origin{On: on}}); (err != nil) != (on == "w9") {
+			if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Added: tasks.Added{Origin: &tasks.Origin{On: on}}}); (err != nil) != (on == "w9") {
 				t.Fatalf("a task for %s: %v", on, err)
 			}
 		}

@@ -61,7 +61,7 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 	}
 
 	keys := &m.reuseKeys
-	if seen != nil && s.Task.Metadata[taskmeta.Occurrence] == "" {
+	if seen != nil && s.Task.Notes[taskmeta.Occurrence] == "" {
 		keys.mu.Lock()
 		reuse.SetOccurrence(&s.Task, seen.Next(sum))
 		keys.mu.Unlock()
@@ -71,7 +71,7 @@ func (m *Master) setReuseKey(ctx context.Context, s *tasks.Submission, seen reus
 		m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindReusedEnd, Value: record.Encode(keys.secret)})
 	})
 
-	reuse.SetKey(&s.Task, keys.hash(sum, cmp.Or(s.Task.Metadata[taskmeta.Occurrence], "0")))
+	reuse.SetKey(&s.Task, keys.hash(sum, cmp.Or(s.Task.Notes[taskmeta.Occurrence], "0")))
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 func lineWithJQ(target tasks.Target, change ...func(*tasks.Options)) tasks.Submission {
 	s := cmd("", target, change...)
 	s.Task = tasks.Task{Kind: tasks.Command, Shell: "jq . | sort"}
-	s.Task.Metadata = map[string]string{taskmeta.Programs: "jq"}
+	s.Task.Notes = taskmeta.Notes{taskmeta.Programs: "jq"}
 	return s
 }
 
@@ -93,7 +93,7 @@ func TestExpectedProgramsDoNotSeparateTaskFromItsCheckpoint(t *testing.T) {
 	task := lineWithJQ(tasks.Any()).Task
 	with := workDigest(wire.AppendTask(nil, &task))
 
-	task.Metadata = nil
+	task.Notes = nil
 	if without := workDigest(wire.AppendTask(nil, &task)); with != without {
 		t.Errorf("the digest is %s with expected programs, and %s without", with, without)
 	}

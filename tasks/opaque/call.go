@@ -20,8 +20,6 @@ const (
 // that raised an exception.
 const TracebackHead = "scagent: the call has raised an exception\n"
 
-const optionsKey = "scagent-call-options"
-
 // Options override the job's options for a single call.
 type Options struct {
 	Need    *string        `json:"need,omitempty"`
@@ -33,26 +31,26 @@ type Options struct {
 // SetOptions stores per-call options in the metadata of t. Call Ask first.
 func SetOptions(t *tasks.Task, o *Options) {
 	text, _ := json.Marshal(o) // plain fields cannot fail
-	t.Metadata[optionsKey] = string(text)
+	t.Notes[taskmeta.CallOptions] = string(text)
 }
 
 // SetFunction records the name of the function that t ultimately runs, for display. Call Ask first.
 func SetFunction(t *tasks.Task, name string) {
 	t.InputText = tasks.Line(name)
-	t.Metadata[taskmeta.Function] = t.InputText
+	t.Notes[taskmeta.Function] = t.InputText
 }
 
 // OptionsOf returns a copy of the job's options, ofRun, with the per-call options of t applied. It
 // returns ofRun itself if t has no per-call options, or if there is an error.
 func OptionsOf(t *tasks.Task, ofRun *tasks.Options) (*tasks.Options, error) {
-	if t.Callee == nil || t.Metadata[optionsKey] == "" {
+	if t.Callee == nil || t.Notes[taskmeta.CallOptions] == "" {
 		return ofRun, nil
 	}
 
 	o := *ofRun
 	fields := Options{Need: &o.Need, Slots: &o.Slots, Retry: &o.Retry, Timeout: &o.Timeout}
-	if err := json.Unmarshal([]byte(t.Metadata[optionsKey]), &fields); err != nil {
-		return ofRun, fmt.Errorf("%w: metadata %s: %w", tasks.ErrBadTask, optionsKey, err)
+	if err := json.Unmarshal([]byte(t.Notes[taskmeta.CallOptions]), &fields); err != nil {
+		return ofRun, fmt.Errorf("%w: metadata %s: %w", tasks.ErrBadTask, taskmeta.CallOptions, err)
 	}
 
 	if err := o.Validate(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 const (
@@ -61,12 +62,6 @@ func HoldFor(t *tasks.Task) Mode {
 	return Hold
 }
 
-// The keys of the metadata.
-const (
-	modeKey = "scagent-result-file"
-	heldKey = "scagent-held-inputs"
-)
-
 // Held is a result that has stayed on its worker.
 type Held struct {
 	Task   tasks.ID `json:"task"`
@@ -76,39 +71,36 @@ type Held struct {
 }
 
 // ModeOf returns the mode that Ask set for t, or "" if t returns only JSON.
-func ModeOf(t *tasks.Task) Mode { return Mode(t.Metadata[modeKey]) }
+func ModeOf(t *tasks.Task) Mode { return Mode(t.Notes[taskmeta.ResultMode]) }
 
 // HasOptionalOutputs reports whether the output patterns of t are allowed to match no file. That is
 // the case for an executor's calls, because its patterns apply to all its functions.
 func HasOptionalOutputs(t *tasks.Task) bool { return t.Callee != nil && ModeOf(t) != "" }
 
 // Ask requests that t deliver its result as a file, in the given mode. held maps input names to
-// earlier results that are still on their workers. Ask replaces t.Metadata with a copy, which the
+// earlier results that are still on their workers. Ask replaces t.Notes with a copy, which the
 // package's other setters can then modify.
 func Ask(t *tasks.Task, mode Mode, held map[string]Held) {
-	metadata := map[string]string{modeKey: string(mode)}
-	maps.Copy(metadata, t.Metadata)
+	t.Notes = t.Notes.WithDefault(taskmeta.ResultMode, string(mode))
 
 	if len(held) > 0 {
 		text, _ := json.Marshal(held) // plain fields cannot fail
-		metadata[heldKey] = string(text)
+		t.Notes[taskmeta.HeldInputs] = string(text)
 	}
-	t.Metadata = metadata
 }
 
 // ForbidHold makes t return its result, even if it had asked to leave the result on the worker.
 func ForbidHold(t *tasks.Task) {
 	if ModeOf(t).Holds() {
-		t.Metadata = maps.Clone(t.Metadata)
-		t.Metadata[modeKey] = string(Return)
+		t.Notes = t.Notes.With(taskmeta.ResultMode, string(Return))
 	}
 }
 
 // HasHeld reports whether t is a call whose inputs include earlier results that are still on their
 // workers.
-func HasHeld(t *tasks.Task) bool { return t.Callee != nil && t.Metadata[heldKey] != "" }
+func HasHeld(t *tasks.Task) bool { return t.Callee != nil && t.Notes[taskmeta.HeldInputs] != "" }
 
-// AddHeld moves the held results that Ask recorded in the metadata of t to t.Inputs, and lists them
+// AddHeld moves the held results that Ask recorded in the notes of t to t.Inputs, and lists them
 // in t.Callee.OwnInputs. The caller must validate t afterwards.
 func AddHeld(t *tasks.Task) error {
 	if !HasHeld(t) {
@@ -116,20 +108,20 @@ func AddHeld(t *tasks.Task) error {
 	}
 
 	var held map[string]Held
-	if err := json.Unmarshal([]byte(t.Metadata[heldKey]), &held); err != nil {
-		return fmt.Errorf("%w: metadata %s: %w", tasks.ErrBadTask, heldKey, err)
+	if err := json.Unmarshal([]byte(t.Notes[taskmeta.HeldInputs]), &held); err != nil {
+		return fmt.Errorf("%w: metadata %s: %w", tasks.ErrBadTask, taskmeta.HeldInputs, err)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(held)) {
 		h := held[name]
 		if !tasks.IsHash(h.Blob) {
-			return fmt.Errorf("%w: metadata %s: %.80q is not a hash", tasks.ErrBadTask, heldKey, h.Blob)
+			return fmt.Errorf("%w: metadata %s: %.80q is not a hash", tasks.ErrBadTask, taskmeta.HeldInputs, h.Blob)
 		}
 
 		t.Inputs = append(t.Inputs, tasks.Input{Name: name, Content: tasks.Content{Blob: h.Blob, Size: h.Size, Holder: h.Holder}})
 		t.Callee.OwnInputs = append(t.Callee.OwnInputs, name)
 	}
 
-	delete(t.Metadata, heldKey)
+	delete(t.Notes, taskmeta.HeldInputs)
 	return nil
 }

@@ -20,7 +20,7 @@ func TestImagesDecideWhichTasksRun(t *testing.T) {
 		{"file", tasks.Task{Kind: tasks.File}, "", ImageRequired},
 		{"repository", tasks.Task{Kind: tasks.Git}, "", ImageRequired},
 		{"setup", tasks.Task{Kind: tasks.Command, Setup: &tasks.Setup{Line: "true"}}, "", ImageRequired},
-		{"shipped program", tasks.Task{Kind: tasks.Function, Ship: tasks.Platform}, "", ImageRequired},
+		{"shipped program", tasks.Task{Kind: tasks.Function, Added: tasks.Added{Ship: tasks.Platform}}, "", ImageRequired},
 		{"image", tasks.Task{Kind: tasks.Command, Image: image}, ImageNotAllowed, ""},
 		{"image and directory", tasks.Task{Kind: tasks.Command, Image: image, Dir: "/"}, ImageNotAllowed, ImageRequired},
 		{"script", tasks.Task{Kind: tasks.JS}, "", ""},

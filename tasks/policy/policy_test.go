@@ -150,7 +150,7 @@ func FuzzParse(f *testing.F) {
 }
 
 func TestShippedProgramNeedsKindFile(t *testing.T) {
-	task := &tasks.Task{Kind: tasks.Function, Name: "f", Ship: tasks.Platform}
+	task := &tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Ship: tasks.Platform}}
 	p := Policy{Kinds: []tasks.Kind{tasks.Function}}
 	if err := p.Check(task); err == nil {
 		t.Error("a policy without the kind file allows a shipped program")

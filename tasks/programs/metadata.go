@@ -1,7 +1,6 @@
 package programs
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,14 +11,14 @@ import (
 // Expect records in t the programs that the worker should have, a subset of the result of Needed.
 // It does not change other copies of t.
 func Expect(t *tasks.Task, names []string) {
-	set(t, taskmeta.Programs, strings.Join(names, " "))
+	t.Notes = t.Notes.With(taskmeta.Programs, strings.Join(names, " "))
 }
 
 // Expected returns the programs that Expect recorded in t. It omits programs that the command no
 // longer calls, because a retry may replace the command. locate returns the file for a script's
 // relative path, or "".
 func Expected(t *tasks.Task, locate func(script string) string) []string {
-	recorded := strings.Fields(t.Metadata[taskmeta.Programs])
+	recorded := strings.Fields(t.Notes[taskmeta.Programs])
 	if len(recorded) == 0 {
 		return nil
 	}
@@ -37,17 +36,17 @@ func NeededBy(t *tasks.Task, line string, locate func(script string) string) []s
 }
 
 // AskForBuilds makes the worker set tasks.Cause.Builds. It does not change other copies of t.
-func AskForBuilds(t *tasks.Task) { set(t, taskmeta.ReportBuilds, "1") }
+func AskForBuilds(t *tasks.Task) { t.Notes = t.Notes.With(taskmeta.ReportBuilds, "1") }
 
 // HasRequest reports whether the submitter has called Expect or AskForBuilds.
 func HasRequest(t *tasks.Task) bool {
-	return t.Metadata[taskmeta.Programs] != "" || t.Metadata[taskmeta.ReportBuilds] != ""
+	return t.Notes[taskmeta.Programs] != "" || t.Notes[taskmeta.ReportBuilds] != ""
 }
 
 // ToIdentify returns the programs whose builds the worker reports.
 func ToIdentify(t *tasks.Task) []string {
 	switch {
-	case t.Metadata[taskmeta.ReportBuilds] == "":
+	case t.Notes[taskmeta.ReportBuilds] == "":
 		return nil
 	case t.Shell != "":
 		return InLine(t.Shell)
@@ -55,11 +54,4 @@ func ToIdentify(t *tasks.Task) []string {
 		return t.Argv[:1]
 	}
 	return nil
-}
-
-func set(t *tasks.Task, key, value string) {
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	metadata[key] = value
-	t.Metadata = metadata
 }

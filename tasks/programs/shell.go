@@ -21,7 +21,7 @@ const (
 
 // BashSyntax returns the constructs for which t.Shell needs bash.
 func BashSyntax(t *tasks.Task) []string {
-	switch recorded := t.Metadata[taskmeta.BashSyntax]; {
+	switch recorded := t.Notes[taskmeta.BashSyntax]; {
 	case t.Shell == "", t.Interpreter != "", recorded == noBashSyntax:
 		return nil
 	case recorded != "":
@@ -36,7 +36,7 @@ func BashSyntax(t *tasks.Task) []string {
 // would misread. It does not change other copies of t.
 func RecordBashSyntax(t *tasks.Task, line string) (misread string) {
 	line = strings.ReplaceAll(line, tasks.SlotMark, "1")
-	if t.Interpreter != "" || t.Metadata[taskmeta.BashSyntax] != "" || len(shell.BashSyntax(line)) > 0 {
+	if t.Interpreter != "" || t.Notes[taskmeta.BashSyntax] != "" || len(shell.BashSyntax(line)) > 0 {
 		return ""
 	}
 
@@ -50,7 +50,7 @@ func RecordBashSyntax(t *tasks.Task, line string) (misread string) {
 	case shell.EchoDiffersInBash(line):
 		return constructs[0]
 	default:
-		set(t, taskmeta.BashSyntax, strings.Join(constructs, "\n"))
+		t.Notes = t.Notes.With(taskmeta.BashSyntax, strings.Join(constructs, "\n"))
 	}
 	return ""
 }
@@ -61,7 +61,7 @@ func RecordBashSyntax(t *tasks.Task, line string) (misread string) {
 // copies of t.
 func KeepShell(t *tasks.Task, constructs []string) {
 	if looksLikeBash := len(BashSyntax(t)) > 0; looksLikeBash != (len(constructs) > 0) {
-		set(t, taskmeta.BashSyntax, cmp.Or(strings.Join(constructs, "\n"), noBashSyntax))
+		t.Notes = t.Notes.With(taskmeta.BashSyntax, cmp.Or(strings.Join(constructs, "\n"), noBashSyntax))
 	}
 }
 
@@ -77,16 +77,16 @@ func NeedsBash(t *tasks.Task) bool {
 func MarkUnixLines(t *tasks.Task, line string) {
 	switch {
 	case slices.ContainsFunc(otherLines(t), shell.NeedsUnix):
-		set(t, taskmeta.NeedsUnix, forOtherLine)
+		t.Notes = t.Notes.With(taskmeta.NeedsUnix, forOtherLine)
 	case t.Interpreter == "" && shell.NeedsUnix(line):
-		set(t, taskmeta.NeedsUnix, forShellLine)
+		t.Notes = t.Notes.With(taskmeta.NeedsUnix, forShellLine)
 	}
 }
 
 // NeedsUnix reports whether t still contains a command that MarkUnixLines found to need a Unix
 // shell.
 func NeedsUnix(t *tasks.Task) bool {
-	reason := t.Metadata[taskmeta.NeedsUnix]
+	reason := t.Notes[taskmeta.NeedsUnix]
 	return reason == forOtherLine || reason == forShellLine && t.Shell != ""
 }
 

@@ -1,10 +1,10 @@
 package project
 
 import (
-	"maps"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 // MaxBuildDepth is how many directory levels below the top of a project are searched for build
@@ -24,18 +24,13 @@ func IsBuildFile(name string) bool {
 	return strings.HasPrefix(name, "__editable__") // pip install -e
 }
 
-const pathStoredInKey = "scagent-project-path-in"
-
 // SetPathStoredIn records in a task that a build file contains the project's path on the submitter's host.
 func SetPathStoredIn(t *tasks.Task, file string) {
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	metadata[pathStoredInKey] = tasks.Shorten(tasks.Line(file), 200)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(taskmeta.PathStoredIn, tasks.Shorten(tasks.Line(file), 200))
 }
 
 // PathStoredIn returns the file that SetPathStoredIn has recorded, or "".
-func PathStoredIn(t *tasks.Task) string { return t.Metadata[pathStoredInKey] }
+func PathStoredIn(t *tasks.Task) string { return t.Notes[taskmeta.PathStoredIn] }
 
 // UsesPath reports whether a task is likely to go wrong if its project is copied to a different
 // path, because its command or a build file contains the original path. This is weaker than

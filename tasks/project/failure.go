@@ -1,10 +1,10 @@
 package project
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 // The changes of a failed task aren't applied to the project unless tasks.Task.Always is set, but
@@ -30,15 +30,13 @@ func HasResults(outputs []tasks.OutputFile) bool {
 	return slices.ContainsFunc(outputs, func(f tasks.OutputFile) bool { return !IsKeptChanges(f) })
 }
 
-const keepsChangesKey = "scagent-keep-changes"
-
 // KeepChanges makes t return its changes to the project if it fails, in an output named
 // KeptChanges.
 func KeepChanges(t *tasks.Task) {
-	metadata := map[string]string{keepsChangesKey: "1"}
-	maps.Copy(metadata, t.Metadata)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(taskmeta.KeepsChanges, "1")
 }
 
 // KeepsChanges reports whether KeepChanges was called.
-func KeepsChanges(t *tasks.Task) bool { return t.Project != nil && t.Metadata[keepsChangesKey] != "" }
+func KeepsChanges(t *tasks.Task) bool {
+	return t.Project != nil && t.Notes[taskmeta.KeepsChanges] != ""
+}

@@ -3,12 +3,12 @@ package project
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strconv"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 // The limits of a project, and of the changes of one task.
@@ -70,18 +70,13 @@ func (s Size) String() string {
 	return text
 }
 
-const maxBytesKey = "scagent-project-max"
-
 // SetMaxBytes records a limit that the user has chosen. The worker then fails the task if its changes exceed the limits.
 func SetMaxBytes(t *tasks.Task, maxBytes int64) {
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	metadata[maxBytesKey] = strconv.FormatInt(maxBytes, 10)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(taskmeta.MaxBytes, strconv.FormatInt(maxBytes, 10))
 }
 
 // MaxBytesOf returns the limit that SetMaxBytes recorded in t, or 0.
 func MaxBytesOf(t *tasks.Task) int64 {
-	maxBytes, _ := strconv.ParseInt(t.Metadata[maxBytesKey], 10, 64) // 0 without the key
+	maxBytes, _ := strconv.ParseInt(t.Notes[taskmeta.MaxBytes], 10, 64) // 0 without the key
 	return max(maxBytes, 0)
 }

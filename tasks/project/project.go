@@ -26,6 +26,7 @@ import (
 	"unicode"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 )
 
 const partPrefix = ".scagent-project-"
@@ -70,7 +71,7 @@ func AllParts(t *tasks.Task) []*tasks.Content {
 		return parts
 	}
 
-	ofSetup, _ := Divide(&tasks.Task{Project: t.Project, Inputs: t.Setup.Inputs})
+	ofSetup, _ := Divide(&tasks.Task{Added: tasks.Added{Project: t.Project}, Inputs: t.Setup.Inputs})
 	return append(parts, ofSetup...)
 }
 
@@ -139,18 +140,16 @@ func spellsGit(name string) bool {
 	return strings.EqualFold(name, ".git") || strings.EqualFold(name, "git~1")
 }
 
-const requiresPathKey = "scagent-project-path"
-
 // RequirePath restricts t to workers that can mount the project at its original path. It is for
 // tasks in which scagent can't detect the path, such as calls with a pickle.
 func RequirePath(t *tasks.Task) {
-	metadata := map[string]string{requiresPathKey: "1"}
-	maps.Copy(metadata, t.Metadata)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(taskmeta.RequiresPath, "1")
 }
 
 // RequiresPath reports whether RequirePath was called.
-func RequiresPath(t *tasks.Task) bool { return t.Project != nil && t.Metadata[requiresPathKey] != "" }
+func RequiresPath(t *tasks.Task) bool {
+	return t.Project != nil && t.Notes[taskmeta.RequiresPath] != ""
+}
 
 // NeedsPath reports whether t needs its project at the original path, either because RequirePath
 // was called, or because the path appears in its command, its setup or a variable.

@@ -40,10 +40,10 @@ func ClaimOf(files []tasks.OutputFile) string {
 
 // SetClaim records in t that its submitter has the files of an earlier result. claim comes from
 // ClaimOf.
-func SetClaim(t *tasks.Task, claim string) { set(t, taskmeta.ResultHere, claim) }
+func SetClaim(t *tasks.Task, claim string) { t.Notes = t.Notes.With(taskmeta.ResultHere, claim) }
 
 // ClaimIn returns the claim that SetClaim recorded in t, or "".
-func ClaimIn(t *tasks.Task) string { return t.Metadata[taskmeta.ResultHere] }
+func ClaimIn(t *tasks.Task) string { return t.Notes[taskmeta.ResultHere] }
 
 // resultFilePrefix is the name prefix of the inputs that carry the files of a claimed result. They
 // are sent as inputs so that they reach the keepers and are stored there.

@@ -61,8 +61,8 @@ func SumOfFiles(files []tasks.Input) digest.Sum {
 
 func sorted(texts []string) []string { return slices.Sorted(slices.Values(texts)) }
 
-var incidentalMetadata = []string{
-	tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs,
+var incidentalNotes = []taskmeta.Key{
+	taskmeta.Sent, taskmeta.GitRefs,
 	taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
 	taskmeta.Programs, taskmeta.ReportBuilds, taskmeta.NeedsUnix, taskmeta.BashSyntax,
 }
@@ -89,9 +89,9 @@ func withoutIncidentals(t tasks.Task) tasks.Task {
 	t.Need = ""
 
 	t.Metadata = maps.Clone(t.Metadata)
-	for _, key := range incidentalMetadata {
-		delete(t.Metadata, key)
-	}
+	delete(t.Metadata, tasks.TraceParent)
+	delete(t.Metadata, tasks.TraceState)
+	t.Notes = t.Notes.Without(incidentalNotes...)
 
 	t.JobInputs = slices.Clone(t.JobInputs)
 	for i := range t.JobInputs {

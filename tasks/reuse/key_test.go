@@ -15,7 +15,7 @@ import (
 // Each field of a submission is in one of these lists, or a struct above it is.
 var (
 	inKey = strings.Fields(`
-		Task.Kind Task.Argv Task.Shell Task.Name Task.Args Task.Packed Task.ArgInBlob Task.Ship Task.Metadata Task.Content Task.Interpreter
+		Task.Kind Task.Argv Task.Shell Task.Name Task.Args Task.Packed Task.ArgInBlob Task.Ship Task.Metadata Task.Notes Task.Content Task.Interpreter
 		Task.URL Task.Ref Task.Pre Task.Post Task.NoSubmodules Task.Source Task.Callee.File Task.Callee.Version
 		Task.Env Task.SecretEnv Task.Dir Task.Stdin Task.StdinStream Task.Inputs.Name Task.Inputs.Mode Task.Inputs.Content Task.Tree
 		Task.Outputs Task.OutputsAlways Task.OutputsTemp Task.PackOutputs Task.JobInputs.Pattern Task.JobInputs.ForSetup
@@ -59,7 +59,8 @@ func TestEachFieldIsInKeyOrOmitted(t *testing.T) {
 			return
 		}
 		for i := range v.NumField() {
-			visit(strings.TrimPrefix(path+"."+v.Type().Field(i).Name, "."), v.Field(i))
+			name := strings.TrimPrefix(path+"."+v.Type().Field(i).Name, ".")
+			visit(strings.TrimSuffix(name, ".Added"), v.Field(i))
 		}
 	}
 	visit("", reflect.ValueOf(s))
@@ -89,7 +90,8 @@ func fill(v reflect.Value) {
 	case v.Kind() == reflect.Struct:
 		fill(v.Field(0))
 	case v.Kind() == reflect.Map:
-		v.Set(reflect.ValueOf(map[string]string{"a": "b"}))
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.ValueOf("a").Convert(v.Type().Key()), reflect.ValueOf("b"))
 	case v.Kind() == reflect.String:
 		v.SetString("command")
 	case v.Kind() == reflect.Bool:

@@ -62,11 +62,11 @@ var reasonTexts = map[Reason][2]string{
 func has(what string) [2]string { return [2]string{"has " + what, "have " + what} }
 
 // SetReason notes why the submitter expects t to run.
-func SetReason(t *tasks.Task, r Reason) { set(t, taskmeta.NotReused, string(r)) }
+func SetReason(t *tasks.Task, r Reason) { t.Notes = t.Notes.With(taskmeta.NotReused, string(r)) }
 
 // ReasonOf returns the reason that SetReason recorded in t, or "" if there is none or this release
 // doesn't know it.
-func ReasonOf(t *tasks.Task) Reason { return Reason(t.Metadata[taskmeta.NotReused]).ifKnown() }
+func ReasonOf(t *tasks.Task) Reason { return Reason(t.Notes[taskmeta.NotReused]).ifKnown() }
 
 func (r Reason) ifKnown() Reason {
 	if _, isKnown := reasonTexts[r]; !isKnown {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -73,39 +72,37 @@ func (o Occurrences) Next(sum digest.Sum) uint32 {
 
 // SetOccurrence records that n equal tasks precede t in its list, so that each of them gets its own
 // key.
-func SetOccurrence(t *tasks.Task, n uint32) { set(t, taskmeta.Occurrence, fmt.Sprint(n)) }
+func SetOccurrence(t *tasks.Task, n uint32) {
+	t.Notes = t.Notes.With(taskmeta.Occurrence, fmt.Sprint(n))
+}
 
 // SetIndex makes the index of t a part of its key. Without that, a task with a reuse key doesn't
 // get SCAGENT_INDEX.
-func SetIndex(t *tasks.Task, index uint32) { set(t, taskmeta.ArrayIndex, fmt.Sprint(index)) }
+func SetIndex(t *tasks.Task, index uint32) {
+	t.Notes = t.Notes.With(taskmeta.ArrayIndex, fmt.Sprint(index))
+}
 
 // SetKey stores the reuse key in the metadata of t.
-func SetKey(t *tasks.Task, key tasks.ID) { set(t, taskmeta.ReuseKey, hex.EncodeToString(key[:])) }
+func SetKey(t *tasks.Task, key tasks.ID) {
+	t.Notes = t.Notes.With(taskmeta.ReuseKey, hex.EncodeToString(key[:]))
+}
 
 // KeyOf returns the reuse key that SetKey stored in t, or the zero ID.
 func KeyOf(t *tasks.Task) (key tasks.ID) {
-	stored, _ := hex.DecodeString(t.Metadata[taskmeta.ReuseKey])
+	stored, _ := hex.DecodeString(t.Notes[taskmeta.ReuseKey])
 	copy(key[:], stored)
 	return key
-}
-
-// set sets a key in the metadata of t. It copies the map first, because other tasks may share it.
-func set(t *tasks.Task, key, value string) {
-	metadata := map[string]string{}
-	maps.Copy(metadata, t.Metadata)
-	metadata[key] = value
-	t.Metadata = metadata
 }
 
 // SetTags records a digest of the git tags on the commit to which t is pinned. The digest isn't
 // part of the key, because results stored without it would then no longer match. Instead, the
 // master compares it with the digest in the stored result.
 func SetTags(t *tasks.Task, digest string) {
-	set(t, taskmeta.GitRefs, t.Metadata[taskmeta.GitRefs]+"/"+digest)
+	t.Notes = t.Notes.With(taskmeta.GitRefs, t.Notes[taskmeta.GitRefs]+"/"+digest)
 }
 
 // TagsOf returns the digest that SetTags recorded in t, or "".
 func TagsOf(t *tasks.Task) string {
-	_, digest, _ := strings.Cut(t.Metadata[taskmeta.GitRefs], "/")
+	_, digest, _ := strings.Cut(t.Notes[taskmeta.GitRefs], "/")
 	return digest
 }

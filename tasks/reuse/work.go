@@ -41,12 +41,12 @@ func restoreStoredParts(work, t *tasks.Task) {
 		work.Setup.Timeout = t.Setup.Timeout
 	}
 
-	for _, key := range []string{
-		tasks.TraceParent, tasks.TraceState, taskmeta.Sent, taskmeta.GitRefs,
-		taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
+	work.Metadata = t.Metadata
+	for _, key := range []taskmeta.Key{
+		taskmeta.Sent, taskmeta.GitRefs, taskmeta.ReuseKey, taskmeta.Occurrence, taskmeta.NotReused, taskmeta.ResultHere,
 	} {
-		if value, found := t.Metadata[key]; found {
-			work.Metadata[key] = value
+		if value, found := t.Notes[key]; found {
+			work.Notes[key] = value
 		}
 	}
 }

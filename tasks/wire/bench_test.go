@@ -127,7 +127,7 @@ func BenchmarkLink(b *testing.B) {
 func benchLink(b *testing.B, inflight int, pair func(testing.TB, FromWorker, FromMaster) (*Link, *Link)) {
 	m := &countMaster{tokens: make(chan struct{}, inflight)}
 	l, _ := pair(b, m, &echoWorker{outcome: tasks.Outcome{Encoding: tasks.Msgpack, Started: time.Now(), Finished: time.Now()}})
-	spec := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}})
+	spec := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Added: tasks.Added{Packed: []byte{0xc0}}})
 	o := Offer{Run: tasks.ID{1}, Slots: 1, Spec: spec}
 	for range inflight {
 		m.tokens <- struct{}{}
@@ -187,8 +187,8 @@ func (upEvents) Load(*Link, Load)  {}
 // BenchmarkSpec does what a master and a worker do with the spec of one task.
 func BenchmarkSpec(b *testing.B) {
 	for _, t := range []tasks.Task{
-		{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}},
-		{Kind: tasks.Command, Argv: []string{"gzip", "-9", "a.txt"}, InputText: "a.txt", By: "alice"},
+		{Kind: tasks.Function, Name: "scagent.noop", Added: tasks.Added{Packed: []byte{0xc0}}},
+		{Kind: tasks.Command, Argv: []string{"gzip", "-9", "a.txt"}, InputText: "a.txt", Added: tasks.Added{By: "alice"}},
 	} {
 		b.Run("kind="+string(t.Kind), func(b *testing.B) {
 			b.ReportAllocs()

@@ -42,22 +42,18 @@ var testCopy = tasks.CheckpointCopy{Content: tasks.Content{Blob: strings.Repeat(
 
 var testTask = tasks.Task{
 	Kind: tasks.Git, Argv: []string{"make", "", "all"}, Shell: "echo $HOME", Name: "name",
-	Args: []json.RawMessage{json.RawMessage(`1`), json.RawMessage(`{"a":null}`)}, Packed: []byte{0xc0},
-	Content: &tasks.Content{Inline: []byte("#!/bin/sh")}, Interpreter: "sh", URL: "https://example.org/r.git", Ref: "main",
+	Args: []json.RawMessage{json.RawMessage(`1`), json.RawMessage(`{"a":null}`)}, Content: &tasks.Content{Inline: []byte("#!/bin/sh")}, Interpreter: "sh", URL: "https://example.org/r.git", Ref: "main",
 	Pre: [][]string{{"a", "b"}, {"c"}}, Post: [][]string{{"d"}}, Source: "() => 1",
 	Env: map[string]string{"B": "2", "A": "1", "C": ""}, Dir: "/tmp", Stdin: &tasks.Content{},
 	Inputs: []tasks.Input{
 		{Name: "in", Mode: 0o600, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}},
 		{Name: "big", Content: tasks.Content{Blob: strings.Repeat("f", 64), Size: 9}},
 	},
-	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", By: "ann", FileValue: true, Awaited: true, Bound: true, Depth: 2,
-	Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}},
-	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
-	Need: "gpu=1", UsesSlot: true,
-	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
+	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
+	UsesSlot:      true,
+	Metadata:      map[string]string{"tenant": "7", "empty": ""},
 	OutputsAlways: []string{"report.xml"},
-	Owner:         "ann@n1",
-	RunName:       "frames",
+	Added:         tasks.Added{Packed: []byte{0xc0}, By: "ann", FileValue: true, Awaited: true, Bound: true, Depth: 2, Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}}, Grace: 30 * time.Second, Need: "gpu=1", Ship: "linux/arm64", Owner: "ann@n1", RunName: "frames"},
 	Setup: &tasks.Setup{
 		Line: "npm ci", Apart: true, WithoutCommit: true, TaskEnv: []string{"A"}, Tree: &tasks.Content{Inline: []byte("tree")},
 		Inputs: []tasks.Input{{Name: "lock", Mode: 0o644, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}}},
@@ -117,7 +113,7 @@ func TestOlderWorkerReadsOutputsAlwaysAsOutputs(t *testing.T) {
 
 // An older worker must refuse a shipped program, and may ignore metadata.
 func TestShipIsRequiredAndMetadataOptional(t *testing.T) {
-	spec := AppendTask(nil, &tasks.Task{Ship: "a/b", Metadata: map[string]string{"k": "v"}})
+	spec := AppendTask(nil, &tasks.Task{Added: tasks.Added{Ship: "a/b"}, Metadata: map[string]string{"k": "v"}})
 	if want := "\x01" + "\x18\x03a/b" + "\x4b\x05\x01\x01k\x01v"; string(spec) != want {
 		t.Errorf("AppendTask = %q, want %q", spec, want)
 	}
@@ -137,6 +133,7 @@ func everyFieldSet(t *testing.T, v any) {
 
 func TestTaskSurvivesEncoding(t *testing.T) {
 	full := testTask
+	full.Notes = full.Notes.With("scagent-note", "x")
 	full.OutputsTemp = []string{"*.o"}
 	full.OwnHome = true
 	full.HostHome = true
@@ -153,6 +150,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 	full.Always = true
 	full.Discard = []string{"*.log"}
 	everyFieldSet(t, full)
+	everyFieldSet(t, full.Added)
 
 	configured := tasks.ImageVariant{Entrypoint: []string{"/entry"}, Cmd: []string{"a", ""}, WorkDir: "/app", User: "app"}
 	held := []tasks.Input{{Name: "a"}, {Name: "b", Content: tasks.Content{Blob: "h", Holder: "w1"}}}
@@ -162,7 +160,7 @@ func TestTaskSurvivesEncoding(t *testing.T) {
 		"image":       {Image: &tasks.Image{Variants: []tasks.ImageVariant{{}, configured}}},
 		"holders":     {Inputs: held, Setup: &tasks.Setup{Line: "make", Apart: true, Inputs: held[1:]}},
 		"empty":       {},
-		"function":    {Kind: tasks.Function, Name: "f", Packed: []byte{1, 2, 3}},
+		"function":    {Kind: tasks.Function, Name: "f", Added: tasks.Added{Packed: []byte{1, 2, 3}}},
 		"arguments":   {Kind: tasks.Function, Name: "f", Content: &tasks.Content{Blob: "b", Size: 3}},
 		"other kind":  {Kind: "fax", Name: "f"},
 		"no env":      {Kind: tasks.Command, Argv: []string{"true"}},
@@ -192,7 +190,7 @@ func TestDecodedTaskDoesNotReferToSpec(t *testing.T) {
 func TestFunctionTaskDecodesWithTwoAllocations(t *testing.T) {
 	suite.LimitsAllocations(t)
 
-	b := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}})
+	b := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Added: tasks.Added{Packed: []byte{0xc0}}})
 	if n := testing.AllocsPerRun(100, func() {
 		if _, err := DecodeTask(b); err != nil {
 			t.Fatal(err)
@@ -453,7 +451,7 @@ func FuzzDecodeTask(f *testing.F) {
 	f.Add(AppendTask(nil, &testTask))
 	f.Add(AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"a"}, Setup: testTask.Setup, Image: testTask.Image}))
 	f.Add([]byte{1, fieldImage, 5, 0, 0, 0xff, 0xff, 0x3f}) // a million variants
-	f.Add(AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Packed: []byte{1}}))
+	f.Add(AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Packed: []byte{1}}}))
 	f.Add([]byte{1, 14, 9, 2, 1, 'A', 1, '1', 1, 'A', 1, '2'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounds.Input(t, b)
@@ -528,7 +526,7 @@ func FuzzHello(f *testing.F) {
 }
 
 func BenchmarkCodec(b *testing.B) {
-	function := tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}}
+	function := tasks.Task{Kind: tasks.Function, Name: "scagent.noop", Added: tasks.Added{Packed: []byte{0xc0}}}
 	command := tasks.Task{Kind: tasks.Command, Argv: []string{"echo", "hello", "world"}, Env: map[string]string{"A": "1"}}
 	for name, t := range map[string]*tasks.Task{"function": &function, "command": &command} {
 		spec := AppendTask(nil, t)

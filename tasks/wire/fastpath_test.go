@@ -15,7 +15,7 @@ import (
 // FuzzShape compares the shortcut for calls of one shape with the full decoder.
 func FuzzShape(f *testing.F) {
 	call := func(packed string) []byte {
-		return AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Packed: []byte(packed), Owner: "ann"})
+		return AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Packed: []byte(packed), Owner: "ann"}})
 	}
 	f.Add(call("a"), call("other"))
 	f.Add(call(""), call("a"))

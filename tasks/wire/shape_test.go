@@ -8,7 +8,7 @@ import (
 
 func TestShapeIgnoresOnlyArguments(t *testing.T) {
 	spec := func(name, packed, owner string) []byte {
-		return AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: name, Packed: []byte(packed), Owner: owner})
+		return AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: name, Added: tasks.Added{Packed: []byte(packed), Owner: owner}})
 	}
 	shape := ShapeOf(spec("f", "first", "ann"))
 

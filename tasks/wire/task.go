@@ -331,7 +331,7 @@ func appendHighFields(b []byte, t *tasks.Task) []byte {
 		b = append(b, in.Job[:]...)
 		return appendBytes(b, in.Pattern)
 	})
-	b = mapField(b, fieldMetadata, t.Metadata)
+	b = mapField(b, fieldMetadata, t.AllMetadata())
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}
@@ -513,7 +513,7 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 	case fieldHolders:
 		d.inputHolders(t)
 	case fieldMetadata:
-		t.Metadata = d.env()
+		t.SetAllMetadata(d.env())
 	case fieldAlways:
 		d.splitOutputs(t)
 	case fieldInputTimes:

@@ -31,7 +31,7 @@ func TestTempDetailsSurviveEncoding(t *testing.T) {
 }
 
 func TestLongListOfInputsFitsIntoOffer(t *testing.T) {
-	want := tasks.Task{Kind: tasks.Command, Shell: "ls", Owner: "a@b"}
+	want := tasks.Task{Kind: tasks.Command, Shell: "ls", Added: tasks.Added{Owner: "a@b"}}
 	for i := range tasks.MaxInputs {
 		name := fmt.Sprint("frames/of/the/first/scene/", i)
 		content := tasks.Content{Blob: fmt.Sprintf("%x", sha256.Sum256([]byte(name))), Size: int64(i), Holder: "n2"}

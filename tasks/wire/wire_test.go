@@ -528,7 +528,7 @@ func TestSteadyStateAllocatesOnlyResults(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := newLink(h, nil, testHello("p"), true)
-	spec := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Packed: []byte{1}})
+	spec := AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Packed: []byte{1}}})
 	frames := appendOffer(nil, &Offer{Spec: spec})
 	frames = appendResult(frames, testKey(1), &tasks.Outcome{Value: []byte("v"), Started: time.Now()})
 	frames = appendOutput(frames, testKey(1), Stdout, []byte("x"))

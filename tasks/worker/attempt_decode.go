@@ -47,7 +47,7 @@ func (w *Worker) decode(a *attempt, spec []byte) error {
 	}
 
 	// Don't cache a task with metadata, which usually differs from call to call.
-	mayRepeat := !usesDisk(&t) && len(t.Metadata)+len(t.Args) == 0
+	mayRepeat := !usesDisk(&t) && len(t.Metadata)+len(t.Notes)+len(t.Args) == 0
 	if mayRepeat && len(spec)-len(a.packed) <= maxShapeBytes {
 		w.lastCall.Store(&sharedCall{shape: wire.ShapeOf(spec), task: &t})
 	}

@@ -121,7 +121,7 @@ func (w *Worker) watchRunning(task tasks.ID) (newest *attempt) {
 // noteVisit marks an outcome as not reusable if Exec ran a command in the attempt, which may have
 // changed the result.
 func (a *attempt) noteVisit(o *tasks.Outcome) {
-	if a.entered.Load() && a.task.Metadata[taskmeta.ReuseKey] != "" {
+	if a.entered.Load() && a.task.Notes[taskmeta.ReuseKey] != "" {
 		cause := o.Cause.OrZero()
 		cause.NotReusable = "scagent exec was used on it"
 		o.Cause = &cause

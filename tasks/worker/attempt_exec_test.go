@@ -101,7 +101,7 @@ func TestExecWithASlowReaderDoesNotDelayTheTask(t *testing.T) {
 func TestExecPreventsReuse(t *testing.T) {
 	idle := func(context.Context, *process.Visit) (process.Exit, error) { return process.Exit{}, nil }
 	inRig(t, 1, hosting(idle), func(t *testing.T, r *rig) {
-		task := &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Metadata: map[string]string{taskmeta.ReuseKey: "key"}}
+		task := &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Added: tasks.Added{Notes: taskmeta.Notes{taskmeta.ReuseKey: "key"}}}
 		id, ended := r.startTask(func(o *wire.Offer) { o.Spec = wire.AppendTask(nil, task) })
 
 		time.Sleep(time.Minute)

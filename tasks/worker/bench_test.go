@@ -55,7 +55,7 @@ func BenchmarkNoop(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	o := wire.Offer{Slots: 1, Spec: wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: function.Noop, Packed: []byte{0x80}})}
+	o := wire.Offer{Slots: 1, Spec: wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: function.Noop, Added: tasks.Added{Packed: []byte{0x80}}})}
 	open := 0
 	b.ReportAllocs()
 	for b.Loop() {

@@ -8,7 +8,7 @@ import (
 )
 
 func bound(o *wire.Offer) {
-	o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Bound: true})
+	o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}, Added: tasks.Added{Bound: true}})
 }
 
 func TestUnavailableWorkerStartsOnlyForcedAttempts(t *testing.T) {

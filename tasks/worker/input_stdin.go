@@ -29,5 +29,5 @@ func (w *Worker) openStdin(ctx context.Context, a *attempt) (in io.ReadCloser, d
 }
 
 func (w *Worker) evictsStdin(t *tasks.Task) bool {
-	return w.cfg.Cache != nil && t.Metadata[blob.SingleUseStdin] != ""
+	return w.cfg.Cache != nil && t.Notes[blob.SingleUseStdin] != ""
 }

@@ -12,7 +12,7 @@ import (
 
 func needing(need string, slots int) func(*wire.Offer) {
 	return func(o *wire.Offer) {
-		o.Slots, o.Spec = uint32(slots), wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"{%}"}, Need: need, UsesSlot: true})
+		o.Slots, o.Spec = uint32(slots), wire.AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"{%}"}, Added: tasks.Added{Need: need}, UsesSlot: true})
 	}
 }
 

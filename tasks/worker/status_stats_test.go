@@ -53,7 +53,7 @@ func TestEndedAttemptsAreLoggedWithoutEnvironment(t *testing.T) {
 	}, func(t *testing.T, r *rig) {
 		l, h := r.link("a")
 		for n := range uint32(4) {
-			offerTask(l, n+1, &tasks.Task{Kind: tasks.Command, Argv: []string{"make", "a b"}, Env: map[string]string{"TOKEN": "hidden"}, By: "ann"})
+			offerTask(l, n+1, &tasks.Task{Kind: tasks.Command, Argv: []string{"make", "a b"}, Env: map[string]string{"TOKEN": "hidden"}, Added: tasks.Added{By: "ann"}})
 		}
 		offerTask(l, 5, &tasks.Task{Kind: tasks.JS, Source: "function(){\nreturn 1}"})
 		offerTask(l, 6, &tasks.Task{Kind: tasks.Function, Name: "f"})

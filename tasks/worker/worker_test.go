@@ -364,7 +364,7 @@ func TestKillEndsShippedCall(t *testing.T) {
 		l, h := r.link("a")
 		program := tasks.Input{Name: "program", Content: tasks.Content{Blob: strings.Repeat("a", 64), Size: 1}}
 		offer(l, "a", 1, func(o *wire.Offer) {
-			o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Ship: tasks.Platform, Inputs: []tasks.Input{program}})
+			o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Added: tasks.Added{Ship: tasks.Platform}, Inputs: []tasks.Input{program}})
 		})
 		expect(t, h, "started 1")
 		l.SendCancel(key("a", 1), tasks.StopCancel)

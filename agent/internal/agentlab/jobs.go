@@ -14,7 +14,7 @@ import (
 func ArrivingFiles(t *testing.T, c *client.Client, job tasks.ID, pattern string) string {
 	t.Helper()
 	task := tasks.Task{Kind: tasks.Command, Shell: "find * ! -type d | LC_ALL=C sort", JobInputs: []tasks.JobInput{{Job: job, Pattern: pattern}}}
-	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec{Task: task}, Options: api.OptionsSpec{AfterAny: &[]tasks.ID{job}}})
+	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec(task), Options: api.OptionsSpec{AfterAny: &[]tasks.ID{job}}})
 	out, r := ReadStream(t, s, err)
 	return strings.Join(strings.Fields(strings.ReplaceAll(out, "stdout:", "")), " ") + r.Error
 }
@@ -23,7 +23,7 @@ func ArrivingFiles(t *testing.T, c *client.Client, job tasks.ID, pattern string)
 func RunShell(t *testing.T, c *client.Client, target tasks.Target, line string, outputs ...string) tasks.ID {
 	t.Helper()
 	task := tasks.Task{Kind: tasks.Command, Shell: line, Outputs: outputs, PackOutputs: true}
-	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec{Task: task}, Target: target})
+	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec(task), Target: target})
 	if out, r := ReadStream(t, s, err); r.State != tasks.StateDone {
 		t.Fatalf("%s: %s %s", line, r.Error, out)
 	}

@@ -37,11 +37,10 @@ func (p *KeptPool) SubmitEnvironment(c *client.Client, every string) environment
 
 	variant := tasks.ImageVariant{Platform: tasks.Platform, Layers: []tasks.Content{{Blob: job.Layer}}}
 	task := api.TaskSpec{
-		Kind:        tasks.Command,
-		Argv:        []string{"true"},
-		Setup:       "make",
-		SetupInputs: []api.InputSpec{{Name: "lock", Blob: job.lock}},
-		Image:       api.ImageSpecOf(&tasks.Image{Name: "app", Variants: []tasks.ImageVariant{variant}}),
+		Kind:  tasks.Command,
+		Argv:  []string{"true"},
+		Setup: &tasks.Setup{Line: "make", Apart: true, Inputs: []tasks.Input{{Name: "lock", Content: tasks.Content{Blob: job.lock}}}},
+		Image: &tasks.Image{Name: "app", Variants: []tasks.ImageVariant{variant}},
 	}
 	wait := (24 * time.Hour).Seconds()
 	request := api.SubmitRequest{Task: task, Unmatched: true, Options: api.OptionsSpec{Every: every, WaitWorkersSeconds: &wait}}

@@ -20,7 +20,7 @@ func (p *KeptPool) TimeToKeep(input []byte) time.Duration {
 	hour := time.Hour.Seconds()
 	began := time.Now()
 	_, err = laptop.Submit(p.T.Context(), api.SubmitRequest{
-		Task:      api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, StdinBlob: hash},
+		Task:      api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Stdin: &tasks.Content{Blob: hash}},
 		Target:    tasks.Target{N: 1, Where: "data.never == 1"},
 		Unmatched: true,
 		Options:   api.OptionsSpec{WaitWorkersSeconds: &hour},

@@ -227,7 +227,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 			continue
 		}
 
-		t := parsed.Task
+		t := *parsed.Task()
 		if err := (&converter{ctx: ctx, b: b.svc.backend, held: held}).settle(&t); err != nil {
 			return err
 		}

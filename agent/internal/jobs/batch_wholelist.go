@@ -33,7 +33,7 @@ func (svc *Service) SetList(ctx context.Context, id tasks.ID, req api.ListReques
 		return err
 	}
 
-	l := master.List{Count: req.Count, Lines: tasks.Content{Blob: req.Blob}, Common: common.Task}
+	l := master.List{Count: req.Count, Lines: tasks.Content{Blob: req.Blob}, Common: *common.Task()}
 	l.Common.By = api.UserOf(ctx)
 
 	c := &converter{ctx: svc.withImages(ctx, tasks.Target{}, false), b: svc.backend}
@@ -112,7 +112,7 @@ func (svc *Service) readList(l *master.List, from int, yield func(uint32, tasks.
 			return err
 		}
 
-		t := api.WithCommon(&line.Task, &l.Common)
+		t := api.WithCommon(line.Task(), &l.Common)
 		if t.Draft != nil {
 			t.Draft.By = l.Common.By
 		}

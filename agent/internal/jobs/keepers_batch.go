@@ -106,7 +106,7 @@ func (b *batchBody) resolve(line []byte) ([]byte, error) {
 	}
 
 	c := b.converter // a copy, because a converter counts the bytes of one task
-	if err := c.settle(&t.Task); err != nil {
+	if err := c.settle(t.Task()); err != nil {
 		return nil, err
 	}
 	return encode(t), nil

@@ -18,7 +18,7 @@ func TestReplaceCommandOfInput(t *testing.T) {
 		{"one value", nil, []string{"x", "{/.}", "{#}"}, []string{"x", "b", "5"}},
 		{"several values", []string{"a/b.c", "d e"}, []string{"{2}", "{1/}", "{}"}, []string{"d e", "b.c", "a/b.c", "d e"}},
 	} {
-		k := &tasks.Task{Kind: tasks.Function, Name: "f", InputText: "a/b.c", Origin: &tasks.Origin{Values: c.values}}
+		k := &tasks.Task{Kind: tasks.Function, Name: "f", InputText: "a/b.c", Added: tasks.Added{Origin: &tasks.Origin{Values: c.values}}}
 		replaceCommand(k, 4, c.argv, replacement.UnknownSyntax())
 		if k.Kind != tasks.Command || k.Name != "" || !slices.Equal(k.Argv, c.want) {
 			t.Errorf("%s: the task is %+v, want the command %q", c.name, k, c.want)

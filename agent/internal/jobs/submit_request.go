@@ -41,7 +41,7 @@ func ParseSubmission(ctx context.Context, body []byte) (s Submission, err error)
 // the same for this agent as for the keepers.
 func (s *Submission) task() (tasks.Task, error) {
 	if s.parsed {
-		return s.Task.Task, nil
+		return *s.Task.Task(), nil
 	}
 
 	text, err := json.Marshal(s.Task)
@@ -49,7 +49,7 @@ func (s *Submission) task() (tasks.Task, error) {
 		return tasks.Task{}, api.BadTask("%v", err)
 	}
 	copied, err := api.ParseBatchTask(text)
-	return copied.Task, err
+	return *copied.Task(), err
 }
 
 // header returns the parts of the submission that are sent as HTTP headers.
@@ -125,7 +125,7 @@ func originalRequest(body []byte) (r api.SubmitRequest, is bool, err error) {
 
 	r.Target = rest.Target
 	r.Options = rest.Options
-	r.Task.Task, err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
+	*r.Task.Task(), err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
 		if !filepath.IsAbs(name) {
 			return tasks.Content{}, fmt.Errorf("invalid fileName %.200q: expected an absolute path", name)
 		}

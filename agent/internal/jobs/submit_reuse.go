@@ -36,7 +36,7 @@ func (svc *Service) Reusable(ctx context.Context, req api.ReusableRequest) (none
 			return none, err
 		}
 
-		s.Task = parsed.Task
+		s.Task = *parsed.Task()
 		miss, err := svc.backend.FindReusable(ctx, s, req.Promise)
 		if err != nil {
 			return none, err

@@ -23,7 +23,7 @@ func (q Project) validate() error {
 		return errors.New("expected a project")
 	}
 
-	sample := tasks.Task{Kind: tasks.Command, Shell: "true", Project: q.Project}
+	sample := tasks.Task{Kind: tasks.Command, Shell: "true", Added: tasks.Added{Project: q.Project}}
 	return sample.Validate()
 }
 

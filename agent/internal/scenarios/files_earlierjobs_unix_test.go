@@ -22,7 +22,7 @@ func mapping(t *testing.T, c *client.Client, outputs []string, lines ...string) 
 	s, err := c.HandOver(t.Context(), api.BatchRequest{}, func(send func(any) error) error {
 		for i, line := range lines {
 			task := tasks.Task{Kind: tasks.Command, Shell: line, Outputs: outputs, PackOutputs: i > 0} // files travel in both ways
-			if err := send(&api.BatchTask{TaskSpec: api.TaskSpec{Task: task}}); err != nil {
+			if err := send(&api.BatchTask{TaskSpec: api.TaskSpec(task)}); err != nil {
 				return err
 			}
 		}

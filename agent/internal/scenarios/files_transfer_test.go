@@ -98,7 +98,7 @@ func (p *transfers) submit(t *testing.T, name string, arg any, target tasks.Targ
 	if err != nil {
 		t.Fatal(err)
 	}
-	run, err := p.Agent(1).Submit(t.Context(), tasks.Submission{Task: tasks.Task{Kind: tasks.Function, Name: name, Packed: packed}, Target: target, Options: tasks.DefaultOptions()})
+	run, err := p.Agent(1).Submit(t.Context(), tasks.Submission{Task: tasks.Task{Kind: tasks.Function, Name: name, Added: tasks.Added{Packed: packed}}, Target: target, Options: tasks.DefaultOptions()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ var uploadKinds = map[string]func(context.Context, *client.Client, api.TaskSpec)
 		return 1, err
 	},
 	"retry": func(ctx context.Context, c *client.Client, task api.TaskSpec) (int, error) {
-		files := &api.RetryFiles{Inputs: task.Inputs}
+		files := &api.RetryFiles{Inputs: []api.InputSpec{{Name: "data", Blob: task.Inputs[0].Blob}}}
 		task.Inputs = nil
 		job, err := c.Submit(ctx, api.SubmitRequest{Task: task, Target: noWorker, Unmatched: true})
 		if err != nil {
@@ -91,7 +91,7 @@ func TestUploadContinuesWithNextLeader(t *testing.T) {
 					laptop.DropBlob(t.Context(), hash) // as if the upload had taken over 10 minutes
 					c.lose(p, leader)
 				})
-				task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []api.InputSpec{{Name: "data", Blob: hash}}}
+				task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []tasks.Input{{Name: "data", Content: tasks.Content{Blob: hash}}}}
 				want, err := uploadKinds[c.kind](t.Context(), laptop, task)
 				if err != nil {
 					t.Fatal(err)
@@ -181,7 +181,7 @@ func TestUploadOutlastsOutageOfItsSender(t *testing.T) {
 				}
 				time.AfterFunc(seconds*time.Second, p.Net.HealAll)
 			})
-			task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []api.InputSpec{{Name: "data", Blob: hash}}}
+			task := api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []tasks.Input{{Name: "data", Content: tasks.Content{Blob: hash}}}}
 			if _, err := uploadKinds["submit"](t.Context(), laptop, task); err != nil {
 				t.Fatalf("with an outage of %d s: %v", seconds, err)
 			}

@@ -22,7 +22,7 @@ import (
 func taking(t *testing.T, c *client.Client, job tasks.ID, pattern, line string) string {
 	t.Helper()
 	task := tasks.Task{Kind: tasks.Command, Shell: line, JobInputs: []tasks.JobInput{{Job: job, Pattern: pattern}}}
-	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec{Task: task}, Options: api.OptionsSpec{After: &[]tasks.ID{job}}})
+	s, err := c.SubmitFollow(t.Context(), api.SubmitRequest{Task: api.TaskSpec(task), Options: api.OptionsSpec{After: &[]tasks.ID{job}}})
 	out, r := agentlab.ReadStream(t, s, err)
 	return strings.Join(strings.Fields(strings.ReplaceAll(out, "stdout:", "")), " ") + r.Error
 }

@@ -83,7 +83,7 @@ func runTimedJobs(t *testing.T, keepers []string, seed uint64, disturb func(*age
 		}
 		list := api.BatchRequest{Options: api.OptionsSpec{PauseSeconds: 180}}
 		_, err = agentlab.ClientOf(t, p.Cluster, 3).HandOver(t.Context(), list, func(send func(any) error) error {
-			line := &api.BatchTask{TaskSpec: api.TaskSpec{Task: paused}}
+			line := &api.BatchTask{TaskSpec: api.TaskSpec(paused)}
 			return errors.Join(send(line), send(line), send(line), send(line))
 		})
 		if err != nil {

@@ -44,7 +44,7 @@ func (s *session) chooseWorkers(ctx context.Context, probe api.SubmitRequest) (s
 
 	withPath := probe
 	withPath.Wait = time.Nanosecond
-	project.RequirePath(&withPath.Task.Task)
+	project.RequirePath(withPath.Task.Task())
 	able, err := s.client.DryRun(ctx, withPath)
 	if err != nil {
 		return 0, err

@@ -141,7 +141,7 @@ func (s *session) send(ctx context.Context, r *request) {
 	}
 
 	if index, ok := s.ledger.markSent(r); ok {
-		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // errors are reported through the batch's events
+		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec(*t)}) // errors are reported through the batch's events
 	}
 }
 

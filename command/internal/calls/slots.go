@@ -25,7 +25,7 @@ func (s *session) newProbe() api.SubmitRequest {
 	t.Inputs = nil // later requests may replace Inputs and Tree
 	t.Tree = nil
 
-	probe := api.SubmitRequest{Task: api.TaskSpec{Task: t}, Target: s.options.Target}
+	probe := api.SubmitRequest{Task: api.TaskSpec(t), Target: s.options.Target}
 	probe.Target.On = nil // a dry run would wait for each named worker, and a batch needs only one
 	if t.Project != nil {
 		probe.Target.N = 1 // without N, a query means one task on every matching worker

@@ -63,7 +63,7 @@ func (s *session) handOver(ctx context.Context, r *request) (none api.Submitted,
 			if err == nil {
 				t.InputText = cmp.Or(tasks.Line(call.Label), t.InputText)
 				s.sender.Builder.RecordSources(t)
-				err = send(&api.BatchTask{TaskSpec: api.TaskSpec{Task: *t}})
+				err = send(&api.BatchTask{TaskSpec: api.TaskSpec(*t)})
 			}
 			if err != nil {
 				return fmt.Errorf("call %d: %w", i+1, err)

@@ -107,7 +107,7 @@ func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Tar
 	const begin = "no worker can run -image mine yet: "
 
 	probe := api.SubmitRequest{Target: target, Wait: time.Nanosecond}
-	probe.Task.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
+	*probe.Task.Task() = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
 	plain, err := c.DryRun(ctx, probe)
 	if err != nil { // submitting the job will report it
 		return ""
@@ -117,7 +117,7 @@ func unableWorkersNotice(ctx context.Context, c *client.Client, target tasks.Tar
 	}
 
 	variant := tasks.ImageVariant{Platform: tasks.Platform, Layers: []tasks.Content{{Blob: strings.Repeat("0", 64), Size: 1}}, Snapshot: true}
-	probe.Task.Task.Image = &tasks.Image{Name: mine.Name, Variants: []tasks.ImageVariant{variant}}
+	probe.Task.Image = &tasks.Image{Name: mine.Name, Variants: []tasks.ImageVariant{variant}}
 	withImage, err := c.DryRun(ctx, probe)
 	if err != nil || slices.ContainsFunc(withImage.Workers, func(w api.DryRunWorker) bool { return w.Takes }) {
 		return ""

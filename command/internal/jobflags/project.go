@@ -79,7 +79,7 @@ func (o *Job) checkProject() error {
 // whyNoProject returns an error if the agent would refuse to run this job as a project. It checks a
 // skeleton of the job, so that no files are read in vain.
 func (o *Job) whyNoProject() error {
-	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Project: &tasks.Project{}, URL: o.Git}}
+	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Added: tasks.Added{Project: &tasks.Project{}}, URL: o.Git}}
 	s.Options = tasks.Options{Reuse: o.RunOptions.Reuse, Start: &tasks.Start{Every: o.Every}}
 	if !o.IsList {
 		s.Target = o.Target

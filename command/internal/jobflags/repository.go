@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"os"
 	"os/exec"
@@ -157,9 +156,7 @@ func (o *Job) PinCommit(t *tasks.Task, note func(string)) error {
 func pin(t *tasks.Task, commit, digest string) {
 	t.Ref = commit
 
-	metadata := map[string]string{git.PinnedKey: digest}
-	maps.Copy(metadata, t.Metadata)
-	t.Metadata = metadata
+	t.Notes = t.Notes.WithDefault(git.PinnedKey, digest)
 }
 
 // remoteRefs maps the full names of a repository's branches and tags to their object IDs.

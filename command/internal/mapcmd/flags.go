@@ -285,7 +285,7 @@ func (o *mapOptions) slotsFor(ctx context.Context, c *client.Client, t *tasks.Ta
 	options := o.batch().Options
 	wait := o.RunOptions.WaitWorkers.Seconds()
 	options.WaitWorkersSeconds = &wait // a detached job would wait for days
-	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: options})
+	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec(*t), Target: target, Options: options})
 	if err == nil && d.Error != nil {
 		err = d.Error
 	}

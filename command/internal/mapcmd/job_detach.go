@@ -82,7 +82,7 @@ func (m *mapper) handOver(ctx context.Context) (none api.Submitted, _ error) {
 				return fmt.Errorf("input %d: %w", in.Seq, err)
 			}
 
-			if err := send(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}}); err != nil {
+			if err := send(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec(*t)}); err != nil {
 				return err
 			}
 

@@ -125,7 +125,7 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	}
 
 	// The stream of events reports why a task could not be added.
-	addErr := m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}})
+	addErr := m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec(*t)})
 	return addErr == nil, nil
 }
 
@@ -213,7 +213,7 @@ func (m *mapper) sendDraft(in *replacement.Input, reason error) error {
 	t, _ := m.draft(in)
 	t.Draft = cmp.Or(t.Draft, &tasks.Draft{})
 	t.Draft.Reason = printable.Text(reason.Error())
-	return m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}})
+	return m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec(*t)})
 }
 
 // sendUnsent tells the agent that no task could be sent for the input with the given index.

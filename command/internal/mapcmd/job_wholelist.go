@@ -141,7 +141,7 @@ func (m *mapper) startLister(ctx context.Context, l *lister) (stop func()) {
 
 func (m *mapper) storeList(ctx context.Context, l *lister) (count int, err error) {
 	var list api.ListRequest
-	if list.Common, err = json.Marshal(api.TaskSpec{Task: l.template.common}); err != nil {
+	if list.Common, err = json.Marshal(api.TaskSpec(l.template.common)); err != nil {
 		return 0, err
 	}
 
@@ -193,5 +193,5 @@ func (l *lister) line(in *replacement.Input) ([]byte, error) {
 	}
 
 	own := api.WithoutCommon(t, &l.template.common)
-	return api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: own}}.MarshalJSON()
+	return api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec(own)}.MarshalJSON()
 }

@@ -3,7 +3,6 @@ package mapcmd
 import (
 	"context"
 	"io"
-	"maps"
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
@@ -74,9 +73,7 @@ func (m *mapper) usableSlots(ctx context.Context) int {
 // addBlock makes the present block the standard input of its task.
 func (m *mapper) addBlock(item *taskbuild.Item) {
 	t := item.Task
-	metadata := map[string]string{blob.SingleUseStdin: "1"}
-	maps.Copy(metadata, t.Metadata)
-	t.Metadata = metadata
+	t.Notes = t.Notes.With(blob.SingleUseStdin, "1")
 
 	item.Stdin = m.o.table.blocks.stdin()
 	if m.reuse == nil && len(item.Files) == 0 { // the key for -reuse needs the block's hash

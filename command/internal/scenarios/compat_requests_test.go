@@ -143,7 +143,7 @@ func reuseKey(ctx context.Context, a *tasks.Attempt, _ *process.Spec) string {
 
 // taskAndKey serves the Go API, which sends no request.
 func taskAndKey(ctx context.Context, a *tasks.Attempt, spec *process.Spec) string {
-	text, _ := json.Marshal(api.TaskSpec{Task: *a.Task}) // an empty text differs from the record
+	text, _ := json.Marshal(api.TaskSpec(*a.Task)) // an empty text differs from the record
 	return string(text) + " " + reuseKey(ctx, a, spec)
 }
 

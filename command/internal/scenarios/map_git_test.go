@@ -127,7 +127,7 @@ func TestLocalRepositoryWithChangesGetsAWarning(t *testing.T) {
 func TestMapTellsWorkersOfANewTag(t *testing.T) {
 	enterRepository(t)
 	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
-		fmt.Fprint(a.Stdout, a.Task.Metadata[git.PinnedKey])
+		fmt.Fprint(a.Stdout, a.Task.Notes[git.PinnedKey])
 		return tasks.Outcome{}
 	})
 	digest := func() string {

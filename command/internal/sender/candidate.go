@@ -76,7 +76,7 @@ func (r *Reuser) renewElsewhere(ctx context.Context, s *Sender, req api.Reusable
 
 func ask(ctx context.Context, s *Sender, req api.ReusableRequest, list []*Candidate) (none api.Reusable, _ error) {
 	for _, c := range list {
-		text, err := api.TaskSpec{Task: *c.Task}.MarshalJSON()
+		text, err := api.TaskSpec(*c.Task).MarshalJSON()
 		if err != nil {
 			return none, err
 		}

@@ -51,7 +51,7 @@ func (s *Sender) AvoidWindows(t *tasks.Task, line string) {
 	marked := *t
 	programs.MarkUnixLines(&marked, line)
 	if programs.NeedsUnix(&marked) {
-		t.Metadata = marked.Metadata
+		t.Notes = marked.Notes
 	}
 }
 

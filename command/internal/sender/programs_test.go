@@ -14,9 +14,9 @@ func TestOnlyProjectOnProgramsOfWorkersAsksForBuilds(t *testing.T) {
 		task tasks.Task
 		want bool
 	}{
-		"project":    {tasks.Task{Project: project}, true},
+		"project":    {tasks.Task{Added: tasks.Added{Project: project}}, true},
 		"no project": {tasks.Task{}, false},
-		"image":      {tasks.Task{Project: project, Image: &tasks.Image{}}, false},
+		"image":      {tasks.Task{Added: tasks.Added{Project: project}, Image: &tasks.Image{}}, false},
 	} {
 		s := &Sender{}
 		c.task.Kind = tasks.Command

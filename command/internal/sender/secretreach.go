@@ -48,7 +48,7 @@ func (s *Sender) tokenHosts(ctx context.Context, t *tasks.Task, target tasks.Tar
 	target.On = nil
 	target.Force = false
 
-	request := api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Wait: time.Nanosecond}
+	request := api.SubmitRequest{Task: api.TaskSpec(*t), Target: target, Wait: time.Nanosecond}
 	d, _ := s.Client.DryRun(ctx, request) // the submission reports an error
 
 	for _, w := range d.Workers {

@@ -35,7 +35,7 @@ func TestScriptsSavedOnWindows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := string(r.Task.Task.Content.Inline); got != c.want || strings.Join(notes, "|") != c.note {
+		if got := string(r.Task.Content.Inline); got != c.want || strings.Join(notes, "|") != c.note {
 			t.Errorf("%s: %q is sent as %q, with the notes %q; want %q, %q", c.name, c.text, got, notes, c.want, c.note)
 		}
 	}

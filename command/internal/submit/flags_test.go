@@ -29,7 +29,7 @@ func requestOf(t *testing.T, stdin string, args ...string) (*api.SubmitRequest, 
 	}
 	r, b, err := o.request(strings.NewReader(stdin), func(string) {})
 	if err == nil {
-		r.Task.Task = b.Task
+		*r.Task.Task() = b.Task
 		o.SetOptions(&r.Options)
 	}
 	return r, b, err
@@ -236,13 +236,13 @@ func TestLargeContentsAreUploaded(t *testing.T) {
 	if want := []int{tasks.MaxInlineBytes, tasks.MaxInlineBytes + 1, len(stdin)}; !reflect.DeepEqual(sizes, want) {
 		t.Errorf("sizes of uploads = %v, want %v", sizes, want)
 	}
-	for i, in := range r.Task.Task.Inputs {
+	for i, in := range r.Task.Inputs {
 		want := []string{"", "", "", "", "aaa", "bbb"}[i]
 		if in.Blob != want || (want == "") != (len(in.Inline) == tasks.MaxInlineBytes) {
 			t.Errorf("input %s: blob %q, %d bytes inline; want blob %q", in.Name, in.Blob, len(in.Inline), want)
 		}
 	}
-	if c := r.Task.Task.Stdin; c.Blob != "ccc" || c.Inline != nil {
+	if c := r.Task.Stdin; c.Blob != "ccc" || c.Inline != nil {
 		t.Errorf("stdin: blob %q, inline %v; want the blob ccc", c.Blob, c.Inline != nil)
 	}
 }
@@ -301,7 +301,7 @@ func TestDirectoriesOfIn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(treeOf(t, &r.Task.Task), "|"); got != c.want || strings.Join(notes, "|") != c.notes {
+		if got := strings.Join(treeOf(t, r.Task.Task()), "|"); got != c.want || strings.Join(notes, "|") != c.notes {
 			t.Errorf("submit %s sends\n%q, notes %q, want\n%q, notes %q", c.args, got, notes, c.want, c.notes)
 		}
 	}

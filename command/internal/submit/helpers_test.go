@@ -13,7 +13,7 @@ import (
 func readRequest(o *Options, stdin io.Reader, note func(string)) (*api.SubmitRequest, error) {
 	r, b, err := o.request(stdin, note)
 	if err == nil {
-		r.Task.Task = b.Task
+		*r.Task.Task() = b.Task
 	}
 	return r, err
 }

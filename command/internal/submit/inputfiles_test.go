@@ -39,10 +39,10 @@ func TestPatternsOfIn(t *testing.T) {
 			got = err.Error()
 		} else {
 			var names []string
-			for _, in := range r.Task.Task.Inputs {
+			for _, in := range r.Task.Inputs {
 				names = append(names, in.Name)
 			}
-			for _, e := range treeOf(t, &r.Task.Task) {
+			for _, e := range treeOf(t, r.Task.Task()) {
 				if name, mode, _ := strings.Cut(e, " "); mode[0] != 'd' {
 					names = append(names, name)
 				}
@@ -67,7 +67,7 @@ func TestPatternForManyFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if task := &r.Task.Task; len(task.Inputs) > 0 || len(treeOf(t, task)) != files {
+	if task := r.Task.Task(); len(task.Inputs) > 0 || len(treeOf(t, task)) != files {
 		t.Errorf("%d files are inputs; want all in the tree", len(task.Inputs))
 	}
 }

@@ -21,10 +21,10 @@ func TestFilesWithByteOrderMark(t *testing.T) {
 	}
 	for name, enc := range map[string]func(string) string{"UTF-8": func(s string) string { return "\ufeff" + s }, "UTF-16": cmdtest.UTF16File} {
 		r, _, err := requestOf(t, "", "-task", save("t", enc(`{"kind":"command","argv":["x"]}`)))
-		if err != nil || r.Task.Task.Argv[0] != "x" {
+		if err != nil || r.Task.Argv[0] != "x" {
 			t.Errorf("%s: -task: %v", name, err)
 		}
-		if r, _, err := requestOf(t, "", "-js", "@"+save("j", enc("x=>x"))); err != nil || r.Task.Task.Source != "x=>x" {
+		if r, _, err := requestOf(t, "", "-js", "@"+save("j", enc("x=>x"))); err != nil || r.Task.Source != "x=>x" {
 			t.Errorf("%s: -js: %v", name, err)
 		}
 		var d agentcmd.DataValue

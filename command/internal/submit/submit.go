@@ -65,7 +65,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		jobflags.WarnOfUnknownZone(e, &req.Options)
 		s.WarnOfTokenHosts(ctx, &b.Task, req.Target)
 		if o.DryRun && o.reuser == nil {
-			req.Task.Task = b.Task
+			*req.Task.Task() = b.Task
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
@@ -77,7 +77,7 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 			}
 		}
 
-		t := &req.Task.Task
+		t := req.Task.Task()
 		*t = b.Task
 		if err := b.Build(ctx, &taskbuild.Item{Task: t}); err != nil {
 			return 0, err
@@ -156,7 +156,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 	if o.Detach {
 		sayEarlyHint(s, o)
 		s.WarnOfNamesakes(ctx, &req.Options, &run)
-		return cmdutil.ExitOK, sender.PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run, req.Task.Task.Checkpoint != nil)
+		return cmdutil.ExitOK, sender.PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run, req.Task.Checkpoint != nil)
 	}
 
 	disconnect := tty.connect(ctx, s.Client)
@@ -170,7 +170,7 @@ func sendRequest(ctx context.Context, s *sender.Sender, o *Options, req *api.Sub
 		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
 		endings: outcome.Endings{Several: run.Several},
 	}
-	needsAgent := req.Task.Task.StdinStream != "" || req.Task.Task.Terminal != nil || req.Options.Ephemeral
+	needsAgent := req.Task.StdinStream != "" || req.Task.Terminal != nil || req.Options.Ephemeral
 	f.rejoins = !needsAgent && s.Client.Addr() != client.ThisProcess
 	return f.run(ctx, stream)
 }

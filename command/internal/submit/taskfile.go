@@ -28,7 +28,7 @@ func (o *Options) requestOfFile(stdin io.Reader, note func(string)) (*api.Submit
 
 	o.AdoptOptions(r.Options)
 
-	t := &r.Task.Task
+	t := r.Task.Task()
 	outputs := t.AllOutputs()
 	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs) == 0 {
 		return nil, nil, jobflags.ErrOutDirAlone

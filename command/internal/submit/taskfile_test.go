@@ -30,7 +30,7 @@ func TestTaskFileSendsTheFilesThatItNames(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	task := &r.Task.Task
+	task := r.Task.Task()
 	want := map[string]string{"a": "job/a", "here": "here", "d/1.csv": "job/d/1.csv", "given": "", "flag": "other"}
 	if got := contentsOf(task.Inputs); !maps.Equal(got, want) || len(task.Inputs) != len(want) {
 		t.Errorf("the inputs are %q, want %q", got, want)

@@ -49,7 +49,7 @@ func (o *Options) readTaskFile(path string, stdin io.Reader, r *api.SubmitReques
 	case form.Kind != nil:
 		*r, err = api.ParseRequest(slices.Concat([]byte(`{"task":`), b, []byte("}")))
 	case form.Type != nil:
-		r.Task.Task, err = o.originalTask(b, filepath.Dir(path))
+		*r.Task.Task(), err = o.originalTask(b, filepath.Dir(path))
 	default:
 		err = errors.New(`expected an object with "task" or "kind", or with "type" for a supercluster task`)
 	}

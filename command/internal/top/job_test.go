@@ -44,7 +44,7 @@ func watchJob(t *testing.T, n int) *watchedJob {
 			if i == 1 {
 				task.Argv = []string{"bad"}
 			}
-			if err := send(&api.BatchTask{TaskSpec: api.TaskSpec{Task: task}}); err != nil {
+			if err := send(&api.BatchTask{TaskSpec: api.TaskSpec(task)}); err != nil {
 				return err
 			}
 		}

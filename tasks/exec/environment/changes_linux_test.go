@@ -178,7 +178,7 @@ func unmountedProject() *tasks.Project { return &tasks.Project{Path: "C:/project
 
 func commandFindsChange(t *testing.T, dir string, use fileUse) bool {
 	program := func(d *workdir.Dir, _ *process.Spec) { use(t, d.Path()+"/data") }
-	out := runWithSentFile(t, dir, &tasks.Task{Project: unmountedProject()}, program)
+	out := runWithSentFile(t, dir, &tasks.Task{Added: tasks.Added{Project: unmountedProject()}}, program)
 	return len(out.Outputs) > 0 && strings.Contains(describe(t, out), "data=")
 }
 
@@ -191,7 +191,7 @@ func projectCallFindsChange(t *testing.T, dir string, use fileUse) bool {
 }
 
 func askAfterCall(t *testing.T, dir string, p *tasks.Project, use fileUse, ask func(*workdir.Resident) bool) (answer bool) {
-	runWithSentFile(t, dir, &tasks.Task{Project: p, Callee: &tasks.Callee{}}, func(d *workdir.Dir, s *process.Spec) {
+	runWithSentFile(t, dir, &tasks.Task{Added: tasks.Added{Project: p}, Callee: &tasks.Callee{}}, func(d *workdir.Dir, s *process.Spec) {
 		r, err := d.Settle(s)
 		if err != nil {
 			t.Fatal(err)

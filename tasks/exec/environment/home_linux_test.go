@@ -97,7 +97,7 @@ func (w *projectWorker) start() {
 }
 
 func (w *projectWorker) attempt(line string) *tasks.Attempt {
-	task := &tasks.Task{Kind: tasks.Command, Shell: line, Owner: "ann", Project: &tasks.Project{Path: w.project}}
+	task := &tasks.Task{Kind: tasks.Command, Shell: line, Added: tasks.Added{Owner: "ann", Project: &tasks.Project{Path: w.project}}}
 	if w.kind.setup != "" {
 		task.Setup = &tasks.Setup{Line: w.kind.setup}
 	}

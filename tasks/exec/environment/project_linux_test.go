@@ -51,7 +51,7 @@ func TestProjectAppearsAtPathOfSubmitter(t *testing.T) {
 	}
 
 	for _, at := range []string{host + "/p", host + "/missing/p", "/Missing Users/me/p"} {
-		task := tasks.Task{Project: &tasks.Project{Path: at, Alias: "/missing-alias/p", Umask: "027"}, Setup: &tasks.Setup{Line: "pwd -P >made"}}
+		task := tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: at, Alias: "/missing-alias/p", Umask: "027"}}, Setup: &tasks.Setup{Line: "pwd -P >made"}}
 		task.Shell = fmt.Sprintf(`umask; cat made '%s/sent' "$PWD/sent" %s/beside
 			grep NoNewPrivs /proc/self/status; grep -q 'alias/p .*nosuid,nodev' /proc/self/mountinfo && echo nosuid`, at, host)
 
@@ -74,7 +74,7 @@ func TestProjectCoversNeitherSystemNorState(t *testing.T) {
 	}
 
 	for _, at := range []string{"/usr/lib", link + "/p", state + "/p", filepath.Dir(state), "C:/p"} {
-		task := tasks.Task{Project: &tasks.Project{Path: at}, Shell: "cat sent"}
+		task := tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: at}}, Shell: "cat sent"}
 		if got, out := runInProject(t, state, task); got != "here" || out.Cause.OrZero().NoProjectPath == "" {
 			t.Errorf("at %s, a relative path gives %q and %+v; want the file and a reason", at, got, out)
 		}
@@ -89,7 +89,7 @@ func TestProjectCoversNeitherSystemNorState(t *testing.T) {
 func TestSentFilesAreOldForWorkerWithSlowClock(t *testing.T) {
 	project := &tasks.Project{Path: t.TempDir(), SentAt: time.Now().Add(time.Hour)}
 
-	if got, _ := runInProject(t, t.TempDir(), tasks.Task{Project: project, Shell: "touch made; find made -newer sent"}); got != "made" {
+	if got, _ := runInProject(t, t.TempDir(), tasks.Task{Added: tasks.Added{Project: project}, Shell: "touch made; find made -newer sent"}); got != "made" {
 		t.Error("a new file is not newer than a sent one")
 	}
 }
@@ -100,7 +100,7 @@ func TestDirectoriesAboveProjectStayWritable(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	task := tasks.Task{Project: &tasks.Project{Path: host + "/me/p"}, Shell: "mkdir ../cache && mv ../../old ../../new && cat sent"}
+	task := tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: host + "/me/p"}}, Shell: "mkdir ../cache && mv ../../old ../../new && cat sent"}
 	if got, out := runInProject(t, t.TempDir(), task); got != "here" {
 		t.Fatalf("the task prints %q; its outcome is %+v", got, out)
 	}
@@ -127,7 +127,7 @@ func TestUnmountedTaskCannotWriteToRealDirectory(t *testing.T) {
 	}
 
 	writes := fmt.Sprintf(`(cd '%s/link'; echo new >file; touch made; rm file; mkdir dir; mv ../p ../q) 2>/dev/null; true`, host)
-	task := tasks.Task{Project: &tasks.Project{Path: at}, Setup: &tasks.Setup{Line: writes}}
+	task := tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: at}}, Setup: &tasks.Setup{Line: writes}}
 	task.Shell = writes + fmt.Sprintf(`; ln sent "$TMPDIR/x" && cp sent '%s/beside' && cat sent`, host)
 
 	got, out := runInProject(t, at+"/state", task)

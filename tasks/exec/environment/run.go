@@ -160,7 +160,7 @@ func (c *Cache) mountsFiles(t *tasks.Task) bool {
 // No program runs in that recipe's entry, so all attempts can share it, even without overlays.
 func (r *recipe) takeSource() *recipe {
 	alone := *r
-	alone.attempt.Task = &tasks.Task{Kind: tasks.Command, Grace: r.attempt.Task.Grace}
+	alone.attempt.Task = &tasks.Task{Kind: tasks.Command, Added: tasks.Added{Grace: r.attempt.Task.Grace}}
 	alone.shared = true
 	alone.belowCommit = false
 
@@ -283,7 +283,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		own.Preparing = func(string) {}
 	}
 
-	setup := &tasks.Task{Kind: tasks.Command, Grace: a.Task.Grace}
+	setup := &tasks.Task{Kind: tasks.Command, Added: tasks.Added{Grace: a.Task.Grace}}
 	if a.Task.Setup != nil {
 		apart := workdir.SetupApart(a.Task)
 		own.Task = &apart

@@ -216,7 +216,7 @@ func TestEnvironmentInTheProjectAppearsAndIsNoChange(t *testing.T) {
 		r.Options.Project = "$ROOT/app"
 		r.image, _ = r.Freeze()
 
-		task := tasks.Task{Shell: "read text <.venv/pyvenv.cfg; echo $text $PWD", Project: &tasks.Project{Path: r.Root + "/app"}}
+		task := tasks.Task{Shell: "read text <.venv/pyvenv.cfg; echo $text $PWD", Added: tasks.Added{Project: &tasks.Project{Path: r.Root + "/app"}}}
 		if out := r.wantPrinted(task, "venv $ROOT/app"); len(out.Outputs) > 0 && bytes.Contains(out.Outputs[0].Inline, []byte(".venv")) {
 			t.Errorf("the task returns the changes %q", out.Outputs[0].Inline)
 		}

@@ -136,7 +136,7 @@ func CallEnv(a *tasks.Attempt) ([]string, error) {
 func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
 	set("SCAGENT_RUN_ID", a.Run.String())
 	set("SCAGENT_NODE", a.Node)
-	if m := a.Task.Metadata; m[taskmeta.ReuseKey] == "" || m[taskmeta.ArrayIndex] != "" { // a reuse key doesn't cover the task's position in a list
+	if n := a.Task.Notes; n[taskmeta.ReuseKey] == "" || n[taskmeta.ArrayIndex] != "" { // a reuse key doesn't cover the task's position in a list
 		set("SCAGENT_INDEX", strconv.Itoa(a.Index))
 	}
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))

@@ -73,7 +73,7 @@ func withFirstParts(a *tasks.Attempt, count int) *tasks.Attempt {
 	parts := slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !project.IsPart(in) })
 
 	own := *a
-	own.Task = &tasks.Task{Owner: t.Owner, By: t.By, Project: t.Project, Inputs: parts[:min(count, len(parts))]}
+	own.Task = &tasks.Task{Added: tasks.Added{Owner: t.Owner, By: t.By, Project: t.Project}, Inputs: parts[:min(count, len(parts))]}
 	return &own
 }
 

@@ -25,7 +25,7 @@ func contentsOfPart(number int) string { return strings.Repeat(fmt.Sprint(number
 
 // slowAttempt returns an attempt whose part N has the file N, and arrives after N minutes.
 func slowAttempt(t *testing.T, parts int) *tasks.Attempt {
-	a := &tasks.Attempt{Task: &tasks.Task{Project: &tasks.Project{}}}
+	a := &tasks.Attempt{Task: &tasks.Task{Added: tasks.Added{Project: &tasks.Project{}}}}
 	packed := map[string][]byte{}
 	arrival := map[string]time.Time{}
 

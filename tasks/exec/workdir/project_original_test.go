@@ -27,7 +27,7 @@ func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
 			cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
 			cfg.Projects.canProtect = func() bool { return false }
 
-			task := &tasks.Task{Project: &tasks.Project{Path: c.path}, Shell: "make"}
+			task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: c.path}}, Shell: "make"}
 			task.Inputs = []tasks.Input{{Name: "build/cache", Content: tasks.Content{Inline: []byte(c.text)}}}
 			a := &tasks.Attempt{Task: task, Keep: func(string) (tasks.Content, error) { return tasks.Content{}, nil }}
 
@@ -49,7 +49,7 @@ func TestBuildDirectoryIsReportedWhereNoRealFilesAreAtStake(t *testing.T) {
 		cfg := &Config{Root: t.TempDir()}
 		cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
 
-		task := &tasks.Task{Project: &tasks.Project{Path: at}, Shell: "make"}
+		task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: at}}, Shell: "make"}
 		task.Inputs = []tasks.Input{{Name: name, Content: tasks.Content{Inline: []byte(at + "/src")}}}
 		a := &tasks.Attempt{Task: task, Keep: func(string) (tasks.Content, error) { return tasks.Content{}, nil }}
 

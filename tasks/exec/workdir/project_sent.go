@@ -25,7 +25,7 @@ func sentLayers(t *tasks.Task) []*tasks.Task {
 	if t.Setup == nil || t.Callee != nil && slices.ContainsFunc(t.Inputs, project.IsPart) {
 		return []*tasks.Task{t}
 	}
-	return []*tasks.Task{t, {Project: t.Project, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
+	return []*tasks.Task{t, {Added: tasks.Added{Project: t.Project}, Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}}
 }
 
 // partsOf returns the project parts of a task and of its setup.

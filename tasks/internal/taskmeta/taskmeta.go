@@ -1,36 +1,59 @@
-// Package taskmeta defines the internal keys of tasks.Task.Metadata that several packages read.
+// Package taskmeta defines the notes that scagent adds to a task, in tasks.Added.Notes.
+//
+// In a spec and in JSON, notes are stored with the task's metadata. Their keys begin with Prefix.
+// So a new note needs only a key here, and an agent that doesn't know it passes it on.
 package taskmeta
 
-// Function is the key for the function name that task lists display for a call.
-const Function = "scagent-function"
+// Key names a note.
+type Key string
 
-// Sent is the key that records where the task's inputs came from. GitRefs is the key for a digest
-// of the refs in the task's repository.
-const (
-	Sent    = "scagent-sent"
-	GitRefs = "scagent-git-refs"
-)
+// Prefix begins each Key.
+const Prefix = "scagent-"
 
-// These keys support the reuse of results, which tasks.Options.Reuse turns on.
+// These notes describe a command and its inputs.
 const (
-	ReuseKey   = "scagent-reuse-key"  // identifies equal tasks; set by the master
-	Occurrence = "scagent-occurrence" // the number of equal tasks before this one in its list
-	ArrayIndex = "scagent-array-index"
-	NotReused  = "scagent-not-reused"  // why the submitter expects the task to run rather than be reused
-	ResultHere = "scagent-result-here" // a digest of an earlier result's files, which the submitter still has
+	ShellValues    Key = "scagent-shell-values"     // the byte ranges of the quoted values in Task.Shell, such as "5-10 14-20"
+	Sent           Key = "scagent-sent"             // when and where the inputs were read, as a tasks.Sent in JSON
+	GitRefs        Key = "scagent-git-refs"         // a digest of the refs in the task's repository
+	SingleUseStdin Key = "scagent-single-use-stdin" // no other task has the same standard input, so it isn't cached
 )
 
 // These belong to package programs. They do not change what a task computes.
 const (
-	Programs     = "scagent-programs" // the command's programs that the submitter has, separated by spaces
-	ReportBuilds = "scagent-report-builds"
-	NeedsUnix    = "scagent-needs-unix"
+	Programs     Key = "scagent-programs" // the command's programs that the submitter has, separated by spaces
+	ReportBuilds Key = "scagent-report-builds"
+	NeedsUnix    Key = "scagent-needs-unix"
+	BashSyntax   Key = "scagent-bash-syntax" // overrides the worker's own detection; see programs.KeepShell
 )
 
-// BashSyntax is the key for the bash constructs in a task's shell command. It overrides the
-// worker's own detection. See programs.KeepShell.
-const BashSyntax = "scagent-bash-syntax"
+// These belong to package project.
+const (
+	RequiresPath Key = "scagent-project-path"
+	PathStoredIn Key = "scagent-project-path-in"
+	MaxBytes     Key = "scagent-project-max"
+	KeepsChanges Key = "scagent-keep-changes"
+)
 
-// RemovedSecret replaces the value of a secret variable that an agent no longer stores. No release
-// of scagent runs a task that contains it.
+// These belong to package opaque.
+const (
+	Function    Key = "scagent-function" // the name that task lists display for a call
+	ResultMode  Key = "scagent-result-file"
+	HeldInputs  Key = "scagent-held-inputs"
+	CallOptions Key = "scagent-call-options"
+	Group       Key = "scagent-group"
+	SingleUse   Key = "scagent-single-use"
+	Siblings    Key = "scagent-siblings"
+)
+
+// These belong to package reuse.
+const (
+	ReuseKey   Key = "scagent-reuse-key"  // identifies equal tasks; set by the master
+	Occurrence Key = "scagent-occurrence" // the number of equal tasks before this one in its list
+	ArrayIndex Key = "scagent-array-index"
+	NotReused  Key = "scagent-not-reused"  // why the submitter expects the task to run rather than be reused
+	ResultHere Key = "scagent-result-here" // a digest of an earlier result's files, which the submitter still has
+)
+
+// RemovedSecret replaces the value of a secret variable that an agent no longer stores. No worker
+// runs a task that contains it.
 const RemovedSecret = "\x00"

@@ -38,7 +38,7 @@ func TestLastCopyIsSavedUnlessItsWriterWasKilled(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			saver := &checkpointtest.Saver{}
 			for _, line := range []string{"echo good >state; exit 1", c.line} {
-				f := newFixture(t, workdir.Config{}, tasks.Task{Shell: line, Grace: c.grace, Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}}})
+				f := newFixture(t, workdir.Config{}, tasks.Task{Shell: line, Added: tasks.Added{Grace: c.grace}, Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}}})
 				saver.Attach(&f.attempt)
 
 				ready := f.out.await("ready")

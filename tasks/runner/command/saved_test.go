@@ -31,7 +31,7 @@ func TestStoppedTaskReturnsSavedFiles(t *testing.T) {
 		{"kill", "touch state; " + saves, tasks.StopKill, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := newFixture(t, workdir.Config{}, tasks.Task{Shell: c.line, Outputs: []string{"state"}, Grace: time.Minute})
+			f := newFixture(t, workdir.Config{}, tasks.Task{Shell: c.line, Outputs: []string{"state"}, Added: tasks.Added{Grace: time.Minute}})
 			ready := f.out.await("ready")
 			ctx, cancel := context.WithCancelCause(t.Context())
 			go func() {

@@ -69,11 +69,11 @@ func TestRunOutcome(t *testing.T) {
 	}{
 		{"JSON", tasks.Task{Name: "sum", Args: args(`{"A":1,"B":2}`)}, tasks.OK, "", "3"},
 		{"no arguments", tasks.Task{Name: "sum"}, tasks.OK, "", "0"},
-		{"msgpack", tasks.Task{Name: "sum", Packed: pack(t, pair{3, 4})}, tasks.OK, "", "7"},
+		{"msgpack", tasks.Task{Name: "sum", Added: tasks.Added{Packed: pack(t, pair{3, 4})}}, tasks.OK, "", "7"},
 		{"too many arguments", tasks.Task{Name: "sum", Args: args("1", "2")}, tasks.BadInput, "arguments of sum: expected one argument, got 2", "null"},
 		{"wrong type", tasks.Task{Name: "sum", Args: args(`"x"`)}, tasks.BadInput, "arguments of sum: json:", "null"},
 		{"broken JSON", tasks.Task{Name: "sum", Args: args(`{`)}, tasks.BadInput, "arguments of sum:", "null"},
-		{"broken msgpack", tasks.Task{Name: "sum", Packed: []byte{0xc1, 0xff}}, tasks.BadInput, "arguments of sum:", "null"},
+		{"broken msgpack", tasks.Task{Name: "sum", Added: tasks.Added{Packed: []byte{0xc1, 0xff}}}, tasks.BadInput, "arguments of sum:", "null"},
 		{"unknown", tasks.Task{Name: "nope"}, tasks.NoFunction, `no function "nope" is registered`, "null"},
 		{"error", tasks.Task{Name: "fail"}, tasks.Failed, "no luck  [2J", "null"},
 		{"panic", tasks.Task{Name: "panic", Args: args(`"!"`)}, tasks.Panic, "panic: at the disco !", "null"},
@@ -84,7 +84,7 @@ func TestRunOutcome(t *testing.T) {
 		{"echo nothing", tasks.Task{Name: function.Echo}, tasks.OK, "", "null"},
 		{"echo one", tasks.Task{Name: function.Echo, Args: args(`{"a": [1, 1e400]}`)}, tasks.OK, "", `{"a": [1, 1e400]}`},
 		{"echo several", tasks.Task{Name: function.Echo, Args: args(`1`, `"<"`, `null`)}, tasks.OK, "", `[1,"<",null]`},
-		{"echo msgpack", tasks.Task{Name: function.Echo, Packed: pack(t, []int{1, 2})}, tasks.OK, "", `[1,2]`},
+		{"echo msgpack", tasks.Task{Name: function.Echo, Added: tasks.Added{Packed: pack(t, []int{1, 2})}}, tasks.OK, "", `[1,2]`},
 		{"echo broken", tasks.Task{Name: function.Echo, Args: args(`{`)}, tasks.BadInput, "invalid character", "null"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -200,7 +200,7 @@ func TestNoopAllocatesNothing(t *testing.T) {
 	suite.LimitsAllocations(t)
 
 	r := function.NewRegistry()
-	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Packed: []byte{0xc0}}}
+	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
 	if n := testing.AllocsPerRun(100, func() { r.Run(t.Context(), a) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -208,7 +208,7 @@ func TestNoopAllocatesNothing(t *testing.T) {
 
 func BenchmarkNoop(b *testing.B) {
 	r := function.NewRegistry()
-	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Packed: []byte{0xc0}}}
+	a := &tasks.Attempt{Task: &tasks.Task{Name: function.Noop, Added: tasks.Added{Packed: []byte{0xc0}}}}
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 	b.ReportAllocs()

@@ -51,7 +51,7 @@ func FuzzRun(f *testing.F) {
 	f.Add("no\x1bsuch", []byte{}, true)
 	f.Fuzz(func(t *testing.T, name string, b []byte, isPacked bool) {
 		bounds.Input(t, b)
-		task := tasks.Task{Kind: tasks.Function, Name: name, Packed: b}
+		task := tasks.Task{Kind: tasks.Function, Name: name, Added: tasks.Added{Packed: b}}
 		if !isPacked {
 			task.Packed = nil
 			for a := range bytes.SplitSeq(b, []byte("\n")) {

@@ -122,7 +122,7 @@ func TestPinnedRunFetchesOnce(t *testing.T) {
 			w, _ := newCachingWorker(t, false)
 			r := newRepo(t)
 			task := tasks.Task{Kind: tasks.Git, URL: r.url(), Ref: r.git("rev-parse", "main"), Setup: setup, Shell: "git tag -l 'new*'"}
-			task.Metadata = map[string]string{git.PinnedKey: "digest"}
+			task.Notes = task.Notes.With(git.PinnedKey, "digest")
 
 			wantTags := func(run tasks.ID, want string) (stderr string) {
 				t.Helper()

@@ -106,7 +106,7 @@ func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.
 		return process.Failure(ctx, err)
 	}
 
-	if a.Task.Metadata[PinnedKey] != "" {
+	if a.Task.Notes[PinnedKey] != "" {
 		r.updateForRun(ctx, a, url)
 	}
 

@@ -19,9 +19,9 @@ func TestSharedPartHasItsFields(t *testing.T) {
 // notInKey lists the fields of a task in which two calls may differ and still share a process, by reason.
 var notInKey = map[string]string{
 	"they belong to one call": "Name Args Packed ArgInBlob FileValue KeepFailed Outputs OutputsAlways OutputsTemp PackOutputs Always Discard " +
-		"UsesSlot InputText Origin Draft By RunName Awaited Bound Depth",
+		"Metadata UsesSlot InputText Origin Draft By RunName Awaited Bound Depth",
 	"a call cannot have them":                "Argv Shell Ship Content Pre Post Source Dir Stdin StdinStream Terminal Checkpoint Entrypoint",
-	"they count in another form, or in part": "Metadata JobInputs Need SecretEnv Tree",
+	"they count in another form, or in part": "Notes JobInputs Need SecretEnv Tree",
 }
 
 // A field that changes the process, and not the key, would let a call run in an interpreter that was started differently.
@@ -44,7 +44,7 @@ func TestEachFieldIsInKeyOrListed(t *testing.T) {
 	}
 
 	listed := strings.Fields(strings.Join(slices.Collect(maps.Values(notInKey)), " "))
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[tasks.Task]()) {
+	for _, field := range taskfields.Fields() {
 		if !slices.Contains(listed, field.Name) && keyWith(field.Name) == keyWith("") {
 			t.Errorf("Task.%s does not change the key of a warm interpreter; add it to keyOf, or to notInKey", field.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/outputs"
-	"github.com/scagent/scagent/tasks/runner/git"
 )
 
 // home is the work directory of an interpreter process. A goroutine waits inside workdir.Run until
@@ -127,7 +127,8 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t := *a.Task
 	t.PackOutputs = packsOutputs(&t)
 	t.Args = nil
-	t.Metadata = map[string]string{git.PinnedKey: t.Metadata[git.PinnedKey]}
+	t.Metadata = nil
+	t.Notes = taskmeta.Notes{taskmeta.GitRefs: t.Notes[taskmeta.GitRefs]}
 	outputs.Clear(&t)
 	t.KeepFailed = 0
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })

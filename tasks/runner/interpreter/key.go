@@ -101,7 +101,7 @@ func (k *key) addInput(in *tasks.Input) {
 // addEnvironment adds the repository, the home, the mounts, the image and the setup.
 func (k *key) addEnvironment(a *tasks.Attempt) {
 	t := a.Task
-	k.addTexts(t.URL, t.Ref, t.Metadata[git.PinnedKey], strconv.FormatBool(t.NoSubmodules))
+	k.addTexts(t.URL, t.Ref, t.Notes[git.PinnedKey], strconv.FormatBool(t.NoSubmodules))
 	if t.URL != "" && !git.IsCommit(t.Ref) {
 		k.addTexts(a.Run.String()) // the branch may have moved before the next run
 	}

@@ -65,12 +65,11 @@ func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 // task returns the part of the task that the function needs.
 func (r *request) task() *tasks.Task {
 	return &tasks.Task{
-		Kind:      tasks.Function,
-		Name:      r.Function,
-		Packed:    r.Packed,
-		Args:      r.Args,
-		Metadata:  r.Metadata,
-		FileValue: true,
+		Kind:     tasks.Function,
+		Name:     r.Function,
+		Args:     r.Args,
+		Metadata: r.Metadata,
+		Added:    tasks.Added{Packed: r.Packed, FileValue: true},
 	}
 }
 

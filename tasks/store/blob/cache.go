@@ -6,13 +6,13 @@ import (
 
 	"github.com/shirou/gopsutil/v4/disk"
 
+	"github.com/scagent/scagent/tasks/internal/taskmeta"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// SingleUseStdin is a key in a task's metadata. With any non-empty value, it says that no other
-// task reads the same standard input, so the worker does not cache it. It is only a hint: an older
-// worker caches the input within its budget.
-const SingleUseStdin = "scagent-single-use-stdin"
+// SingleUseStdin is a note of a task. It says that no other task reads the same standard input, so
+// the worker does not cache it.
+const SingleUseStdin = taskmeta.SingleUseStdin
 
 // DefaultCacheBytes returns the default limit for the results that a master retains in dir: 10 GiB,
 // or a tenth of the free disk space if that is less. Even on a full disk it allows up to 16 MiB,

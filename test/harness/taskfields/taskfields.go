@@ -4,6 +4,7 @@ package taskfields
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,8 +27,9 @@ const (
 
 // rows has the derived tasks in which each field is set.
 var rows = map[string]Derived{
-	"Kind":                           copies | CachedClone | Setup | ShippedCall,
-	"Name Packed Metadata FileValue": copies | ShippedCall,
+	"Kind":                  copies | CachedClone | Setup | ShippedCall,
+	"Name Packed FileValue": copies | ShippedCall,
+	"Metadata":              AroundClone | ShippedCall,
 	"Shell Env SecretEnv Mounts Grace Project": copies | Setup,
 	"Setup NoSubmodules":                       copies | CachedClone,
 
@@ -38,17 +40,23 @@ var rows = map[string]Derived{
 
 	"Outputs OutputsAlways OutputsTemp": 0,
 
-	"Argv Ship Content Interpreter URL Ref Pre Post Source Callee":     copies,
-	"Dir Stdin StdinStream Terminal JobInputs PackOutputs Discard":     copies,
-	"Image OwnHome HostHome Entrypoint Need UsesSlot ArgInBlob Always": copies,
-	"InputText Origin Draft By Owner RunName Awaited Bound Depth":      copies,
+	"Argv Ship Content Interpreter URL Ref Pre Post Source Callee":      copies,
+	"Dir Stdin StdinStream Terminal JobInputs PackOutputs Discard":      copies,
+	"Image OwnHome HostHome Entrypoint Need UsesSlot ArgInBlob Always":  copies,
+	"InputText Origin Draft By Owner RunName Awaited Bound Depth Notes": copies,
+}
+
+// Fields returns the fields of a task, including those of tasks.Added.
+func Fields() []reflect.StructField {
+	all := reflect.VisibleFields(reflect.TypeFor[tasks.Task]())
+	return slices.DeleteFunc(all, func(f reflect.StructField) bool { return f.Anonymous })
 }
 
 // Full returns a task in which no field is zero. It is not valid.
 func Full() *tasks.Task {
 	task := &tasks.Task{}
-	for i, field := range reflect.VisibleFields(reflect.TypeFor[tasks.Task]()) {
-		v := reflect.ValueOf(task).Elem().Field(i)
+	for _, field := range Fields() {
+		v := reflect.ValueOf(task).Elem().FieldByIndex(field.Index)
 		switch v.Kind() {
 		case reflect.Bool:
 			v.SetBool(true)
@@ -81,8 +89,8 @@ func Check(t *testing.T, d Derived, got *tasks.Task) {
 		}
 	}
 
-	for i, field := range reflect.VisibleFields(reflect.TypeFor[tasks.Task]()) {
-		v := reflect.ValueOf(*got).Field(i)
+	for _, field := range Fields() {
+		v := reflect.ValueOf(*got).FieldByIndex(field.Index)
 		want, hasRow := wanted[field.Name]
 		switch isSet := !v.IsZero(); {
 		case !hasRow:
