@@ -95,7 +95,7 @@ package agent
 //
 // # The path of a task
 //
-//	Submit (task_queue.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
+//	Submit (task_submit.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
 //
 // A link is the connection between a master and a worker. start_tasks.go connects the master and
 // the worker to the links.
