@@ -5,20 +5,28 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Container
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from ._answers import outcome_of, outcomes_of, outcomes_of_chunk, settle
 from ._bridge import Message
 from ._chunk_loop import CHUNK_SECONDS
 from ._chunks import ChunkSizes
 from ._interrupts import is_from_user
-from ._pickling import Pickled, ResultInput
+from ._pickling import Codec, Pickled, ResultInput
+from ._spool import Spool
 from ._sweep import GROUP_SECONDS, Slice, Sweep
 
-if TYPE_CHECKING:
-    from ._dispatch import Dispatcher
-
 MAX_GROUP_BYTES = 256 << 10
+
+
+class Sender(Protocol):
+    """What a call needs from the dispatcher that sends it."""
+
+    codec: Codec
+    spool: Spool
+
+    def interrupt(self, awaited: Container[object]) -> None:
+        """Handles Ctrl-C during a wait for the futures in awaited."""
 
 
 class Call(Future[Any]):
@@ -33,7 +41,7 @@ class Call(Future[Any]):
     is_stopped = False
     has_written = False  # whether the call changed project files
 
-    def __init__(self, dispatcher: Dispatcher) -> None:
+    def __init__(self, dispatcher: Sender) -> None:
         super().__init__()
         self.dispatcher = dispatcher
 
@@ -85,7 +93,7 @@ class Group(Call):
     The agent runs them one after another; see tasks/opaque/group.go.
     """
 
-    def __init__(self, dispatcher: Dispatcher, sweep: Sweep) -> None:
+    def __init__(self, dispatcher: Sender, sweep: Sweep) -> None:
         super().__init__(dispatcher)
         self.sweep = sweep
         self.count = 0
@@ -175,7 +183,7 @@ class Chunk(Group):
     """
 
     def __init__(
-        self, dispatcher: Dispatcher, sweep: Sweep, sizes: ChunkSizes
+        self, dispatcher: Sender, sweep: Sweep, sizes: ChunkSizes
     ) -> None:
         super().__init__(dispatcher, sweep)
         self._sizes = sizes

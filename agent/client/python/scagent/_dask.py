@@ -11,11 +11,12 @@ import dask
 import dask.core
 
 from ._dask_callbacks import observing
+from ._dask_cluster import Cluster
 from ._dask_plan import Plan
 from ._dask_run import Run
 from ._dask_survey import LocalPaths, Survey, UnsentPaths
 from ._dask_worker import TargetInMemory, run_dask_batch
-from ._executor import Executor, _View
+from ._submitter import View
 
 # By default, Dask shuffles through a local disk under any scheduler but its
 # own. That doesn't work across hosts.
@@ -30,13 +31,13 @@ def prefer_task_shuffle() -> None:
 
 
 def get(
-    pool: Executor, graph: Any, keys: Any, callbacks: Any = None, **_: object
+    pool: Cluster, graph: Any, keys: Any, callbacks: Any = None, **_: object
 ) -> Any:
     lazy = _view_of(pool, lazy=True)
     lazy._scans = False  # the project is scanned once for the whole graph
-    lazy._may_group = pool._may_group
-    pool._dispatcher.ask_for_scan()
-    pool._codec.settings.refresh()
+    lazy._may_group = pool.submitter._may_group
+    pool.submitter._dispatcher.ask_for_scan()
+    pool.submitter._codec.settings.refresh()
 
     tasks = _tasks_of(graph)
     with observing(tasks, callbacks) as observer:
@@ -49,7 +50,7 @@ def get(
         return Run(lazy, plan, observer).compute()
 
 
-def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
+def submit_batch(pool: Cluster, function: Any, *args: Any) -> Future[Any]:
     """Submits a batch from Dask's own scheduler, for scheduler=pool."""
     survey = Survey(args, _paths_of(pool))
     _check_path(pool, survey.path)
@@ -61,11 +62,12 @@ def submit_batch(pool: Executor, function: Any, *args: Any) -> Future[Any]:
     return _view_of(pool, lazy=False).submit(run_dask_batch, function, *args)
 
 
-def _view_of(pool: Executor, lazy: bool) -> _View:
+def _view_of(pool: Cluster, lazy: bool) -> View:
     # Older versions of Dask choose partitions by hash(), so all processes need
     # the same hash seed.
-    env = {**pool._about.get("env", {}), "PYTHONHASHSEED": pool._hash_seed}
-    return _View(pool, lazy, {"env": env})
+    own = pool.submitter._about.get("env", {})
+    env = {**own, "PYTHONHASHSEED": pool.hash_seed}
+    return View(pool.submitter, lazy, {"env": env})
 
 
 def _tasks_of(graph: Any) -> dict[Any, Any]:
@@ -90,7 +92,7 @@ def _convert(tasks: dict[Any, Any]) -> dict[Any, Any]:
     return getattr(dask.core, "convert_legacy_graph", dict)(tasks)
 
 
-def _examine(pool: Executor, plan: Plan) -> list[Any]:
+def _examine(pool: Cluster, plan: Plan) -> list[Any]:
     """Inspects each task, and returns the keys of those that store arrays.
 
     It also checks for paths that workers may lack, and moves disk shuffles,
@@ -116,7 +118,7 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
             plan.here.add(key)
 
     if shuffles:
-        pool._codec.notices.once(
+        pool.submitter._codec.notices.once(
             "shuffle",
             "groupby downloads its data to shuffle it on this host's disk"
             "; hint: to keep the data on the workers, pass shuffle='tasks'",
@@ -124,19 +126,19 @@ def _examine(pool: Executor, plan: Plan) -> list[Any]:
     return stores
 
 
-def _paths_of(pool: Executor) -> LocalPaths | UnsentPaths:
+def _paths_of(pool: Cluster) -> LocalPaths | UnsentPaths:
     """Returns a matcher for the local paths that workers may lack."""
-    if not pool._project:
-        return LocalPaths([os.getcwd()], pool._inputs)
-    if pool._lacks_path:
-        return LocalPaths(pool._project.paths(), ["."])
-    return UnsentPaths(pool._project, pool._emptied)
+    if not pool.project:
+        return LocalPaths([os.getcwd()], pool.inputs)
+    if pool.lacks_path:
+        return LocalPaths(pool.project.paths(), ["."])
+    return UnsentPaths(pool.project, pool.emptied)
 
 
 # A path that workers may lack causes a warning. If no worker can mount the
 # project, a graph that contains its absolute path raises ValueError.
-def _check_path(pool: Executor, path: str | None) -> None:
-    if path and pool._lacks_path:
+def _check_path(pool: Cluster, path: str | None) -> None:
+    if path and pool.lacks_path:
         raise ValueError(
             f"This graph uses the path {path}, but no worker can mount the "
             "project there. Add a Linux worker that supports mount namespaces."
@@ -145,10 +147,10 @@ def _check_path(pool: Executor, path: str | None) -> None:
     if path:
         remedy = (
             "include it in the project"
-            if pool._project
+            if pool.project
             else "pass project=True"
         )
-        pool._codec.notices.once(
+        pool.submitter._codec.notices.once(
             "path",
             f"results may be wrong, because the graph uses {path}, which "
             "workers may not have"
@@ -156,12 +158,12 @@ def _check_path(pool: Executor, path: str | None) -> None:
         )
 
 
-def _store_here(pool: Executor, plan: Plan, stores: list[Any]) -> None:
+def _store_here(pool: Cluster, plan: Plan, stores: list[Any]) -> None:
     """Makes store tasks run in the caller instead of on workers.
 
     The constants that they depend on move too, since one may be the target.
     """
-    pool._codec.notices.once(
+    pool.submitter._codec.notices.once(
         "store",
         "the last steps of store() run locally, because its target is in "
         "this process"

@@ -12,7 +12,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Callable
 
-from ._bridge import Bridge, Message
+from ._bridge import Bridge
+from ._dask_cluster import Cluster
 from ._dispatch import Dispatcher
 from ._graph import Graph
 from ._iterables import are_passive
@@ -38,7 +39,7 @@ from ._repeats import freeze_repeated
 from ._script import check_guard
 from ._script_source import read_script
 from ._spool import File, Spool
-from ._submitter import Submitter
+from ._submitter import Submitter, View
 from ._variables import Variables, names_set_by
 from ._worker import SETTINGS
 
@@ -272,7 +273,7 @@ class Executor(Submitter):
         about = call_options(need, slots, timeout, retry)
         if outputs is not None:
             about["outputs"] = words_of(outputs)
-        return _View(self, lazy, about)
+        return View(self, lazy, about)
 
     def detach(self, fn: Callable[..., Any], *iterables: Iterable[Any]) -> Job:
         """Maps fn over the iterables as a job that outlives this process."""
@@ -310,12 +311,22 @@ class Executor(Submitter):
         from . import _dask
 
         _dask.prefer_task_shuffle()  # Dask picks a method before it calls get
-        return functools.partial(_dask.get, self)
+        return functools.partial(_dask.get, self._for_dask())
 
     def _submit_for_dask(self, fn: object, *args: Any) -> Any:
         from . import _dask
 
-        return _dask.submit_batch(self, fn, *args)
+        return _dask.submit_batch(self._for_dask(), fn, *args)
+
+    def _for_dask(self) -> Cluster:
+        return Cluster(
+            submitter=self,
+            hash_seed=self._hash_seed,
+            inputs=self._inputs,
+            project=self._project,
+            emptied=self._emptied,
+            lacks_path=self._lacks_path,
+        )
 
     def shutdown(
         self, wait: bool = True, *, cancel_futures: bool = False
@@ -331,14 +342,6 @@ class Executor(Submitter):
         if isinstance(error, KeyboardInterrupt):
             self._dispatcher.stop()
         self.shutdown()
-
-
-class _View(Submitter):
-    """Submits calls with its own options, and keeps its executor alive."""
-
-    def __init__(self, executor: Executor, lazy: bool, about: Message) -> None:
-        super().__init__(executor._graph, lazy, {**executor._about, **about})
-        self._executor = executor
 
 
 def _sets_lock_of_tqdm(initializer: object) -> bool:

@@ -99,7 +99,7 @@ class LazyCall(Call):
         if value is not _ON_WORKER:
             return value
 
-        if self.dispatcher.is_receiving_thread():
+        if self.node.graph.dispatcher.is_receiving_thread():
             raise RuntimeError(
                 "Can't download a lazy result in the callback of a future "
                 "that isn't lazy. Call result() outside the callback."
@@ -126,15 +126,16 @@ class LazyCall(Call):
         return error
 
     def _begin_fetch(self) -> Call:
-        if self.dispatcher.is_closing() and not self.dispatcher.broken:
+        dispatcher = self.node.graph.dispatcher
+        if dispatcher.is_closing() and not dispatcher.broken:
             raise RuntimeError(
                 "Can't download a lazy result after shutdown. "
                 "Call result() before the executor shuts down."
             )
 
-        fetching = Call(self.dispatcher)
+        fetching = Call(dispatcher)
         fetching.set_running_or_notify_cancel()
-        self.dispatcher.expect(fetching)
+        dispatcher.expect(fetching)
 
         self.node.graph.later(self.node.fetch, fetching)
         return fetching

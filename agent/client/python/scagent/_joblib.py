@@ -19,8 +19,9 @@ from joblib.parallel import (
 )
 
 from ._errors import BrokenPool
-from ._executor import Executor, _View
+from ._executor import Executor
 from ._options import THREAD_VARIABLES
+from ._submitter import View
 from ._versions import Versions
 from ._worker import Call, run_batch, run_initializers
 
@@ -142,7 +143,7 @@ class Backend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
 
         self.parallel = parallel
         executor = self._executor_for({**self._defaults, **options})
-        self._view = _View(executor, False, {"env": self._thread_limits()})
+        self._view = View(executor, False, {"env": self._thread_limits()})
         return _count_jobs(n_jobs, lambda: executor)
 
     def _executor_for(self, options: dict[str, Any]) -> Executor:

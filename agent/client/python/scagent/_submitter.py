@@ -281,6 +281,16 @@ class Submitter(concurrent.futures.Executor):
         return (value for chunk in results for value in chunk)
 
 
+class View(Submitter):
+    """Submits calls with its own options, and keeps its executor alive."""
+
+    def __init__(
+        self, executor: Submitter, lazy: bool, about: Message
+    ) -> None:
+        super().__init__(executor._graph, lazy, {**executor._about, **about})
+        self._executor = executor
+
+
 def _is_loaded_once(frozen: object) -> bool:
     """Reports whether all calls of a process get the same callable anyway."""
     return type(frozen) is Definition or is_stateless(frozen)
