@@ -27,8 +27,8 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/store/blob"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/reuse"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
@@ -52,7 +52,7 @@ type taskFiles struct {
 	version *master.JobFileVersion
 	basis   string
 	doubt   string
-	byPath  map[string]tasks.Input // keyed by the task's output path; each Name comes from tree.ArrivalName
+	byPath  map[string]tasks.Input // keyed by the task's output path; each Name comes from filetree.ArrivalName
 }
 
 // named returns all files with their final names. If several tasks produced the same path, each
@@ -284,7 +284,7 @@ func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
 	}
 	defer content.Close()
 
-	r := tree.NewReader(content)
+	r := filetree.NewReader(content)
 	for {
 		e, note, err := r.Next()
 		if err == io.EOF {
@@ -304,7 +304,7 @@ func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
 }
 
 // addEntry adds the current entry of a tree.
-func (c *taskCopier) addEntry(ctx context.Context, r *tree.Reader, e *tree.Entry) error {
+func (c *taskCopier) addEntry(ctx context.Context, r *filetree.Reader, e *filetree.Entry) error {
 	in := tasks.Input{Mode: uint32(e.Mode), ModTime: e.ModTime}
 	if !e.Mode.IsRegular() {
 		in.Inline = []byte(e.Target)
@@ -347,6 +347,6 @@ func (c *taskCopier) add(path string, in tasks.Input) {
 	if earlier := c.byPath[path]; earlier.Blob != "" { // the result lists the path twice
 		c.blobs.Release(earlier.Blob)
 	}
-	in.Name = tree.ArrivalName(path, c.task.State, &c.origin)
+	in.Name = filetree.ArrivalName(path, c.task.State, &c.origin)
 	c.byPath[path] = in
 }

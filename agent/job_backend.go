@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/reuse"
 )
 

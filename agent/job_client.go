@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // addProject adds the project p, which may be nil, to the part that all tasks of the job share. It
@@ -37,7 +37,7 @@ func (s *jobSender) inputsOf(files []File) []transfer.InputFile {
 	inputs := inputsOf(files)
 	for i, f := range files {
 		if s.project != nil && f.Name == "" {
-			dir, _ := tree.RealPath(filepath.Dir(f.Path)) // an error is reported later, when the file is packed
+			dir, _ := filetree.RealPath(filepath.Dir(f.Path)) // an error is reported later, when the file is packed
 			inputs[i].Name = filepath.Join(dir, filepath.Base(f.Path))
 		}
 	}

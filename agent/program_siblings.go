@@ -242,7 +242,7 @@ func (s *siblings) keyOwner(ctx context.Context, key string) (node string, err e
 }
 
 // earlierHolder returns the agent in this process that stores key outside the keys directory, or
-// nil. Such keys come from older releases, in which each directory stored its own.
+// nil. Such keys were stored when each directory had its own.
 func (s *siblings) earlierHolder(key string, keys home.ProgramDir) (holder *Agent) {
 	agents := s.agentsOr(s.a)
 	if len(agents) == 1 && s.a.home.StateDir == keys.Path { // the usual case
@@ -262,7 +262,7 @@ func (s *siblings) earlierHolder(key string, keys home.ProgramDir) (holder *Agen
 }
 
 // cancelDoubledSchedules cancels schedules in other directories if the keys directory has a
-// schedule with the same key. Such duplicates come from older releases, in which each directory
+// schedule with the same key. Such duplicates date from when each directory
 // stored its own keys.
 func (s *siblings) cancelDoubledSchedules() {
 	keys, _ := s.findKeys()

@@ -23,7 +23,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 const (
@@ -293,7 +293,7 @@ func (w *simWorld) command(t *simTask, upload func([]byte) tasks.Content) tasks.
 // pack returns a tree with files.
 func (w *simWorld) pack(files []*simContent) []byte {
 	var packed bytes.Buffer
-	writer := tree.NewWriter(&packed)
+	writer := filetree.NewWriter(&packed)
 	path := filepath.Join(w.dir, "packed")
 
 	for i, c := range files {
@@ -301,7 +301,7 @@ func (w *simWorld) pack(files []*simContent) []byte {
 		f, err := os.Open(path)
 		w.must(err)
 
-		_, err = writer.File(&tree.Entry{Name: simTreeName(i), Mode: 0o644, ModTime: time.Now(), Size: int64(len(c.data))}, f)
+		_, err = writer.File(&filetree.Entry{Name: simTreeName(i), Mode: 0o644, ModTime: time.Now(), Size: int64(len(c.data))}, f)
 		f.Close()
 		w.must(err)
 	}

@@ -27,8 +27,8 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -312,7 +312,7 @@ const hostFile = "host"
 type hostID struct {
 	Machine string   `json:"machine"` // hash of the machine's ids and the path
 	Cards   []string `json:"cards"`   // hardware addresses
-	Name    string   `json:"name"`    // the host name; empty if an older version wrote the file
+	Name    string   `json:"name"`    // the host name; empty in old files
 }
 
 // hostIDOf returns the hostID of this machine for a state directory.

@@ -10,7 +10,7 @@ import (
 )
 
 // namesFile is the file in the state directory that stores the hostNames. It is separate from
-// hostFile, because older releases overwrite that file.
+// hostFile.
 const namesFile = "names.json"
 
 // maxNames limits hostNames.Names.
@@ -73,7 +73,7 @@ func readHostNames(stateDir string) (h hostNames) {
 	return h
 }
 
-// namesOfLastStart returns the host name from the last start, for a directory of an older release,
+// namesOfLastStart returns the host name from the last start, for a directory without that list,
 // which has no namesFile. It returns the zero value if the name is unknown.
 func namesOfLastStart(h *home.Home) hostNames {
 	last, _ := readHostID(h.StateDir)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // OwnerName returns the job owner, as USER@HOST, for a user on this host. If user is empty, as for

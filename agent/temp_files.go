@@ -44,7 +44,7 @@ func (f *jobFiles) addTemp(made *taskFiles, t *api.TaskStatus) {
 	made.basis = master.BasisOfFiles(t.TempUsed)
 	made.version = master.VersionOfTemp(t.ID, inputs)
 
-	for i := range t.TempDirs { // not part of made.version, because workers up to release 5 report no directories
+	for i := range t.TempDirs { // not part of made.version, because stored versions lack them
 		inputs = append(inputs, tempInput(t, &t.TempDirs[i]))
 	}
 

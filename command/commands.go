@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/demo"
 	"github.com/scagent/scagent/command/internal/install"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/mapcmd"
 	"github.com/scagent/scagent/command/internal/retry"
@@ -36,22 +36,22 @@ func commandGroups() []commandGroup {
 		{title: "Daily work", commands: []subcommand{
 			{name: "submit", synopsis: "run a command on one, some or all workers", action: submit.Command},
 			{name: "map", synopsis: "run a command once for each input, in parallel", action: mapcmd.Command},
-			{name: "tasks", synopsis: "list jobs and their tasks (alias: ps)", action: jobs.TasksCommand},
-			{name: "status", synopsis: "show the progress and details of a job or task", action: jobs.StatusCommand},
-			{name: "logs", synopsis: "print the output of a job or task", action: jobs.LogsCommand},
-			{name: "cancel", synopsis: "stop a job or task", action: jobs.CancelCommand},
+			{name: "tasks", synopsis: "list jobs and their tasks (alias: ps)", action: jobcmd.TasksCommand},
+			{name: "status", synopsis: "show the progress and details of a job or task", action: jobcmd.StatusCommand},
+			{name: "logs", synopsis: "print the output of a job or task", action: jobcmd.LogsCommand},
+			{name: "cancel", synopsis: "stop a job or task", action: jobcmd.CancelCommand},
 			{name: "members", synopsis: "list the hosts in the pool", action: admin.MembersCommand},
 			{name: "top", synopsis: "show a live view of the pool in the terminal", action: admin.TopCommand},
 		}},
 		{title: "More on jobs", commands: []subcommand{
-			{name: "attach", synopsis: "follow a job from the start: its output, files and exit status", action: jobs.AttachCommand},
-			{name: "wait", synopsis: "wait for jobs or tasks to finish, and exit as submit would", action: jobs.WaitCommand},
-			{name: "fetch", synopsis: "download the result files of a job", action: jobs.FetchCommand},
+			{name: "attach", synopsis: "follow a job from the start: its output, files and exit status", action: jobcmd.AttachCommand},
+			{name: "wait", synopsis: "wait for jobs or tasks to finish, and exit as submit would", action: jobcmd.WaitCommand},
+			{name: "fetch", synopsis: "download the result files of a job", action: jobcmd.FetchCommand},
 			{name: "retry", synopsis: "rerun the tasks of a job that did not succeed", action: retry.Command},
-			{name: "change", synopsis: "hold or release a job, or change its priority or -j limit", action: jobs.ChangeCommand},
-			{name: "forget", synopsis: "delete finished jobs and their files", action: jobs.ForgetCommand},
-			{name: "exec", synopsis: "run a command or a shell inside a task", action: jobs.ExecCommand},
-			{name: "forward", synopsis: "forward a port of a running task to this host", action: jobs.ForwardCommand},
+			{name: "change", synopsis: "hold or release a job, or change its priority or -j limit", action: jobcmd.ChangeCommand},
+			{name: "forget", synopsis: "delete finished jobs and their files", action: jobcmd.ForgetCommand},
+			{name: "exec", synopsis: "run a command or a shell inside a task", action: jobcmd.ExecCommand},
+			{name: "forward", synopsis: "forward a port of a running task to this host", action: jobcmd.ForwardCommand},
 		}},
 		{title: "Setting up a pool", commands: []subcommand{
 			{name: "demo", synopsis: "run sample jobs on a small pool inside this process", action: demo.Command(Run)},

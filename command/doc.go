@@ -1,6 +1,5 @@
 // Package command implements scagent's command line: it parses arguments, calls an agent and prints
-// the answer. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// the answer.
 //
 // Main looks up the subcommand in the table in commands.go and runs its action, a cmdutil.Action.
 // subcommand.Run then prints the action's error, if any, and chooses the exit status.

@@ -12,8 +12,8 @@ import (
 	"github.com/mitchellh/cli"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -34,7 +34,7 @@ func (c *subcommand) Run(args []string) int {
 		return status
 	case errors.As(err, new(cmdutil.UsageError)):
 		text := printable.Text(cmdutil.InTermsOfFlags(err.Error(), args))
-		if !message.HasHint(text) {
+		if !cmdmsg.HasHint(text) {
 			text += "; hint: for usage, see: scagent " + c.name + " -h"
 		}
 		c.env.Error("%s", text)

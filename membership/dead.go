@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // memberlist gives a suspect some seconds to refute the suspicion, because a busy process or a lossy

@@ -24,8 +24,7 @@
 //		}
 //	}
 //
-// Most other names, including [Pool] and [Config], are marked as being for scagent's own use. They
-// are building blocks of the agent, and aren't meant for direct use, though they stay compatible.
+// Most other names, including [Pool] and [Config], are marked as being for scagent's own use.
 //
 // # Members
 //

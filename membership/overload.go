@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 // A host without free CPUs reads acks late, so it would suspect healthy members. Each suspicion and

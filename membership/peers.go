@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (

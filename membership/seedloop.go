@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (

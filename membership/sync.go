@@ -3,8 +3,8 @@ package membership
 import (
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/internal/guard"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (

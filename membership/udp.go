@@ -81,7 +81,8 @@ func (d *delegate) AckPayload() []byte {
 	own, _ := p.tally.current()
 	tag := tagOfAddr(p.transport.self)
 
-	// A small pool ignores the figures in an ack, so send dummy figures, which are short and never newer than the figures in the
+	// A small pool ignores the figures in an ack, so send dummy figures, which are short and never
+	// newer than the figures in the
 	// metadata.
 	if p.isSmall() {
 		return own.encode(tag, figures{version: 1})

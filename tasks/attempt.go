@@ -48,7 +48,7 @@ type Attempt struct {
 	// in the Outcome.
 	Keep func(path string) (Content, error)
 	// KeepTemp is like Keep, but for a file that matches Task.OutputsTemp. It is set only if the
-	// task has such patterns, or if its return value stays on the worker (see package tasks/opaque).
+	// task has such patterns, or if its return value stays on the worker (see package tasks/aspect/opaque).
 	KeepTemp func(path string) (Content, error)
 	// Checkpoints saves the task's checkpoints. It is set only if Task.Checkpoint is.
 	Checkpoints CheckpointSaver

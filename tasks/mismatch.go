@@ -12,7 +12,7 @@ const (
 	MismatchUnavailable MismatchCode = "unavailable" // the worker is unavailable, except with Target.Force; Detail may say why
 	MismatchDraining    MismatchCode = "draining"    // the worker is draining, and accepts no new tasks
 	MismatchUndescribed MismatchCode = "undescribed" // the worker's description hasn't been received yet
-	MismatchTooOld      MismatchCode = "too_old"     // the worker's version doesn't support the options or the fact in Needs
+	MismatchTooOld      MismatchCode = "too_old"     // the worker's release is too old for what Needs names
 	MismatchUntrusted   MismatchCode = "untrusted"   // the worker has only a worker token; see Target.Trusted
 
 	MismatchKind        MismatchCode = "kind"        // the worker doesn't run the task kind in Needs

@@ -23,7 +23,7 @@ func JSONWord(s string) json.RawMessage {
 		case c == '"' || c == '\\':
 			b = append(b, '\\', c)
 		case c < ' ':
-			b = fmt.Appendf(b, `\u%04x`, c) // the only form of escape that Word understands in older versions
+			b = fmt.Appendf(b, `\u%04x`, c) // the only form of escape that Word understands
 		default:
 			b = append(b, c)
 		}

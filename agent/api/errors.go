@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/poolerr"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // Error is an error returned by the API. In a response, it is wrapped in an ErrorBody.

@@ -9,7 +9,7 @@ import (
 // HostTask is an element of GET /v1/here: a task that is running on the agent's host, whoever
 // submitted it. It omits the ID, because anyone who knows an ID can read or cancel the job.
 type HostTask struct {
-	Owner     string     `json:"owner,omitempty"` // USER@HOST, as claimed by the submitting node; empty for older nodes
+	Owner     string     `json:"owner,omitempty"` // USER@HOST, as claimed by the submitting node
 	From      string     `json:"from"`            // name of the node that has sent the task
 	Name      string     `json:"name,omitempty"`  // the job's name
 	Command   string     `json:"command"`

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
 // These query parameters accompany OwnerParameter, and carry the Hosts and Node of an

@@ -12,8 +12,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
-	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // StatusOf returns a task as clients see it. Output that is not UTF-8 is in the Base64 fields.

@@ -69,7 +69,7 @@ type TaskStatus struct {
 	LastLine string          `json:"last_line,omitempty"` // the last line of standard error, if the program failed
 	Attempts []AttemptStatus `json:"attempts,omitempty"`  // the last 21, if there were several; not in lists
 
-	Owner       string `json:"owner,omitempty"`        // USER@HOST; jobs of older versions have none
+	Owner       string `json:"owner,omitempty"`        // USER@HOST; some stored jobs have none
 	CancelledBy string `json:"cancelled_by,omitempty"` // USER@HOST
 
 	Image       string `json:"image,omitempty"`        // the name that the submitter gave

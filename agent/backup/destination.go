@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -30,13 +30,13 @@ func CheckDestination(dir, stateDir string) error {
 
 // isInside reports whether dir, which need not exist, is top or lies below it.
 func isInside(dir, top string) bool {
-	resolved, err := tree.RealPath(dir)
+	resolved, err := filetree.RealPath(dir)
 	if err != nil {
 		parent := filepath.Dir(dir)
 		return parent != dir && isInside(parent, top)
 	}
 
-	top, _ = tree.RealPath(top) // empty after an error, and nothing is within that
+	top, _ = filetree.RealPath(top) // empty after an error, and nothing is within that
 	return filename.WithinOnHost(resolved, top)
 }
 

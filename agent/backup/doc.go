@@ -1,5 +1,4 @@
-// Package backup copies the state directory of a running agent. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package backup copies the state directory of a running agent.
 //
 // The agent sends a tar archive (archive.go), and the command unpacks it with its own user's
 // permissions (destination.go). The copy contains the journal's records at a single moment and the

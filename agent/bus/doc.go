@@ -1,5 +1,4 @@
-// Package bus sends events between the nodes of a pool. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// Package bus sends events between the nodes of a pool.
 //
 // An event consists of a name (see CheckName), its sender's id, a Lamport time and at most 1 MiB of
 // Data. It is either broadcast to all members or sent directly to some of them. A direct event can

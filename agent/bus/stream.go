@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/bus/message"
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // pullPauses is the backoff after a failed pull.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks/errno"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // Client sends requests to one agent. Create one with Find or New. Its methods may be called from

@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
 // OwnedBy returns a client whose Runs and Tasks methods list only the jobs of one owner, written as

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // What classifies what an Asker found at an address.

@@ -1,6 +1,4 @@
-// Package doctor finds out why a node can't see another one, or gets no work. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package doctor finds out why a node can't see another one, or gets no work.
 //
 // An Asker connects to an address and identifies the program there (ask.go). PathMTU checks whether
 // packets as large as gossip packets reach a host (path.go). OpenPort returns the command that

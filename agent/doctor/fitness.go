@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 

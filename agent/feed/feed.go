@@ -1,6 +1,4 @@
-// Package feed delivers events to any number of readers, and never waits for a slow reader. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package feed delivers events to any number of readers, and never waits for a slow reader.
 //
 // A Feed numbers its events and remembers the most recent ones, so that a reader that lost its
 // connection can resume. Each reader has a Subscription with its own queue. When the queue is full,

@@ -1,6 +1,4 @@
-// Package home decides where each agent on a host keeps its files, and finds running agents. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package home decides where each agent on a host keeps its files, and finds running agents.
 //
 // Several agents can run on one host, even for the same user or in different network namespaces.
 // A new agent usually takes the lowest number, starting at 1, that no other agent of its user has.

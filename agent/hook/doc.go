@@ -1,5 +1,4 @@
-// Package hook runs commands when events happen. It is one of scagent's building blocks, and isn't
-// meant for direct use, though its exported names stay compatible.
+// Package hook runs commands when events happen.
 //
 // A Hook consists of a pattern for event names and a shell command. The command gets the event as a
 // line of JSON on its standard input, and the event's short fields in its environment (env.go). Its

@@ -1,6 +1,4 @@
-// Package invite lets a host join a secured pool with a code that the user copies to it. It is one
-// of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package invite lets a host join a secured pool with a code that the user copies to it.
 //
 // The command "scagent invite" creates an invitation on one node, and prints its [Code]. The
 // invited host connects to that node over TLS, proves that it knows the key in the code, and

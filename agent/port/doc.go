@@ -1,6 +1,5 @@
 // Package port listens on an agent's address, and hands each incoming connection to the listener
-// for its protocol. It is one of scagent's building blocks, and isn't meant for direct use, though
-// its exported names stay compatible.
+// for its protocol.
 //
 // An agent uses a single port number for TCP and UDP, so that a firewall needs only one rule. Open
 // binds both. Other packages get plain net.Listener and net.PacketConn values, and need not know

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 // LinkMagic is the first byte of a link, which is a connection that carries tasks.

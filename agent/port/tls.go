@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // ALPN returns the protocol name of the sort within TLS (RFC 7301), which is empty for SortTLS and

@@ -1,6 +1,5 @@
 // Package secret implements a cluster's secret and everything derived from it: the keys for gossip
-// and beacons, the nodes' certificates, and the signatures of HTTP requests. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// and beacons, the nodes' certificates, and the signatures of HTTP requests.
 //
 // # Secrets and tokens
 //

@@ -1,6 +1,4 @@
 // Package ui serves an agent's web page, which gets all its data from the local API (package api).
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
 //
 // The files are HTML, CSS and ES modules, served without a build step. They load nothing from other
 // sites. To read the code, start at page/main.js.

@@ -1,5 +1,4 @@
-// Package beacon finds other agents on the local network by multicast. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package beacon finds other agents on the local network by multicast.
 //
 // A Beacon sends announcements to a multicast group, and listens for other nodes' announcements. A
 // node of the same cluster that isn't in the pool yet is called a stranger. The Beacon reports

@@ -1,5 +1,4 @@
-// Package facts describes the machine on which an agent runs. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package facts describes the machine on which an agent runs.
 //
 // Collect returns the facts that every node publishes in the pool. Tasks select workers by them,
 // with queries such as facts.os == "linux" and facts.cpus >= 8. Interpreters returns the installed

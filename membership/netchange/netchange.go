@@ -1,6 +1,4 @@
-// Package netchange reports changes to this host's interfaces, addresses and routes. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package netchange reports changes to this host's interfaces, addresses and routes.
 package netchange
 
 import (

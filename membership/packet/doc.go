@@ -1,5 +1,4 @@
-// Package packet provides helpers for the binary messages between nodes. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package packet provides helpers for the binary messages between nodes.
 //
 // Reader and AppendText read and write fields. Numbers are varints as in encoding/binary, and
 // strings are preceded by their length in one byte. Window detects numbered messages that arrive

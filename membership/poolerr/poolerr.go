@@ -1,6 +1,5 @@
 // Package poolerr declares the errors of package membership that reach clients of the local API, so
-// that a client can compare them without linking memberlist. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// that a client can compare them without linking memberlist.
 package poolerr
 
 import "errors"

@@ -1,6 +1,5 @@
 // Package seal encrypts and authenticates datagrams between the nodes of a pool with a secret, and
-// rejects replays. It is one of scagent's building blocks, and isn't meant for direct use, though
-// its exported names stay compatible.
+// rejects replays.
 //
 // Each start of a sender is a session with its own AES key. The key is derived from the shared Key
 // by HKDF-Expand (RFC 5869), with "pkt/", the sender and the session as info. A counter serves as

@@ -1,6 +1,5 @@
 // Package tracker implements the HTTP API through which hosts find a pool without multicast, and a
-// client for it. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// client for it.
 //
 // A tracker is a member of the pool at a well-known address. It lists the pool's members and the
 // hosts that have announced themselves. Any HTTP client can use it:

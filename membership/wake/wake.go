@@ -1,6 +1,4 @@
-// Package wake provides small helpers for waking goroutines and waiting on channels. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package wake provides small helpers for waking goroutines and waiting on channels.
 package wake
 
 // Signal wakes the goroutine that receives from it. While nobody receives, several calls of Send count as one.

@@ -1,6 +1,4 @@
-// Package master queues tasks, assigns them to workers, retries them and stores their results. It
-// is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
+// Package master queues tasks, assigns them to workers, retries them and stores their results.
 //
 // A task belongs to the master to which it was submitted. Only that master changes its state, so
 // masters never have to agree with each other.

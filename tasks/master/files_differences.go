@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -78,9 +78,9 @@ func (k *resultKin) addTo(ctx context.Context, f *tasks.OutputFile) context.Cont
 // resultsKey returns the key in Config.Hints that stands for the latest results of a project. The
 // worker with those results is preferred, because the next version of the project contains their
 // files.
-func resultsKey(family string) hints.Key {
+func resultsKey(family string) holdings.Key {
 	sum := sha256.Sum256([]byte(family))
-	return hints.Key(sum[:len(hints.Key{})])
+	return holdings.Key(sum[:len(holdings.Key{})])
 }
 
 // noteLatestResults records that node, and no other worker, has the latest results of a project.

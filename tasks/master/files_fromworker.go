@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // keptChanges tracks the size of the project changes that a run has kept from unsuccessful tasks
@@ -123,7 +123,7 @@ func (f *outputFetch) dropKeptChanges() bool {
 
 func treeWithoutChanges() []byte {
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed) // writing to a buffer can't fail
+	w := filetree.NewWriter(&packed) // writing to a buffer can't fail
 	w.NotePartial()
 	w.Close()
 	return packed.Bytes()

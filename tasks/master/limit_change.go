@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // A change can replace the number in a shared limit. As after any change, the waiting tasks go

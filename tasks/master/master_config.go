@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/retention/rules"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -34,7 +34,7 @@ type Config struct {
 	// Contents stores the inputs and outputs that tasks refer to by hash. Default: NoContents.
 	Contents Contents
 	// Hints records which workers have which contents. Default: a private table.
-	Hints *hints.Table
+	Hints *holdings.Table
 
 	// Failed reports whether the pool still lists a worker as failed. While it does, submissions
 	// that would have targeted the worker report it as missing. It must not block. Default: it

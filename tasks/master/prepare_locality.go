@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -26,7 +26,7 @@ type placing struct {
 	lacksJobFiles bool // the files from earlier jobs haven't been added yet
 	hasHeld       bool // it uses results of calls that stayed on their workers, see opaque.AddHeld
 
-	resultsKey hints.Key // the entry in Files for the project's latest results; zero without a project
+	resultsKey holdings.Key // the entry in Files for the project's latest results; zero without a project
 }
 
 // describeFiles sets t.extra.placing, if it matters which workers already have the inputs of t.
@@ -71,7 +71,7 @@ func (t *task) describeSiblings(what *tasks.Task) {
 	}
 
 	sum := sha256.Sum256([]byte(t.run.id.String() + label))
-	extra.placing.AddSiblings(hints.Key(sum[:]))
+	extra.placing.AddSiblings(holdings.Key(sum[:]))
 }
 
 // addResultsOf makes the task prefer the worker with its project's latest results. This needs its
@@ -93,8 +93,8 @@ func (p *placing) addResultsOf(what *tasks.Task) {
 // that has prepared them does not need their contents.
 func placingFiles(what *tasks.Task) (files []schedule.File) {
 	add := func(c *tasks.Content) {
-		if c != nil && c.Blob != "" && c.Size >= hints.MinBytes {
-			files = append(files, schedule.File{Key: hints.KeyOf(c.Blob), Bytes: c.Size})
+		if c != nil && c.Blob != "" && c.Size >= holdings.MinBytes {
+			files = append(files, schedule.File{Key: holdings.KeyOf(c.Blob), Bytes: c.Size})
 		}
 	}
 
@@ -158,7 +158,7 @@ func (t *task) placeNear(what *tasks.Task, p *placing) {
 	p.List = placingFiles(what)
 	for _, in := range what.Inputs {
 		if in.Holder != "" {
-			t.run.m.cfg.Hints.Note(hints.KeyOf(in.Blob), in.Holder)
+			t.run.m.cfg.Hints.Note(holdings.KeyOf(in.Blob), in.Holder)
 		}
 	}
 }
@@ -190,17 +190,17 @@ func (m *Master) isOtherHostLocked(node string) bool {
 // noteResultHeld records that the worker has an output file that was just downloaded as c, and
 // tells the worker its hash so that it can cache the file. name is the worker's name for it.
 //
-// Outside projects, only files of at least hints.MinBytes are tracked. A project's results of up to
+// Outside projects, only files of at least holdings.MinBytes are tracked. A project's results of up to
 // 32 KiB in total are sent inline, so they aren't cached either.
 func (f *outputFetch) noteResultHeld(name string, c *tasks.Content) {
 	isOfProject := f.kin.family != ""
-	isWorthKeeping := c.Size >= hints.MinBytes || isOfProject
+	isWorthKeeping := c.Size >= holdings.MinBytes || isOfProject
 	if !isWorthKeeping || f.t.Class.Kind() == tasks.Function { // a function returns only its value
 		return
 	}
 
 	m := f.w.m
-	m.cfg.Hints.Note(hints.KeyOf(c.Blob), f.w.ID)
+	m.cfg.Hints.Note(holdings.KeyOf(c.Blob), f.w.ID)
 	if isOfProject {
 		m.noteLatestResults(f.kin.family, f.w.ID)
 	}
@@ -222,11 +222,11 @@ func (w *worker) askInventory() {
 
 	w.inventoryOf = w.link.Peer().Boot
 	w.awaitsInventory = true
-	w.link.SendAskInventory(hints.MinContents / len(w.m.roster.workers))
+	w.link.SendAskInventory(holdings.MinContents / len(w.m.roster.workers))
 }
 
 // Inventory notes the contents that a worker holds, if it was asked for them.
-func (m *Master) Inventory(l *wire.Link, keys []hints.Key) {
+func (m *Master) Inventory(l *wire.Link, keys []holdings.Key) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 

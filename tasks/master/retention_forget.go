@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/master/internal/refusal"
 	"github.com/scagent/scagent/tasks/master/internal/retention"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // Forget removes the ended job that r belongs to, including its results. If the job succeeded, its

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // isEmptyInDoubt reports whether a successful result is empty, and there are signs that the task
@@ -31,7 +31,7 @@ func (t *task) mayHaveEmptyFile(f tasks.OutputFile) bool {
 		return listing.blob != f.Blob || listing.files == nil || slices.ContainsFunc(listing.files, t.mayHaveEmptyFile)
 	}
 
-	for entries := tree.NewReader(bytes.NewReader(f.Inline)); ; {
+	for entries := filetree.NewReader(bytes.NewReader(f.Inline)); ; {
 		e, note, err := entries.Next()
 		if err != nil {
 			return err != io.EOF

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 func lineFromUnix(line string, change ...func(*tasks.Options)) tasks.Submission {

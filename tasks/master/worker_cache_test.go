@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/life"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 

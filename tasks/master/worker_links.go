@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/membership/backoff"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"

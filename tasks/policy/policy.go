@@ -1,7 +1,6 @@
 // Package policy defines the limits that a worker sets for tasks, whatever a master requests. They
 // come from a file and from flags on the worker's own host. Some of its types appear in scagent's
-// API. Apart from those, it is one of scagent's building blocks, and isn't meant for direct use,
-// though its exported names stay compatible.
+// API.
 //
 // The file contains one JSON object. All keys are optional, and without them everything is allowed
 // and nothing is limited. An unknown key is an error. An empty list is treated like a missing one,

@@ -1,6 +1,5 @@
 // Package project defines the conventions that the submitter and the worker share for a
-// tasks.Project, the directory that -project copies to workers. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// tasks.Project, the directory that -project copies to workers.
 //
 // A project's files are stored in a few tree archives, called parts, and package listing makes sure
 // that only their new files are transferred. Each part is an input of the task with a reserved

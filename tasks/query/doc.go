@@ -1,5 +1,4 @@
-// Package query implements the expressions that select workers. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package query implements the expressions that select workers.
 //
 // A Query is compiled once from text with Compile, and then matched against many nodes with
 // Query.Match:

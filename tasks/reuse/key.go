@@ -1,6 +1,5 @@
 // Package reuse decides which tasks are equal, so that tasks.Options.Reuse can return a stored
-// result instead of running a task again. It is one of scagent's building blocks, and isn't meant
-// for direct use, though its exported names stay compatible.
+// result instead of running a task again.
 package reuse
 
 import (
@@ -12,9 +11,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
-	"github.com/scagent/scagent/tasks/ownership"
-	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 	"github.com/scagent/scagent/tasks/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/reuse/digest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // This file has a circuit breaker for each program and worker (M. Nygard, "Release It!", 2007, 5.2). If tasks with the

@@ -1,6 +1,5 @@
 // Package schedule decides which worker runs which task, and when. It does no I/O, starts no
-// goroutines and reads no clock. It is one of scagent's building blocks, and isn't meant for direct
-// use, though its exported names stay compatible.
+// goroutines and reads no clock.
 //
 // The caller reports events: a worker changes (Scheduler.Update), or a task is queued (Queue),
 // leaves its worker (Release) or ends (Count). It then carries out the decisions that Actions

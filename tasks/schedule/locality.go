@@ -3,7 +3,7 @@ package schedule
 import (
 	"slices"
 
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // This file steers tasks to the workers that already have their inputs. It only chooses among the
@@ -32,7 +32,7 @@ const (
 
 // File is an input of a task.
 type File struct {
-	Key   hints.Key
+	Key   holdings.Key
 	Bytes int64
 }
 
@@ -41,12 +41,12 @@ type Files struct {
 	List   []File
 	passed int // how many later tasks have overtaken the task
 
-	siblings hints.Key // the key passed to AddSiblings, or zero
+	siblings holdings.Key // the key passed to AddSiblings, or zero
 }
 
 // AddSiblings makes tasks with the same key prefer the same worker. The key is treated as an extra
 // input file, which a worker is assumed to have as soon as it gets one of those tasks.
-func (f *Files) AddSiblings(key hints.Key) {
+func (f *Files) AddSiblings(key holdings.Key) {
 	f.siblings = key
 	f.List = append(f.List, File{Key: key, Bytes: MinSavedBytes})
 }
@@ -54,7 +54,7 @@ func (f *Files) AddSiblings(key hints.Key) {
 // attractSiblings records that t is going to w, so that tasks with the same AddSiblings key prefer
 // w.
 func (s *Scheduler) attractSiblings(t *Task, w *Worker) {
-	if files := s.filesOf(t); files != nil && files.siblings != (hints.Key{}) {
+	if files := s.filesOf(t); files != nil && files.siblings != (holdings.Key{}) {
 		s.Hints.Note(files.siblings, w.ID)
 	}
 }
@@ -214,7 +214,7 @@ func (s *Scheduler) affinityOf(t *Task, w *Worker) affinity {
 func (s *Scheduler) lackingBytes(files *Files, w *Worker) (n int64) {
 	for _, f := range files.List {
 		holders := s.Hints.Holders(f.Key)
-		if len(holders) < hints.MaxHolders && !slices.Contains(holders, w.ID) {
+		if len(holders) < holdings.MaxHolders && !slices.Contains(holders, w.ID) {
 			n += f.Bytes
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // placed is a table whose tasks have an input each.
@@ -18,7 +18,7 @@ type placed struct {
 // newPlaced returns idle workers.
 func newPlaced(slots ...int) *placed {
 	b := &placed{newTable(slots...), map[*Task]*Files{}}
-	b.s.Hints = &hints.Table{}
+	b.s.Hints = &holdings.Table{}
 	b.s.FilesOf = func(t *Task) *Files { return b.files[t] }
 	b.steps()
 	return b
@@ -37,7 +37,7 @@ func newBusy() *placed {
 func (b *placed) heldBy(holders ...string) func(*Task, *tasks.Submission) {
 	return func(t *Task, _ *tasks.Submission) {
 		t.Inputs = uint16(len(b.files) + 1)
-		key := hints.KeyOf(fmt.Sprintf("%032x", t.Inputs))
+		key := holdings.KeyOf(fmt.Sprintf("%032x", t.Inputs))
 		b.files[t] = &Files{List: []File{{key, MinSavedBytes}}}
 		for _, id := range holders {
 			b.s.Hints.Note(key, id)
@@ -125,7 +125,7 @@ func TestNewInputsKeepTheirOrder(t *testing.T) {
 func (b *placed) siblingOf(family byte) func(*Task, *tasks.Submission) {
 	return func(t *Task, _ *tasks.Submission) {
 		b.files[t] = &Files{}
-		b.files[t].AddSiblings(hints.Key{family})
+		b.files[t].AddSiblings(holdings.Key{family})
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // Scheduler assigns one master's queued tasks to its workers. It is not safe for concurrent use.
@@ -18,7 +18,7 @@ type Scheduler struct {
 	// FilesOf returns a task's input files or nil, and must return the same value each time. Hints
 	// records which workers have those files. Either both fields are set, or both are nil.
 	FilesOf func(*Task) *Files
-	Hints   *hints.Table
+	Hints   *holdings.Table
 
 	now        time.Time // the time passed to the last call of Actions
 	actions    []Action  // decisions that Actions hasn't yielded yet

@@ -1,5 +1,4 @@
-// Package wire carries tasks, their output and their results between nodes. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package wire carries tasks, their output and their results between nodes.
 //
 // Two nodes share one connection, the Link, which either of them may open. Both send offers and
 // results over it, because each can be a master of the other. The Hub manages all of a node's
@@ -9,7 +8,8 @@
 //
 // The formats are described next to the code that decodes them:
 //   - frame.go: the layout of each frame, and when it is sent
-//   - task.go: the encoding of a task, called its spec, and the pipes of shipped programs
+//   - task.go: the format of a task, called its spec, and the pipes of shipped programs
+//   - task_encode.go and task_decode.go: its encoding and decoding
 //   - outcome.go: the values of functions
 //
 // For speed, frames are encoded by hand rather than with a serialization library.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -85,7 +85,7 @@ func FuzzBursts(f *testing.F) {
 		appendDropped(nil, k, Stdout, 9),
 		appendHolders(nil, make([]Holder, 2)),
 		appendAskInventory(nil, 9),
-		appendInventory(nil, make([]hints.Key, 2)),
+		appendInventory(nil, make([]holdings.Key, 2)),
 		appendHashed(nil, testCopy.Blob, testCopy.Blob),
 		appendSpeed(nil, 9),
 	)

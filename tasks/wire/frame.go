@@ -199,7 +199,8 @@ type frameType uint8
 //   - An attempt's window is 256 KiB on each new link. When the master's readers have consumed a
 //     whole window within two round trips, it sends "widen" with twice the size. It repeats the
 //     last size after "reattach". A window is at most 4 MiB, and all windows of a master or of a
-//     worker grow by at most 32 MiB in total. A worker may use less than the full size, so a master sends "window" at the latest when it has
+//     worker grow by at most 32 MiB in total. A worker may use less than the full size, so a master
+//     sends "window" at the latest when it has
 //     consumed 192 KiB.
 //   - For a durable attempt without a terminal, a worker keeps all output in a spool until the
 //     "ack". It resumes at the offset that "reattach" gives, even if that is 0, and within the

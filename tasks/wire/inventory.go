@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // MaxInventory is the most entries in an inventory, which is a worker's list of its cached
@@ -24,7 +24,7 @@ type CacheHandler interface {
 // InventoryHandler is implemented by a FromWorker that asks for inventories.
 type InventoryHandler interface {
 	// Inventory lists the cached contents that the worker used most recently.
-	Inventory(l *Link, keys []hints.Key)
+	Inventory(l *Link, keys []holdings.Key)
 }
 
 // SendAskInventory asks a worker which contents it holds.
@@ -33,7 +33,7 @@ func (l *Link) SendAskInventory(most int) error {
 }
 
 // SendInventory answers with at most MaxInventory keys.
-func (l *Link) SendInventory(keys []hints.Key) error {
+func (l *Link) SendInventory(keys []holdings.Key) error {
 	return l.send(func(b []byte) []byte { return appendInventory(b, keys) })
 }
 
@@ -48,7 +48,7 @@ func appendAskInventory(b []byte, most int) []byte {
 	return end(b, at)
 }
 
-func appendInventory(b []byte, keys []hints.Key) []byte {
+func appendInventory(b []byte, keys []holdings.Key) []byte {
 	b, at := begin(b, typeInventory)
 	for _, k := range keys {
 		b = append(b, k[:]...)
@@ -71,14 +71,14 @@ func (l *Link) handleAskInventory(most uint32, to FromMaster) {
 
 // handleInventory decodes an inventory frame and calls its handler. It returns false if the body is malformed.
 func (l *Link) handleInventory(b []byte, to FromWorker) bool {
-	const size = len(hints.Key{})
+	const size = len(holdings.Key{})
 	if len(b)%size != 0 || len(b) > MaxInventory*size {
 		return false
 	}
 
-	var keys []hints.Key
+	var keys []holdings.Key
 	for k := range slices.Chunk(b, size) {
-		keys = append(keys, hints.Key(k))
+		keys = append(keys, holdings.Key(k))
 	}
 
 	if h, ok := to.(InventoryHandler); ok {

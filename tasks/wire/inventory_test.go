@@ -4,19 +4,19 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
-func (r *recorder) AskInventory(_ *Link, most int)      { r.add("ask inventory %d", most) }
-func (r *recorder) Hashed(_ *Link, name, hash string)   { r.add("hashed %.4s %.4s", name, hash) }
-func (r *recorder) Inventory(_ *Link, keys []hints.Key) { r.add("inventory %x", keys) }
+func (r *recorder) AskInventory(_ *Link, most int)         { r.add("ask inventory %d", most) }
+func (r *recorder) Hashed(_ *Link, name, hash string)      { r.add("hashed %.4s %.4s", name, hash) }
+func (r *recorder) Inventory(_ *Link, keys []holdings.Key) { r.add("inventory %x", keys) }
 
 func TestFramesAboutTheCacheReachTheirHandlers(t *testing.T) {
 	const hash = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
 	for want, frame := range map[string][]byte{
 		"ask inventory 4096":            appendAskInventory(nil, 1<<20),
-		"inventory [" + hash[:32] + "]": appendInventory(nil, []hints.Key{hints.KeyOf(hash)}),
+		"inventory [" + hash[:32] + "]": appendInventory(nil, []holdings.Key{holdings.KeyOf(hash)}),
 		"hashed name 0123":              appendHashed(nil, "name", hash),
 	} {
 		rec := &recorder{}

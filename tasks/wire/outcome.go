@@ -75,7 +75,8 @@ func decodeResult(b []byte, k *Key, o *tasks.Outcome) bool {
 // DecodeOutcome decodes the output of AppendOutcome into o, and reports whether b is valid. The
 // byte slices of o then alias b.
 //
-// It leaves o.Fault unchanged. It derives o.Cause from the text, which is all that old records have. If a cause was sent or stored separately, the caller should overwrite o.Cause with it.
+// It leaves o.Fault unchanged. It derives o.Cause from the text, which is all that old records
+// have. If a cause was sent or stored separately, the caller should overwrite o.Cause with it.
 func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	d := &decoder{b: b}
 	o.Code = tasks.Code(d.u8())

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/internal/clockstep"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

@@ -1,5 +1,4 @@
-// Package worker runs the task attempts that masters offer to this node. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package worker runs the task attempts that masters offer to this node.
 //
 // An attempt is one execution of a task, and a link is the connection to a master. A [Worker]
 // checks each offered task against its policy (Config.Check), and starts the attempt at once if

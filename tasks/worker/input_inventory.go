@@ -1,7 +1,7 @@
 package worker
 
 import (
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -9,7 +9,7 @@ import (
 // methods must return quickly.
 type Holdings interface {
 	// Inventory lists the cached files, the most recently used first. It returns no more than most.
-	Inventory(most int) []hints.Key
+	Inventory(most int) []holdings.Key
 	// CacheResult caches an output file from Config.Keep under its hash, so that it remains
 	// available after it is released.
 	CacheResult(name, hash string)

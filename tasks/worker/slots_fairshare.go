@@ -30,7 +30,8 @@ type accounts struct {
 // maxAccounts is the number of accounts at which the accounts without attempts are removed.
 const maxAccounts = 1024
 
-// ownerOf returns the name of the account to which a is charged. The tasks of a master that names no owner share one account.
+// ownerOf returns the name of the account to which a is charged. The tasks of a master that names
+// no owner share one account.
 func ownerOf(a *attempt) string { return cmp.Or(a.task.Owner, a.master) }
 
 // open gives an accepted attempt the account of its owner.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // submitPauses follow rejected submissions.

@@ -16,7 +16,7 @@ import (
 const module = "github.com/scagent/scagent/"
 
 // commonPackages import nothing of this module, and every package may import them.
-var commonPackages = []string{module + "tasks/observe/logs", module + "tasks/errno", module + "tasks/backoff"}
+var commonPackages = []string{module + "tasks/observe/logs", module + "tasks/exec/errno", module + "membership/backoff"}
 
 // registryLibrary reads container images.
 const registryLibrary = "github.com/google/go-containerregistry/"
@@ -31,7 +31,7 @@ var commandPackages = []string{
 	module + "command/internal/calls",
 	module + "command/internal/demo",
 	module + "command/internal/install",
-	module + "command/internal/jobs",
+	module + "command/internal/jobcmd",
 	module + "command/internal/mapcmd",
 	module + "command/internal/retry",
 	module + "command/internal/submit",
@@ -59,12 +59,12 @@ var rules = []struct {
 	{in: "tasks/query", no: []string{module}, because: "queries know nothing of the rest"},
 	{in: "tasks/wire", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner"}, because: "wire knows nothing of scheduling"},
 	{in: "tasks/store", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner", module + "tasks/exec", module + "tasks/schedule"}, because: "a store does not know who uses it"},
-	{in: "tasks/store/journal", no: []string{module + "tasks/wire", module + "tasks/store/blob", module + "tasks/store/tree"}, because: "a journal knows nothing of tasks but their IDs"},
+	{in: "tasks/store/journal", no: []string{module + "tasks/wire", module + "tasks/store/blob", module + "tasks/store/filetree"}, because: "a journal knows nothing of tasks but their IDs"},
 	{in: "tasks/syntax", no: []string{module + "tasks/store", module + "tasks/exec", module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire"}, because: "syntax only reads what users type"},
 	{in: "tasks/observe", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner", module + "tasks/exec"}, because: "observers know nothing of what they observe"},
 	{in: "tasks/observe/logs", no: []string{module}, because: "every package may import the log"},
-	{in: "tasks/errno", no: []string{module}, because: "every package may import it"},
-	{in: "tasks/backoff", no: []string{module}, because: "every package may import it"},
+	{in: "tasks/exec/errno", no: []string{module}, because: "every package may import it"},
+	{in: "membership/backoff", no: []string{module}, because: "every package may import it"},
 	{in: "tasks/exec", no: []string{module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "what runners share knows no kind of task and no network"},
 	{in: "tasks/master", no: []string{module + "tasks/runner", module + "tasks/exec", module + "tasks/worker"}, because: "a master does not know how a task is run"},
 	{in: "tasks/schedule", no: []string{module + "tasks/wire", module + "tasks/store/journal", module + "tasks/master", module + "tasks/worker", module + "tasks/runner", "net", "sync"}, because: "the scheduler only computes"},

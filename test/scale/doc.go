@@ -2,7 +2,8 @@
 //
 //	SCAGENT_TEST_LONG=1 go test -tags integration ./test/scale -v -timeout 2h -scale.hosts 10,100,1000
 //
-// All agents run in one process, on agent/port/memnet, in a synctest bubble. They have a secret and a state directory each.
+// All agents run in one process, on agent/port/memnet, in a synctest bubble. They have a secret and
+// a state directory each.
 // The first host is the seed and submits all tasks. A tenth of the hosts are bystanders: members without a part in
 // the work. The others are workers with four slots.
 //

@@ -1,6 +1,4 @@
-// Package server serves the agent's local HTTP API, which openapi.json describes. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package server serves the agent's local HTTP API, which openapi.json describes.
 //
 // NewHandler returns an http.Handler for a Backend, which is the agent. The table of routes is in
 // handler.go, and their JSON types are in package api. The handlers for jobs decode the request,

@@ -1,5 +1,4 @@
-// Package jobstream reads a job's events across restarts of its agent. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package jobstream reads a job's events across restarts of its agent.
 //
 // Events reopens the stream when it breaks, and Repeats drops the events that are then received
 // twice. A Resumer decides how long to keep trying, both for events and for file downloads.

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/resume"
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 const (

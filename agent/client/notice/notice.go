@@ -1,6 +1,5 @@
 // Package notice produces the warnings and advice that a user should see along with a task's
-// status. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// status.
 //
 // [Of] turns the advisory fields of tasks.Cause into notices. The commands, the Python and Node.js
 // packages and the Go API all show them through a [Printer], so they all give the same warnings. A

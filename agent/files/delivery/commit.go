@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // commit moves the staged files to their destinations.
@@ -37,7 +37,7 @@ func (d *outputs) syncChangedInputs() {
 	var changed []*arrival
 	var paths []string
 	for _, f := range d.files {
-		mayBeChanged := f.Change != tree.Made && f.Change != tree.Unchanged
+		mayBeChanged := f.Change != filetree.Made && f.Change != filetree.Unchanged
 		if f.isWanted && f.staged != "" && mayBeChanged && d.subjectOf(f).replacesFileOfUser() {
 			changed = append(changed, f)
 			paths = append(paths, f.staged)
@@ -46,7 +46,7 @@ func (d *outputs) syncChangedInputs() {
 
 	if err := ledger.SyncFiles(paths); err != nil {
 		for _, f := range changed {
-			d.fail(f, fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err)))
+			d.fail(f, fmt.Errorf("%s: %w", f.to.path, filetree.WithoutTemporary(err)))
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (d *outputs) finishDirectory(f *arrival) {
 	// If a new directory has the default mode, the task didn't choose it, so the local umask
 	// applies. An existing directory keeps its mode.
 	isNew := d.paths.made[at]
-	if isNew && f.Mode.Perm() != tree.ParentMode {
+	if isNew && f.Mode.Perm() != filetree.ParentMode {
 		mode = mode&^fs.ModePerm | f.Mode.Perm()
 	}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // sentInputs says when and from where the inputs of a task were read.
@@ -93,9 +93,9 @@ func (s *subject) holds(fact decide.Fact) bool {
 // a Change, it checks the recorded sources of the inputs.
 func (s *subject) wasSent() bool {
 	switch {
-	case s.Sent != nil, s.Change == tree.Unchanged:
+	case s.Sent != nil, s.Change == filetree.Unchanged:
 		return true
-	case s.Change == tree.Made, s.Present == nil:
+	case s.Change == filetree.Made, s.Present == nil:
 		return false
 	}
 	return !s.d.inputs.isGuessed && s.isSource()
@@ -125,7 +125,7 @@ func (s *subject) isEdit() bool {
 // which is earlier than the start of the task.
 func (s *subject) isUnchangedInput() bool {
 	isOld := s.ModTime.Before(s.d.inputs.At) && s.ModTime.Before(s.d.inputs.started)
-	return s.Change == tree.Unchanged || s.Change == tree.ChangeUnknown && s.isInTree && isOld
+	return s.Change == filetree.Unchanged || s.Change == filetree.ChangeUnknown && s.isInTree && isOld
 }
 
 // mayBeEdited reports whether the user may have edited the local file, given that the task returned
@@ -135,7 +135,7 @@ func (s *subject) mayBeEdited() bool {
 	in, here := &s.d.inputs, s.Present
 
 	switch isSource := s.isSource(); {
-	case s.Change != tree.Unchanged: // it could also be an old file that the task unpacked or renamed
+	case s.Change != filetree.Unchanged: // it could also be an old file that the task unpacked or renamed
 		return isSource && here.LastChange().After(in.At)
 	case isSource && (!in.isGuessed || here.ModTime().After(s.ModTime)):
 		return true

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // move moves a staged file or link to its destination, unless package decide says that the local
@@ -47,7 +47,7 @@ func (d *outputs) move(f *arrival) error {
 		return returnedLinkError(dir.returnedLink, "results would replace files behind it")
 	}
 	if err := d.change(s, decision); err != nil {
-		return fmt.Errorf("%s: %w", f.to.path, tree.WithoutTemporary(err))
+		return fmt.Errorf("%s: %w", f.to.path, filetree.WithoutTemporary(err))
 	}
 
 	d.countWritten(f)
@@ -112,7 +112,7 @@ func (d *outputs) refresh(s *subject) error {
 		return nil
 	}
 
-	hasOtherNames := tree.Linked(s.Present.FileInfo) || tree.Linked(s.Arriving.FileInfo)
+	hasOtherNames := filetree.Linked(s.Present.FileInfo) || filetree.Linked(s.Arriving.FileInfo)
 	if !hasOtherNames || s.Present.HasWriter() {
 		if err := d.setMetadata(s); err == nil { // this fails if another user owns the file
 			d.notePlaced(s)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // noteOldFiles warns, once per Receiver, if a directory that the task returned already contains
@@ -36,7 +36,7 @@ func (d *outputs) noteOldFiles() {
 
 // oldFilesIn returns the entries of the local directory that the task didn't return, apart from
 // hidden ones.
-func (d *outputs) oldFilesIn(dir *arrival) (old tree.NameList) {
+func (d *outputs) oldFilesIn(dir *arrival) (old filetree.NameList) {
 	entries, _ := os.ReadDir(dir.to.path) // it usually doesn't exist yet
 	for _, e := range entries {
 		if d.byName[path.Join(dir.Name, e.Name())] == nil && !strings.HasPrefix(e.Name(), ".") {

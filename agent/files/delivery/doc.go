@@ -1,6 +1,5 @@
 // Package delivery downloads the result files of tasks and writes them on this host, for all
-// commands and for the Go API. It is one of scagent's building blocks, and isn't meant for direct
-// use, though its exported names stay compatible.
+// commands and for the Go API.
 //
 // The package gives two guarantees. A file that the user wrote is replaced without a backup only if
 // the task was sent that version of it, or returns the same contents. And a file isn't recorded as

@@ -7,12 +7,12 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // NothingFetched returns the error for a fetch that found no file to write. patterns are the
 // patterns that the user asked for, and made lists the files that the job produced.
-func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tree.NameList) error {
+func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made filetree.NameList) error {
 	open := run.Queued + run.Running
 	later := ""
 	if open > 0 {

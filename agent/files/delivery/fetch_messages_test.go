@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
@@ -14,7 +14,7 @@ func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
 		"see how it ended": {Count: 1, Cancelled: 1},
 		"latest retry":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
 	} {
-		got := NothingFetched(tasks.ID{}, &run, nil, tree.NameList{}).Error()
+		got := NothingFetched(tasks.ID{}, &run, nil, filetree.NameList{}).Error()
 		if !strings.Contains(got, want) || strings.Contains(got, "-out") {
 			t.Errorf("got %q, want %q in it and no -out", got, want)
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/delivery/saved"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // outputs delivers the -out files of one task that has no project. It implements site.
@@ -31,7 +31,7 @@ type outputs struct {
 	rights    local.Rights
 	placed    local.Placed
 	decided   note.Decided
-	partial   string // the last path that was given tree.FailedSuffix
+	partial   string // the last path that was given filetree.FailedSuffix
 }
 
 func newOutputs(r *Receiver, t *api.TaskStatus, p Plan) *outputs {
@@ -133,7 +133,7 @@ func (d *outputs) isValue(f *arrival) bool {
 // patterns are unknown.
 func (d *outputs) wasAskedFor(name string) bool {
 	asText := string([]rune(name)) // some stored patterns have their invalid UTF-8 replaced like this
-	selects := func(pattern string) bool { return tree.Selects(pattern, name) || tree.Selects(pattern, asText) }
+	selects := func(pattern string) bool { return filetree.Selects(pattern, name) || filetree.Selects(pattern, asText) }
 	return len(d.patterns) == 0 || slices.ContainsFunc(d.patterns, selects)
 }
 

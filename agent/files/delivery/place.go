@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Plan says where the files of one task belong.
@@ -67,13 +67,13 @@ func (d destination) parent() destination {
 }
 
 // destinationOf returns the local path for the result called name. isPartial reports that the path
-// was given tree.FailedSuffix, because the task didn't succeed.
+// was given filetree.FailedSuffix, because the task didn't succeed.
 func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPartial bool) {
-	below := tree.ArrivalName(name, d.task.State, &d.naming)
+	below := filetree.ArrivalName(name, d.task.State, &d.naming)
 	isPartial = below != name
 	to.returned = countElements(name)
 	if len(d.patterns) > 0 {
-		to.returned -= strings.Count(name[:tree.Matched(d.patterns, name)], "/")
+		to.returned -= strings.Count(name[:filetree.Matched(d.patterns, name)], "/")
 	}
 
 	dir := d.subDir()
@@ -82,7 +82,7 @@ func (d *outputs) destinationOf(name string, isDir bool) (to destination, isPart
 		below = strings.TrimPrefix(name[len(place.Name):], "/")
 		to.returned = countElements(below) + 1
 		if isPartial {
-			dir += tree.FailedSuffix
+			dir += filetree.FailedSuffix
 		}
 	}
 
@@ -126,7 +126,7 @@ func (r *Receiver) absolute(at string) string {
 	}
 
 	if r.currentDir == "" {
-		r.currentDir, _ = tree.RealPath(".") // if this fails, so does writing to a relative path
+		r.currentDir, _ = filetree.RealPath(".") // if this fails, so does writing to a relative path
 	}
 	return filepath.Join(r.currentDir, at)
 }
@@ -169,7 +169,7 @@ func chosenElements(name string, patterns []string) int {
 	named := 0
 	for _, pattern := range patterns {
 		for i, element := range strings.Split(path.Clean(pattern), "/") {
-			if i == len(elements) || element != elements[i] || tree.IsPattern(element) {
+			if i == len(elements) || element != elements[i] || filetree.IsPattern(element) {
 				break
 			}
 			named = max(named, i+1)

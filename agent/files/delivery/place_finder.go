@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -71,7 +71,7 @@ func (p *pathFinder) find(at destination) (dir directory, err error) {
 // resolveDetours returns the real path of a directory such as link/../out, where cleaning the path
 // as text would give the wrong location. Other paths are returned unchanged.
 func resolveDetours(dir string) string {
-	if tree.WithoutDetours(dir) == dir {
+	if filetree.WithoutDetours(dir) == dir {
 		return dir
 	}
 
@@ -84,7 +84,7 @@ func openTop(dir string) (directory, error) {
 		return directory{}, err
 	}
 
-	real, err := tree.RealPath(dir)
+	real, err := filetree.RealPath(dir)
 	return directory{real: real, named: real}, err
 }
 
@@ -151,7 +151,7 @@ func (p *pathFinder) follow(dir directory, link destination) (directory, error) 
 		return dir, fmt.Errorf("%s: not a directory or a link to one; hint: move it out of the way", link.path)
 	}
 
-	target, err := tree.RealPath(link.path)
+	target, err := filetree.RealPath(link.path)
 	if err != nil {
 		return dir, err
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -42,7 +42,7 @@ func (d *outputs) moveLink(f *arrival) error {
 		return err
 	}
 
-	target := tree.WithoutDetours(filepath.FromSlash(f.Target))
+	target := filetree.WithoutDetours(filepath.FromSlash(f.Target))
 	isMarked, err := d.stageLink(f, target)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (d *outputs) moveLink(f *arrival) error {
 	}
 
 	contains := func(bound string) bool { return filename.WithinOnHost(reaches, bound) }
-	if !tree.LeadsInside(f.Name, f.Target) || !slices.ContainsFunc(d.linkBounds(dir), contains) {
+	if !filetree.LeadsInside(f.Name, f.Target) || !slices.ContainsFunc(d.linkBounds(dir), contains) {
 		return fmt.Errorf("%s: it's a symbolic link to %.200q, which is outside the results; hint: have the task copy the file instead",
 			f.to.path, f.Target)
 	}
@@ -72,7 +72,7 @@ func resolveDirectory(name string) string {
 		return name
 	}
 
-	real, err := tree.RealPath(name)
+	real, err := filetree.RealPath(name)
 	if err == nil || name == filepath.Dir(name) {
 		return real
 	}
@@ -82,7 +82,7 @@ func resolveDirectory(name string) string {
 // linkBounds returns the real paths that a link in dir is allowed to point to or into.
 func (d *outputs) linkBounds(dir directory) (bounds []string) {
 	add := func(dir, name string) {
-		if resolved, err := tree.RealPath(dir); err == nil {
+		if resolved, err := filetree.RealPath(dir); err == nil {
 			bounds = append(bounds, filepath.Join(resolved, name))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // wantNoLinkToOutside fails if name in dir resolves to a path outside of dir.
@@ -49,7 +49,7 @@ func TestLinksOfSeveralRunsDoNotCombineToLeadOutside(t *testing.T) {
 		"a target through a link": func(t *testing.T) *api.TaskStatus { return taskWithLink(t, "out", "d/up/..") },
 		"a name through a link":   func(t *testing.T) *api.TaskStatus { return taskWithLink(t, "d/up/out", "..") },
 		"a hard link to a link": func(t *testing.T) *api.TaskStatus {
-			return taskWithEntry(t, &tree.Entry{Name: "out", Mode: 0o644, Same: "d/up"})
+			return taskWithEntry(t, &filetree.Entry{Name: "out", Mode: 0o644, Same: "d/up"})
 		},
 		"a link without a tree": func(*testing.T) *api.TaskStatus {
 			task := taskWithFiles()

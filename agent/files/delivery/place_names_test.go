@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // onSystem applies the rules of a system to the names of results.
@@ -106,14 +106,14 @@ func TestResultsFromWindowsGetTheUmask(t *testing.T) {
 	umask = 0o007
 	t.Cleanup(func() { umask = was })
 
-	entries := map[fs.FileMode]tree.Entry{ // by the wanted mode
+	entries := map[fs.FileMode]filetree.Entry{ // by the wanted mode
 		0o660:              {Name: "file", Mode: 0o644, NoPermissions: true},
 		0o440:              {Name: "read-only, apart", Mode: 0o444, NoPermissions: true, Apart: true},
 		fs.ModeDir | 0o770: {Name: "dir", Mode: fs.ModeDir | 0o755, NoPermissions: true},
 		0o666:              {Name: "from linux", Mode: 0o666},
 	}
 	var packed bytes.Buffer
-	tw := tree.NewWriter(&packed)
+	tw := filetree.NewWriter(&packed)
 	for _, e := range entries {
 		if err := tw.Add(&e); err != nil {
 			t.Fatal(err)

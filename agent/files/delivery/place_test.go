@@ -11,20 +11,20 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // taskWithLink returns a task whose only result is a symbolic link.
 func taskWithLink(t *testing.T, name, target string) *api.TaskStatus {
 	t.Helper()
-	return taskWithEntry(t, &tree.Entry{Name: name, Mode: os.ModeSymlink | 0o777, Target: target})
+	return taskWithEntry(t, &filetree.Entry{Name: name, Mode: os.ModeSymlink | 0o777, Target: target})
 }
 
 // taskWithEntry returns a task whose results are a tree with one entry.
-func taskWithEntry(t *testing.T, e *tree.Entry) *api.TaskStatus {
+func taskWithEntry(t *testing.T, e *filetree.Entry) *api.TaskStatus {
 	t.Helper()
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed)
+	w := filetree.NewWriter(&packed)
 	if err := w.Add(e); err != nil {
 		t.Fatal(err)
 	}

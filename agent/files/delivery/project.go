@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 

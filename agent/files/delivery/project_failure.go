@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func isKeptChanges(out api.OutputStatus) bool { return out.Name == project.KeptChanges }
@@ -106,7 +106,7 @@ func (r *Receiver) noteKeptChanges(ctx context.Context, t *api.TaskStatus, kept 
 // as it can read them. It omits hidden files and caches. isPartial reports that some changes
 // weren't stored. dropped is the worker's note about the files that exceeded the limit, if there is
 // one.
-func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names tree.NameList, isPartial bool, dropped string) {
+func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *api.OutputStatus) (names filetree.NameList, isPartial bool, dropped string) {
 	content, err := r.openContent(ctx, task, kept)
 	if err != nil {
 		return names, false, ""
@@ -116,8 +116,8 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 	var written, removed []string
 	caches := map[string]bool{}
 
-	entries := tree.NewReaderOfSize(content, kept.Size)
-	entries.EachFormer = func(f *tree.Former) {
+	entries := filetree.NewReaderOfSize(content, kept.Size)
+	entries.EachFormer = func(f *filetree.Former) {
 		if f.Removed && !f.Mode.IsDir() {
 			removed = append(removed, f.Name)
 		}
@@ -126,7 +126,7 @@ func (r *Receiver) listChanges(ctx context.Context, task *api.TaskStatus, kept *
 	for e, text, err := entries.Next(); err == nil; e, text, err = entries.Next() {
 		switch {
 		case text != "":
-			isPartial = isPartial || e.Change == tree.Partial
+			isPartial = isPartial || e.Change == filetree.Partial
 			if e.Name == project.KeptChanges {
 				dropped = text
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/project/gitdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // screenRepositories drops everything except repository data, as defined by package gitdir, from
@@ -18,7 +18,7 @@ import (
 // for a .git itself is kept only if that repository can't be delivered, so that package inplace
 // reports it.
 func (p *projectSite) screenRepositories(s *stage) error {
-	s.formers = slices.DeleteFunc(s.formers, func(f *tree.Former) bool { return !p.admitsFormer(f) })
+	s.formers = slices.DeleteFunc(s.formers, func(f *filetree.Former) bool { return !p.admitsFormer(f) })
 
 	byRepository := map[string][]*arrival{}
 	for _, f := range s.files {
@@ -37,7 +37,7 @@ func (p *projectSite) screenRepositories(s *stage) error {
 
 // admitsFormer filters a task's removals inside git repositories. A task may remove a whole
 // repository or references, but not objects, because local reflogs may need them.
-func (p *projectSite) admitsFormer(f *tree.Former) bool {
+func (p *projectSite) admitsFormer(f *filetree.Former) bool {
 	repository, below := gitdir.Split(f.Name)
 	switch {
 	case repository == "", !f.Removed:
@@ -65,7 +65,7 @@ func (p *projectSite) screenRepository(s *stage, repository string, files []*arr
 	// A job's record may lack OwnRepositories, the list of the repositories that may be returned.
 	// Add the .git entry so that the skipped repository is reported.
 	if len(p.origin.Project.OwnRepositories) == 0 && len(data) > 0 {
-		s.add(tree.Entry{Name: repository, Mode: fs.ModeDir})
+		s.add(filetree.Entry{Name: repository, Mode: fs.ModeDir})
 	}
 	if isOwn || len(data) == 0 {
 		return nil
@@ -106,20 +106,20 @@ func (s *stage) rewriteConfig(f *arrival) error {
 
 	received, err := os.Open(f.staged)
 	if err != nil {
-		return tree.WithoutTemporary(err)
+		return filetree.WithoutTemporary(err)
 	}
 	defer received.Close()
 
 	theirs, err := io.ReadAll(io.LimitReader(received, maxBytes))
 	if err != nil {
-		return tree.WithoutTemporary(err)
+		return filetree.WithoutTemporary(err)
 	}
 	own := gitdir.ParseConfig(string(theirs)).ForSubmitter().String()
 
 	f.staged += "-own"
 	f.Mode = 0o644 &^ fs.FileMode(umask)
 	f.Size = int64(len(own))
-	return tree.WithoutTemporary(createFile(f.staged, &f.Entry, func(to *os.File) error {
+	return filetree.WithoutTemporary(createFile(f.staged, &f.Entry, func(to *os.File) error {
 		_, err := to.WriteString(own)
 		return err
 	}))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // projectSite implements site for one task's changes to a project. All files are staged in one
@@ -23,13 +23,13 @@ type projectSite struct {
 	isAlways  bool
 
 	exists       bool
-	omittedLinks tree.NameList
+	omittedLinks filetree.NameList
 }
 
 // admit drops everything but the -out-always files if the task failed, unless isAlways is set. The
 // worker can't be relied on for that, because a task may fail after all its changes were packed.
 func (p *projectSite) admit(f *arrival) error {
-	selects := func(pattern string) bool { return tree.Selects(pattern, f.Name) }
+	selects := func(pattern string) bool { return filetree.Selects(pattern, f.Name) }
 	if p.hasFailed && !p.isAlways && !slices.ContainsFunc(p.origin.OutputsAlways, selects) {
 		f.isWanted = false
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func TestFilesArriveOnDiskWithoutLinks(t *testing.T) {
@@ -20,9 +20,9 @@ func TestFilesArriveOnDiskWithoutLinks(t *testing.T) {
 	makeLink = func(string, string) error { return &os.LinkError{Err: syscall.ENOSYS} }
 
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed) // a buffer gives no errors
-	w.Add(&tree.Entry{Name: "latest", Mode: os.ModeSymlink | 0o777, Target: "result"})
-	w.Add(&tree.Entry{Name: "result", Mode: 0o644})
+	w := filetree.NewWriter(&packed) // a buffer gives no errors
+	w.Add(&filetree.Entry{Name: "latest", Mode: os.ModeSymlink | 0o777, Target: "result"})
+	w.Add(&filetree.Entry{Name: "result", Mode: 0o644})
 	w.Close()
 
 	top := t.TempDir()
@@ -39,15 +39,15 @@ func TestFilesArriveOnDiskWithoutLinks(t *testing.T) {
 // The receiver must not rely on the worker's choice of files.
 func TestOnlyDataEntersRepositories(t *testing.T) {
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed) // a buffer gives no errors
-	w.Add(&tree.Entry{Name: "new/.git/objects", Mode: os.ModeDir | 0o755})
-	w.Add(&tree.Entry{Name: "new/.git/index", Mode: os.ModeSymlink | 0o777, Target: "../x"})
-	w.Add(&tree.Entry{Name: "linked/.git", Mode: os.ModeSymlink | 0o777, Target: "../x"})
+	w := filetree.NewWriter(&packed) // a buffer gives no errors
+	w.Add(&filetree.Entry{Name: "new/.git/objects", Mode: os.ModeDir | 0o755})
+	w.Add(&filetree.Entry{Name: "new/.git/index", Mode: os.ModeSymlink | 0o777, Target: "../x"})
+	w.Add(&filetree.Entry{Name: "linked/.git", Mode: os.ModeSymlink | 0o777, Target: "../x"})
 
 	const hostile = "[core]\nfsmonitor = x\n"
 	for name := range strings.FieldsSeq(`.git/HEAD .git/config sub/.git/HEAD pointer/.git other/.GIT/config old/.git/config old/.git/hooks/h
 		new/.git/HEAD new/.git/config new/.git/config.worktree new/.git/commondir new/.git/hooks/h new/.git/refs/.git/config new/.git/objects/info/alternates`) {
-		w.Bytes(&tree.Entry{Name: name, Mode: 0o644}, []byte(hostile))
+		w.Bytes(&filetree.Entry{Name: name, Mode: 0o644}, []byte(hostile))
 	}
 	w.Close()
 

@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Source is the agent from which a Receiver downloads files.
@@ -105,8 +105,8 @@ type Tally struct {
 	Earlier      int // ProjectTasks whose changes had already been applied
 	Removed      int // files removed
 
-	Made     tree.NameList // all files that a stored job produced, whether selected or not
-	LeftTemp bool          // -out-temp files weren't downloaded, because no pattern was given
+	Made     filetree.NameList // all files that a stored job produced, whether selected or not
+	LeftTemp bool              // -out-temp files weren't downloaded, because no pattern was given
 }
 
 // New returns a Receiver with the given configuration.
@@ -202,7 +202,7 @@ func (r *Receiver) shownID(t *api.TaskStatus) tasks.ID {
 
 // wants reports whether Config.Only selects the named file. A pattern may match its path, its last
 // element or a parent directory.
-func (r *Receiver) wants(name string) bool { return tree.Selection(r.cfg.Only).Has(name) }
+func (r *Receiver) wants(name string) bool { return filetree.Selection(r.cfg.Only).Has(name) }
 
 func (r *Receiver) countWritten(paths ...string) {
 	r.tally.Written += len(paths)

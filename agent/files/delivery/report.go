@@ -7,18 +7,18 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // noteOfWorker converts a message that the worker embedded in a tree into a Note. about is the tree
 // entry that came with the message.
-func noteOfWorker(about *tree.Entry, text string) note.Note {
-	if about.Change == tree.Missing {
+func noteOfWorker(about *filetree.Entry, text string) note.Note {
+	if about.Change == filetree.Missing {
 		return note.Note{Code: note.Missing, Pattern: about.Name, Text: text}
 	}
-	if about.Change == tree.Partial {
+	if about.Change == filetree.Partial {
 		return note.Note{Code: note.Partial, Text: text}
 	}
 	if pattern, isMissing := oldtext.MissingOutput(text); isMissing {

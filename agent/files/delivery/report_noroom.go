@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/errno"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/exec/errno"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // NoRoomError says that files of a task did not fit on a disk here. The task's other -out files are
@@ -16,7 +16,7 @@ type NoRoomError struct {
 }
 
 func (e *NoRoomError) Error() string {
-	var list tree.NameList
+	var list filetree.NameList
 	for _, name := range e.names {
 		list.Add(name)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // stage downloads all files of a task into temporary directories, before any of them is moved to
@@ -29,7 +29,7 @@ type stage struct {
 
 	files   []*arrival // in the order received
 	byName  map[string]*arrival
-	formers []*tree.Former
+	formers []*filetree.Former
 	dirs    map[string]string // temporary directories, by the directory that contains them
 
 	notes []note.Note
@@ -47,14 +47,14 @@ type site interface {
 
 // arrival is a file, directory or link that a task returned, with its state during delivery.
 type arrival struct {
-	tree.Entry
+	filetree.Entry
 	isWanted bool   // it is selected, and nothing has failed for it
 	isInTree bool   // it came in a tree; otherwise Entry.Change is unknown
 	staged   string // its temporary path, once its content is complete
 
 	// The remaining fields aren't used for projects.
 	to        destination
-	isPartial bool // its path has tree.FailedSuffix
+	isPartial bool // its path has filetree.FailedSuffix
 }
 
 func newStage(r *Receiver, t *api.TaskStatus, s site) *stage {
@@ -104,8 +104,8 @@ func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error
 	}
 	defer content.Close()
 
-	r := tree.NewReaderOfSize(content, packed.Size)
-	r.EachFormer = func(f *tree.Former) { s.formers = append(s.formers, f) }
+	r := filetree.NewReaderOfSize(content, packed.Size)
+	r.EachFormer = func(f *filetree.Former) { s.formers = append(s.formers, f) }
 
 	for ctx.Err() == nil {
 		e, text, err := r.Next()
@@ -120,14 +120,14 @@ func (s *stage) receiveTree(ctx context.Context, packed *api.OutputStatus) error
 		}
 
 		if err := s.receiveEntry(r, e); err != nil {
-			return writeError{&tree.PathError{Name: e.Name, Err: err}}
+			return writeError{&filetree.PathError{Name: e.Name, Err: err}}
 		}
 	}
 	return context.Cause(ctx)
 }
 
 // receiveEntry reads the current entry of a tree.
-func (s *stage) receiveEntry(r *tree.Reader, e tree.Entry) error {
+func (s *stage) receiveEntry(r *filetree.Reader, e filetree.Entry) error {
 	if err := tasks.CheckRemotePath(e.Name); err != nil {
 		return err
 	}
@@ -145,11 +145,11 @@ func (s *stage) receiveEntry(r *tree.Reader, e tree.Entry) error {
 	if e.Size <= maxComparedBytes && s.mayBePresent(f, e.Size) {
 		return s.receiveUnlessPresent(r, f)
 	}
-	return s.stageFile(f, func(to *os.File) error { return tree.CopyContent(to, r, &e) })
+	return s.stageFile(f, func(to *os.File) error { return filetree.CopyContent(to, r, &e) })
 }
 
 // listedOutput describes an entry of a tree without its content.
-func listedOutput(e *tree.Entry) api.OutputStatus {
+func listedOutput(e *filetree.Entry) api.OutputStatus {
 	listed := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
 	listed.SetName(e.Name)
 	return listed
@@ -186,7 +186,7 @@ func (s *stage) receiveSingle(ctx context.Context, out *api.OutputStatus) error 
 	if s.isTemp {
 		content = newVerifiedFile(content, out)
 	}
-	return s.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, content, out.Size) })
+	return s.stageFile(f, func(to *os.File) error { return filetree.CopyExactly(to, content, out.Size) })
 }
 
 // hasHardLinkTo reports whether a wanted file is a hard link to f, which is downloaded separately.
@@ -213,8 +213,8 @@ func hasContent(file string, out *api.OutputStatus) bool {
 	return err == nil
 }
 
-func entryOf(out *api.OutputStatus) tree.Entry {
-	e := tree.Entry{Name: out.FullName(), Mode: fs.FileMode(out.Mode).Perm(), ModTime: out.ModTime}
+func entryOf(out *api.OutputStatus) filetree.Entry {
+	e := filetree.Entry{Name: out.FullName(), Mode: fs.FileMode(out.Mode).Perm(), ModTime: out.ModTime}
 	switch out.Type {
 	case api.TypeDir:
 		e.Mode |= fs.ModeDir
@@ -227,7 +227,7 @@ func entryOf(out *api.OutputStatus) tree.Entry {
 
 // add registers an entry with the stage and returns its arrival. If the site rejects the entry, add
 // records a failure instead.
-func (s *stage) add(e tree.Entry) *arrival {
+func (s *stage) add(e filetree.Entry) *arrival {
 	e.Name = path.Clean(e.Name)
 	f := &arrival{Entry: e, isWanted: s.r.wants(e.Name)}
 	if err := s.site.admit(f); err != nil {
@@ -250,7 +250,7 @@ func (s *stage) stageFile(f *arrival, fill func(*os.File) error) error {
 		return nil
 	}
 
-	err = tree.WithoutTemporary(createFile(at, &f.Entry, fill))
+	err = filetree.WithoutTemporary(createFile(at, &f.Entry, fill))
 	if err == nil {
 		f.staged = at
 		return nil
@@ -264,7 +264,7 @@ func (s *stage) stageFile(f *arrival, fill func(*os.File) error) error {
 	return nil
 }
 
-func createFile(at string, e *tree.Entry, fill func(*os.File) error) error {
+func createFile(at string, e *filetree.Entry, fill func(*os.File) error) error {
 	f, err := os.OpenFile(at, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -309,7 +309,7 @@ func (s *stage) stageHardLink(f *arrival) error {
 	f.Mode = same.Mode
 	f.ModTime = same.ModTime
 	return s.stageFile(f, func(to *os.File) error {
-		_, err := tree.CopySparse(to, content)
+		_, err := filetree.CopySparse(to, content)
 		return err
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // temporaryPath returns a free path from which a file can be renamed to its destination.
@@ -21,7 +21,7 @@ func (s *stage) temporaryPath(f *arrival) (string, error) {
 	}
 
 	dir, err := s.dirIn(near)
-	return filepath.Join(dir, tree.TemporaryPrefix+rand.Text()), err
+	return filepath.Join(dir, filetree.TemporaryPrefix+rand.Text()), err
 }
 
 // dirIn returns the stage's temporary directory inside parent, and creates it on first use.
@@ -42,7 +42,7 @@ func (r *Receiver) makeTemporaryDir(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ours := tree.TemporaryPrefix + filepath.Base(host) + "-"
+	ours := filetree.TemporaryPrefix + filepath.Base(host) + "-"
 
 	if !r.swept[dir] {
 		r.swept[dir] = true
@@ -51,7 +51,7 @@ func (r *Receiver) makeTemporaryDir(dir string) (string, error) {
 
 	stage, err := os.MkdirTemp(dir, ours+strconv.Itoa(os.Getpid())+"-")
 	if err != nil {
-		return "", fmt.Errorf("into the directory %s: %w", dir, tree.WithoutTemporary(err))
+		return "", fmt.Errorf("into the directory %s: %w", dir, filetree.WithoutTemporary(err))
 	}
 	return stage, nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // When a result is reused (-reuse), its files often exist locally already. The functions in this
@@ -47,7 +47,7 @@ func (s *stage) keepIfPresent(f *arrival, want digest.Sum) bool {
 
 // receiveUnlessPresent reads a small file from a tree into memory, and stages it unless the
 // destination already has the same contents.
-func (s *stage) receiveUnlessPresent(r *tree.Reader, f *arrival) error {
+func (s *stage) receiveUnlessPresent(r *filetree.Reader, f *arrival) error {
 	content := make([]byte, f.Size)
 	if _, err := io.ReadFull(r.File(&f.Entry), content); err != nil {
 		return err
@@ -56,5 +56,5 @@ func (s *stage) receiveUnlessPresent(r *tree.Reader, f *arrival) error {
 	if s.keepIfPresent(f, sha256.Sum256(content)) {
 		return nil
 	}
-	return s.stageFile(f, func(to *os.File) error { return tree.CopyExactly(to, bytes.NewReader(content), f.Size) })
+	return s.stageFile(f, func(to *os.File) error { return filetree.CopyExactly(to, bytes.NewReader(content), f.Size) })
 }

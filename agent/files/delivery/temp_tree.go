@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // TreeSource is implemented by a Source that sends many temporary files in one answer.
@@ -23,7 +23,7 @@ type TreeSource interface {
 // the outputs that are still missing. It ignores a failed transfer, because the caller then
 // requests each file separately, which either resumes or reports the cause.
 func (s *stage) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus) (rest []api.OutputStatus, failure error) {
-	isSmall := func(f api.OutputStatus) bool { return f.Type == "" && f.Blob != "" && f.Size <= tree.MaxBlobBytes }
+	isSmall := func(f api.OutputStatus) bool { return f.Type == "" && f.Blob != "" && f.Size <= filetree.MaxBlobBytes }
 
 	awaited := map[string][]api.OutputStatus{}
 	for _, f := range outputs {
@@ -42,9 +42,9 @@ func (s *stage) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus
 	}
 	defer packed.Close()
 
-	tree.ReadBlobs(packed, func(hash string, data []byte) error {
+	filetree.ReadBlobs(packed, func(hash string, data []byte) error {
 		if awaited[hash] == nil || data == nil {
-			return tree.ErrBad
+			return filetree.ErrBad
 		}
 
 		failure = s.stageEqual(awaited[hash], data)
@@ -59,7 +59,7 @@ func (s *stage) receiveSmallTemp(ctx context.Context, outputs []api.OutputStatus
 // stageEqual stages files that have the same data.
 func (s *stage) stageEqual(files []api.OutputStatus, data []byte) error {
 	for _, f := range files {
-		fill := func(to *os.File) error { return tree.CopyExactly(to, bytes.NewReader(data), f.Size) }
+		fill := func(to *os.File) error { return filetree.CopyExactly(to, bytes.NewReader(data), f.Size) }
 
 		err := tasks.CheckRemoteName(f.FullName())
 		if err == nil {

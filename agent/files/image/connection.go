@@ -15,7 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/image/internal/trust"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // This file configures the connections to a registry, and explains their failures.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/internal/resume"
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/backoff"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 const (

@@ -17,10 +17,10 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-const sharedConflictsName = tree.TemporaryPrefix + "conflicts"
+const sharedConflictsName = filetree.TemporaryPrefix + "conflicts"
 
 // conflictsNameIn returns the name of the directory in a project that receives the files this
 // user's deliveries couldn't apply. The user ID is appended if another user owns the usual
@@ -67,8 +67,8 @@ func (v *delivery) clearStage() error {
 		return v.disk.root.RemoveAll(v.stage)
 	}
 
-	aside := fmt.Sprintf("%sunplaced-%s-%s", tree.TemporaryPrefix, v.Task.Short(), shortSum(fmt.Sprint(os.Getpid())))
-	why := tree.WithoutTemporary(failure).Error()
+	aside := fmt.Sprintf("%sunplaced-%s-%s", filetree.TemporaryPrefix, v.Task.Short(), shortSum(fmt.Sprint(os.Getpid())))
+	why := filetree.WithoutTemporary(failure).Error()
 	if blocked := new(blockedError); errors.As(failure, &blocked) {
 		why = blocked.reason()
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -40,8 +40,8 @@ type delivery struct {
 	stage    string // the stage's name within the directory
 	isSynced bool   // each step is synced as it completes (see Changes.needsSyncs)
 
-	formers    map[string]*tree.Former
-	covered    map[string]*tree.Former // project files that an -in file replaced for the task
+	formers    map[string]*filetree.Former
+	covered    map[string]*filetree.Former // project files that an -in file replaced for the task
 	arriving   map[string]bool
 	unstorable map[string]bool  // names that this disk rejects
 	conflicts  string           // cached by conflictDir
@@ -73,8 +73,8 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 
 	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
 	v.done = ledger.Delivery{Task: c.Task, SentAt: d.project.SentAt, Project: d.project, IsAlways: c.IsAlways}
-	v.formers = map[string]*tree.Former{}
-	v.covered = map[string]*tree.Former{}
+	v.formers = map[string]*filetree.Former{}
+	v.covered = map[string]*filetree.Former{}
 	v.arriving = map[string]bool{}
 	v.keptDirs = map[string]bool{}
 	v.ownWork = map[string]error{}
@@ -181,7 +181,7 @@ func (v *delivery) addProblem(name string, err error) {
 		v.hasConflict = true
 	} else {
 		v.unstorable[name] = rejectsName(err)
-		err = fmt.Errorf("can't be changed: %w", tree.WithoutTemporary(err))
+		err = fmt.Errorf("can't be changed: %w", filetree.WithoutTemporary(err))
 	}
 
 	text := fmt.Sprintf("%.200q %v", name, err)
@@ -279,7 +279,7 @@ func (v *delivery) isStaged(e Entry) bool { return e.Staged != "" && v.disk.has(
 // possible.
 func (v *delivery) shown(name string) string {
 	file := filepath.Join(v.top, name)
-	here, _ := tree.RealPath(".") // if this fails, so does Rel
+	here, _ := filetree.RealPath(".") // if this fails, so does Rel
 	if below, err := filepath.Rel(here, file); err == nil {
 		return below
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/filelock"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Directory applies the changes of tasks that share a tasks.Project to a local directory. Only one
@@ -89,7 +89,7 @@ type Changes struct {
 	Index int // the task's index in its job, which a retry shares
 
 	Entries []Entry // a directory precedes its entries
-	Formers []*tree.Former
+	Formers []*filetree.Former
 
 	HasFailed bool // the task failed, so a retry may replace its files
 	IsAlways  bool // these are all of a failed task's changes, including removals
@@ -113,7 +113,7 @@ type Entry struct {
 	Checksum uint64 // set by Deliver; 0 if there is none
 	Staged   string // its name in the stage; empty for a directory
 
-	NoPermissions bool // see tree.Entry
+	NoPermissions bool // see filetree.Entry
 }
 
 // Report says what a delivery has done.
@@ -156,7 +156,7 @@ func (d *Directory) Deliver(ctx context.Context, stage string, c *Changes) (Repo
 
 	c.Project = d.project
 	if err := writeRecord(stage, c); err != nil {
-		return Report{}, fmt.Errorf("can't write to %s: %w", d.top, tree.WithoutTemporary(err))
+		return Report{}, fmt.Errorf("can't write to %s: %w", d.top, filetree.WithoutTemporary(err))
 	}
 
 	unlock, err := lock(ctx, d.top)

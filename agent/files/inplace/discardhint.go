@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 const (
@@ -88,7 +88,7 @@ func patternsByGroup(groups [][]string, wanted []string) (patterns []string) {
 		if len(group) > 1 {
 			pattern := commonPattern(group)
 			matchesAll := pattern == "*" || pattern == "**/*"
-			matches := func(name string) bool { return tree.Matches(pattern, name) }
+			matches := func(name string) bool { return filetree.Matches(pattern, name) }
 			if !matchesAll && !slices.ContainsFunc(wanted, matches) {
 				patterns = append(patterns, pattern)
 				continue

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func TestDiscardHintCoversAllConflicts(t *testing.T) {
@@ -42,7 +42,7 @@ func TestDiscardHintCoversAllConflicts(t *testing.T) {
 			}
 
 			for name := range strings.FieldsSeq(c.conflicting) {
-				matches := func(pattern string) bool { return tree.Matches(strings.TrimPrefix(pattern, "/"), name) }
+				matches := func(pattern string) bool { return filetree.Matches(strings.TrimPrefix(pattern, "/"), name) }
 				if !slices.ContainsFunc(patterns, matches) {
 					t.Errorf("%s doesn't cover %s", flags, name)
 				}

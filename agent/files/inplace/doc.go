@@ -1,6 +1,5 @@
 // Package inplace applies the changes that tasks made to a project (a tasks.Project) to its local
-// directory. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// directory.
 //
 // The caller downloads the files of one task into a stage, which is a temporary directory at the
 // top of the project. Directory.Deliver then takes these steps:

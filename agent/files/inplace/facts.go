@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/tasks/project/gitdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // subject is a project file that a task has changed or removed. It answers the questions that
@@ -35,7 +35,7 @@ func (v *delivery) subjectAt(name string, here fs.FileInfo, arriving *local.File
 }
 
 // sentFile returns the file or link that was uploaded as name, or nil if there was none.
-func (v *delivery) sentFile(name string) *tree.Former {
+func (v *delivery) sentFile(name string) *filetree.Former {
 	if f := v.formers[name]; f != nil && !f.Mode.IsDir() {
 		return f
 	}

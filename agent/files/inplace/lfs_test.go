@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func pointerTo(data string) string {
@@ -53,7 +53,7 @@ func TestLFSPointerNeverReplacesData(t *testing.T) {
 			changes := &Changes{Task: tasks.ID{1}, Entries: []Entry{{Name: "data.bin", Mode: 0o644, Staged: "1"}}}
 			if c.sent != "" {
 				sum := fmt.Sprintf("%x", sha256.Sum256([]byte(c.sent)))
-				changes.Formers = []*tree.Former{{Name: "data.bin", Mode: 0o644, Size: int64(len(c.sent)), Sum: sum}}
+				changes.Formers = []*filetree.Former{{Name: "data.bin", Mode: 0o644, Size: int64(len(c.sent)), Sum: sum}}
 			}
 
 			report, err := Open(&tasks.Project{Path: top, SentAt: time.Now()}, l).Deliver(t.Context(), stage, changes)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Results are backdated to the time of submission, so that make notices a source file that was
@@ -23,7 +23,7 @@ import (
 const maxSearchedEntries = 400_000
 
 // ChangedMeanwhile returns the files that this user or another job has written between the submission and the last result.
-func (d *Directory) ChangedMeanwhile() (changed tree.NameList) {
+func (d *Directory) ChangedMeanwhile() (changed filetree.NameList) {
 	top, err := os.Stat(d.top)
 	if err != nil || d.lastArrival.IsZero() || d.isAside {
 		return changed

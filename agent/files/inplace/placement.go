@@ -11,14 +11,14 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // checkName returns a conflict if e has a name that tasks aren't allowed to write.
 func checkName(e *Entry) error {
 	switch {
-	case tree.CheckStorable(e.Name) != nil || path.Clean(e.Name) != e.Name:
+	case filetree.CheckStorable(e.Name) != nil || path.Clean(e.Name) != e.Name:
 		return conflict("isn't a valid file name on this system")
 	case projectdir.IsReserved(e.Name) && (!e.Mode.IsRegular() || strings.Contains(e.Name, "/")):
 		return conflict("is a name that scagent reserves")
@@ -218,7 +218,7 @@ func (v *delivery) placeDir(e *Entry) error {
 
 	// If a new directory has the default mode, the task didn't choose it, so the local umask
 	// applies.
-	isUsual := v.formers[e.Name] == nil && (e.Mode.Perm() == tree.ParentMode || e.Mode.Perm() == fs.ModePerm&^fsutil.Umask())
+	isUsual := v.formers[e.Name] == nil && (e.Mode.Perm() == filetree.ParentMode || e.Mode.Perm() == fs.ModePerm&^fsutil.Umask())
 	if v.setsMode(e) && !isUsual {
 		v.disk.finalModes[e.Name] = e.Mode.Perm()
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // recordVersion is the first byte of a stage's record file. The rest of the file is one task's
@@ -24,7 +24,7 @@ const recordVersion = 1
 
 // sharedPendingName is an earlier name of the stage being applied, which may still be on disk. It
 // has no user ID, so all users shared it.
-const sharedPendingName = tree.TemporaryPrefix + "delivery"
+const sharedPendingName = filetree.TemporaryPrefix + "delivery"
 
 // pendingName returns the name of the stage that is being applied. Each user has one.
 func pendingName() string { return ofThisUser(sharedPendingName) }
@@ -56,7 +56,7 @@ func isMine(path string) bool {
 // cut could lose an uploaded file, or if the changes are too large for checksums that would reveal
 // lost data.
 func (c *Changes) needsSyncs() bool {
-	return c.IsLarge || slices.ContainsFunc(c.Formers, func(f *tree.Former) bool { return !f.Mode.IsDir() })
+	return c.IsLarge || slices.ContainsFunc(c.Formers, func(f *filetree.Former) bool { return !f.Mode.IsDir() })
 }
 
 // writeRecord writes the record of c into the stage. It either syncs the staged files, or stores
@@ -87,7 +87,7 @@ func writeRecord(stage string, c *Changes) error {
 
 // Finish completes the deliveries that killed commands of this user have left in a directory, or in one above it.
 func Finish(ctx context.Context, dir string) (notes []note.Note, _ error) {
-	dir, err := tree.RealPath(dir)
+	dir, err := filetree.RealPath(dir)
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if len(pendingIn(dir)) == 0 || !exists(projectdir.RecordDir(dir)) {
 			continue

@@ -10,12 +10,12 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // removals returns the entries that the task removed and that still have to be removed locally.
 // Each directory comes after its contents.
-func (v *delivery) removals() (list []*tree.Former) {
+func (v *delivery) removals() (list []*filetree.Former) {
 	if v.IsPartial || v.HasFailed && !v.IsAlways || v.disk.has(path.Join(v.stage, markerName)) {
 		return nil
 	}
@@ -25,12 +25,12 @@ func (v *delivery) removals() (list []*tree.Former) {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b *tree.Former) int { return strings.Compare(b.Name, a.Name) })
+	slices.SortFunc(list, func(a, b *filetree.Former) int { return strings.Compare(b.Name, a.Name) })
 	return list
 }
 
 // freedNames returns the set of names that removals will free, normalized with fold.
-func freedNames(removals []*tree.Former) map[string]bool {
+func freedNames(removals []*filetree.Former) map[string]bool {
 	freed := map[string]bool{}
 	for _, f := range removals {
 		freed[fold(f.Name)] = true
@@ -41,7 +41,7 @@ func freedNames(removals []*tree.Former) map[string]bool {
 // removeAll carries out the removals, or none of them if the delivery has any problem. reusesNames
 // says that new entries will take some of the names. It then writes the marker file, so that a
 // repeated delivery doesn't remove the new entries.
-func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
+func (v *delivery) removeAll(removals []*filetree.Former, reusesNames bool) error {
 	var present []*subject
 	for _, f := range removals {
 		if s, err := v.checkRemoval(f); err != nil {
@@ -74,7 +74,7 @@ func (v *delivery) removeAll(removals []*tree.Former, reusesNames bool) error {
 
 // checkRemoval returns the local entry to remove for f. It returns nil if there is nothing to
 // remove, for example because another task has made the same change.
-func (v *delivery) checkRemoval(f *tree.Former) (*subject, error) {
+func (v *delivery) checkRemoval(f *filetree.Former) (*subject, error) {
 	if err := checkRemovedName(f); err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (v *delivery) keepDirsAbove(name string) {
 }
 
 func (v *delivery) remove(present []*subject) {
-	var stayed tree.NameList
+	var stayed filetree.NameList
 	for _, s := range present {
 		if s.Present.IsDir() && !isWholeRepository(s.name) {
 			if err := v.removeDir(s.name); err != nil {

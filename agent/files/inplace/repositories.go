@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks/project/gitdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // checkNameInGit returns a conflict for an entry in a .git, unless it is repository data in a
@@ -57,7 +57,7 @@ func isWholeRepository(name string) bool {
 }
 
 // checkRemovedName returns a conflict if tasks aren't allowed to remove f.
-func checkRemovedName(f *tree.Former) error {
+func checkRemovedName(f *filetree.Former) error {
 	if isWholeRepository(f.Name) && path.Clean(f.Name) == f.Name {
 		return checkName(&Entry{Name: path.Dir(f.Name), Mode: fs.ModeDir})
 	}

@@ -1,6 +1,5 @@
 // Package mine builds the image for -image mine, which is a snapshot of the user's programs on this
-// host. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
-// names stay compatible.
+// host.
 //
 // Package survey finds the files. Package frozen "freezes" them: it keeps a compressed copy in the
 // user's cache directory, in large files called packs. Package catalog defines the format. The
@@ -31,9 +30,9 @@ import (
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
 	"github.com/scagent/scagent/agent/files/mine/missed"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/store/catalog"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // Name is the image name that selects the snapshot, as in -image mine.

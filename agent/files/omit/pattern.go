@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // CheckPatterns returns an error for the first value of -exclude that is not a pattern.
@@ -36,7 +36,7 @@ type pattern struct {
 
 // matches reports whether the pattern matches the file at below, a path relative to the directory.
 func (p *pattern) matches(below string) bool {
-	return tree.Excluded([]string{p.text}, below) || matchesAny(p.paths, below)
+	return filetree.Excluded([]string{p.text}, below) || matchesAny(p.paths, below)
 }
 
 // Resolve converts values with the syntax of -exclude into patterns for tasks.Task.Discard that
@@ -55,7 +55,7 @@ func Resolve(dir Dir, values []string) (patterns []string) {
 
 // matchesAny reports whether one of the patterns for paths matches a file or a directory above it.
 func matchesAny(paths []string, name string) bool {
-	return slices.ContainsFunc(paths, func(p string) bool { return tree.Matches(p, name) })
+	return slices.ContainsFunc(paths, func(p string) bool { return filetree.Matches(p, name) })
 }
 
 // isPath reports whether a value of -exclude describes a path, and not a name at any depth.
@@ -78,7 +78,7 @@ func pathsIn(dir Dir, text string) (paths []string) {
 	// If the directory app has a subdirectory app, the value app/data already means something
 	// inside it, so it isn't also read as data.
 	first, _, _ := strings.Cut(inside, "/")
-	isTaken := tree.IsPattern(first) || exists(filepath.Join(dir.Path, first))
+	isTaken := filetree.IsPattern(first) || exists(filepath.Join(dir.Path, first))
 
 	if rest, found := strings.CutPrefix(inside, dir.Name+"/"); found && !isTaken {
 		paths = append(paths, rest)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // findings collects what the walks from Filter.Survey have seen, for Report.
@@ -14,10 +14,10 @@ type findings struct {
 	matched map[string]bool   // the patterns that have left out a file
 	deeper  map[string]string // for each pattern, the first uploaded file that matches its deeperForm
 
-	ignored     tree.NameList   // files that are uploaded although git ignores them
-	ignoredSeen map[string]bool // their paths
-	unknown     string          // why git couldn't list the ignored files
-	whole       string          // an ignored directory that is uploaded despite -gitignore
+	ignored     filetree.NameList // files that are uploaded although git ignores them
+	ignoredSeen map[string]bool   // their paths
+	unknown     string            // why git couldn't list the ignored files
+	whole       string            // an ignored directory that is uploaded despite -gitignore
 
 	said map[string]bool // the subjects that have already been reported
 }
@@ -36,7 +36,7 @@ func newFindings() findings {
 // checkDeeper records an uploaded file if tar and rsync would have excluded it with the pattern
 // text.
 func (f *findings) checkDeeper(text, below, file string) {
-	if form := deeperForm(text); form != "" && f.deeper[text] == "" && tree.Matches(withoutFinalAny(form), below) {
+	if form := deeperForm(text); form != "" && f.deeper[text] == "" && filetree.Matches(withoutFinalAny(form), below) {
 		f.deeper[text] = file
 	}
 }

@@ -1,6 +1,4 @@
-// Package projectdir reads the directory of a tasks.Project on the submitter's host. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package projectdir reads the directory of a tasks.Project on the submitter's host.
 //
 // Locate finds the directory. Scan lists its files without reading them, checks the size limits,
 // and divides them into parts, which are uploaded separately (see package project). The files of a

@@ -10,18 +10,18 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Locate returns the project for a task that starts in the directory start. top is the project's
 // root, which must be start or a directory above it, and defaults to start. Locate refuses the root
 // directory and the home directory.
 func Locate(start, top string) (*tasks.Project, error) {
-	realStart, err := tree.RealPath(start)
+	realStart, err := filetree.RealPath(start)
 	if err != nil {
 		return nil, err
 	}
-	realTop, err := tree.RealPath(cmp.Or(top, start))
+	realTop, err := filetree.RealPath(cmp.Or(top, start))
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func aliasOf(top, start string) string {
 // reports whether the path is inside the project. The file need not exist.
 func NameOf(p *tasks.Project, file string) (name string, isInside bool) {
 	if !filepath.IsAbs(file) {
-		here, err := tree.RealPath(".")
+		here, err := filetree.RealPath(".")
 		if err != nil {
 			return "", false
 		}
@@ -120,11 +120,11 @@ func ProgramsIn(p *tasks.Project, searchPath string) (dirs []string) {
 // IsReserved reports whether a directory at the top of a project belongs to scagent. Such a
 // directory is never uploaded, and tasks can't write results into it.
 func IsReserved(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), tree.TemporaryPrefix)
+	return strings.HasPrefix(strings.ToLower(name), filetree.TemporaryPrefix)
 }
 
 // OwnCacheName is the name of the cache directory that CacheDir places inside a project.
-const OwnCacheName = tree.TemporaryPrefix + "cache"
+const OwnCacheName = filetree.TemporaryPrefix + "cache"
 
 // CacheDir returns the directory in which scagent keeps data about this user's projects. If the
 // user has no usable cache directory, it is inside the project at top.

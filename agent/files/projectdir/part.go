@@ -16,8 +16,8 @@ import (
 
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // These values set the number of parts. With more parts, less is uploaded after an edit, but every
@@ -114,10 +114,10 @@ func (e *entry) lot() uint64 {
 // being read.
 func (p *Part) Write(to io.Writer) (notes []string, err error) {
 	buffered := bufio.NewWriterSize(to, 256<<10)
-	w := tree.NewWriter(buffered)
+	w := filetree.NewWriter(buffered)
 
 	for _, e := range p.entries {
-		head := &tree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
+		head := &filetree.Entry{Name: e.name, Mode: e.mode, ModTime: e.modTime, Target: e.target}
 		isTorn := false
 		switch {
 		case e.content != nil:
@@ -132,7 +132,7 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 			return nil, explainUnreadable(err)
 		}
 		if isTorn {
-			notes = append(notes, tree.ChangedText(e.name))
+			notes = append(notes, filetree.ChangedText(e.name))
 		}
 	}
 
@@ -142,7 +142,7 @@ func (p *Part) Write(to io.Writer) (notes []string, err error) {
 	return notes, buffered.Flush()
 }
 
-func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn bool, _ error) {
+func (p *Part) writeFile(w *filetree.Writer, e *filetree.Entry, listed *entry) (isTorn bool, _ error) {
 	source := p.listing.sourceOf(listed)
 	f, err := os.OpenFile(source, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block if a pipe has replaced it
 	if errors.Is(err, fs.ErrNotExist) {                              // removed since the scan
@@ -171,8 +171,8 @@ func (p *Part) writeFile(w *tree.Writer, e *tree.Entry, listed *entry) (isTorn b
 		p.isUnsettled.Store(true)
 	}
 
-	e.Mode = tree.InputMode(source, e.Mode)
+	e.Mode = filetree.InputMode(source, e.Mode)
 	e.Size = info.Size()
 	isShorter, err := w.File(e, f)
-	return isShorter || tree.WrittenSince(f, info), err
+	return isShorter || filetree.WrittenSince(f, info), err
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -46,7 +46,7 @@ func copyOfProject(t *testing.T, top string) (dir string, notes []string) {
 			t.Fatal(err)
 		}
 
-		r := tree.NewReader(&packed)
+		r := filetree.NewReader(&packed)
 		for e, _, err := r.Next(); err == nil; e, _, err = r.Next() {
 			name := filepath.Join(dir, e.Name)
 			if e.Mode.IsDir() {

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Options decide which files of a project are uploaded.
@@ -108,7 +108,7 @@ func Scan(p tasks.Project, o Options) (*Listing, error) {
 // nowOnDisk returns the current time according to the file system of dir, since a file server has
 // its own clock.
 func nowOnDisk(dir string) time.Time {
-	probe, err := os.MkdirTemp(dir, tree.TemporaryPrefix+"clock-")
+	probe, err := os.MkdirTemp(dir, filetree.TemporaryPrefix+"clock-")
 	if err != nil {
 		return time.Now()
 	}
@@ -148,7 +148,7 @@ func (l *Listing) Emptied() (names []string) {
 // SendsLink reports whether name is uploaded as a relative link to another place in the project.
 func (l *Listing) SendsLink(name string) bool {
 	e := l.find(name)
-	return e != nil && tree.LeadsInside(name, e.target)
+	return e != nil && filetree.LeadsInside(name, e.target)
 }
 
 func (l *Listing) find(name string) *entry {
@@ -159,7 +159,7 @@ func (l *Listing) find(name string) *entry {
 	return &l.entries[i]
 }
 
-func (l *Listing) checkInPlace() error { return tree.CheckInPlace(l.top, l.topInfo) }
+func (l *Listing) checkInPlace() error { return filetree.CheckInPlace(l.top, l.topInfo) }
 
 func (l *Listing) pathOf(name string) string { return filepath.Join(l.top, filepath.FromSlash(name)) }
 
@@ -181,7 +181,7 @@ type scanner struct {
 	tally      tally
 	isUnsorted bool // a directory was read in several batches, so entries must be sorted
 
-	outside, irregular tree.NameList // links that lead out of the project; pipes, sockets and devices
+	outside, irregular filetree.NameList // links that lead out of the project; pipes, sockets and devices
 }
 
 // entriesAtOnce bounds the memory for reading a directory.
@@ -331,7 +331,7 @@ func (s *scanner) readLink(name string, link fs.FileInfo) (target string, _ fs.F
 
 func (s *scanner) leadsInside(name, target string) bool {
 	if !filepath.IsAbs(target) {
-		return tree.LeadsInside(name, target)
+		return filetree.LeadsInside(name, target)
 	}
 
 	_, isInside := NameOf(s.Project, target)

@@ -1,6 +1,5 @@
 // Package sums caches the checksums of files on this host, so that an unchanged file is not read
-// again. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// again.
 //
 // A file is considered unchanged if it has the same size, identity, modification time and change
 // time. Programs can't set the change time. Two writes within one clock tick can get the same time,

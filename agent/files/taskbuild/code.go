@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 func (b *Builder) readScript() error {

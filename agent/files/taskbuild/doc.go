@@ -1,6 +1,5 @@
 // Package taskbuild adds local files to tasks, and uploads them. submit, map, retry, function calls
-// and the Go API all use it. It parses no flags and prints nothing. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// and the Go API all use it. It parses no flags and prints nothing.
 //
 // A job consists of a Shared part, which is the same for all tasks, and one Item for each task. A
 // single submission is a list of one Item, which has no files of its own.

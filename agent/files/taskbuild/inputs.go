@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Expand replaces each pattern with the files that match it. A match is named by the input's Name,
@@ -89,14 +89,14 @@ func (b *Builder) checkStrictNames(inputs []transfer.InputFile) error {
 // matches returns the files that match in.Pattern, or just in if it has no pattern.
 func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer.InputFile, error) {
 	if in.Pattern == "" {
-		if err := tree.CheckDotDot(in.Path); err != nil {
+		if err := filetree.CheckDotDot(in.Path); err != nil {
 			return nil, err
 		}
 		return []transfer.InputFile{*in}, nil
 	}
 
 	dir, pattern := transfer.SplitPattern(in.Pattern)
-	if err := tree.CheckDotDot(filepath.FromSlash(dir)); err != nil {
+	if err := filetree.CheckDotDot(filepath.FromSlash(dir)); err != nil {
 		return nil, err
 	}
 
@@ -112,7 +112,7 @@ func (b *Builder) matches(in *transfer.InputFile, note func(string)) ([]transfer
 		}
 	}
 
-	g := tree.Glob{
+	g := filetree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) {
 			st, err := os.Lstat(at(name))
 			keepError(err)
@@ -247,7 +247,7 @@ func linksOutOf(dir, f transfer.InputFile) bool {
 	if _, err := os.Stat(f.Path); err != nil {
 		return false
 	}
-	return !tree.LeadsInside(strings.TrimPrefix(f.Name, dir.Name+"/"), filepath.ToSlash(target))
+	return !filetree.LeadsInside(strings.TrimPrefix(f.Name, dir.Name+"/"), filepath.ToSlash(target))
 }
 
 // travelsApart returns a function that reports whether to skip a file when packing a directory,

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -57,7 +57,7 @@ func (b *Builder) getsDir(t *tasks.Task, dir string) bool {
 func addDirs(t *tasks.Task, dirs []transfer.InputFile) {
 	t.Inputs = slices.Clip(t.Inputs) // other tasks may share the array
 	for _, dir := range dirs {
-		t.Inputs = append(t.Inputs, tasks.Input{Name: dir.Name, Mode: uint32(fs.ModeDir | tree.ParentMode)})
+		t.Inputs = append(t.Inputs, tasks.Input{Name: dir.Name, Mode: uint32(fs.ModeDir | filetree.ParentMode)})
 	}
 }
 

@@ -1,6 +1,5 @@
 // Package transfer sends files from this host to the agent, for the command line and for the Go
-// API. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
-// names stay compatible.
+// API.
 //
 // A Packer embeds small inputs in a task and uploads the others. Directories are packed into a
 // tree, which is a single archive per task. Package delivery downloads the results.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // inputDir is a directory of -in, with its state before it was read.
@@ -20,7 +20,7 @@ type inputDirs []inputDir
 // statDirs returns the directories among files.
 func statDirs(files []InputFile) (dirs inputDirs) {
 	for _, in := range files {
-		if st, err := tree.StatBefore(in.Path); err == nil && st.IsDir() {
+		if st, err := filetree.StatBefore(in.Path); err == nil && st.IsDir() {
 			dirs = append(dirs, inputDir{in.Path, st})
 		}
 	}
@@ -39,7 +39,7 @@ func (dirs inputDirs) checkSource(file string, listed fs.FileInfo) error {
 		if below, err := filepath.Rel(dir.path, file); err != nil || !filepath.IsLocal(below) {
 			continue
 		}
-		if err := tree.CheckInPlace(dir.path, dir.before); err != nil {
+		if err := filetree.CheckInPlace(dir.path, dir.before); err != nil {
 			return err
 		}
 	}

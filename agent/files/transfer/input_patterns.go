@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -15,7 +15,7 @@ var escaped = text.MustCompile(`(?s)\\(.)`)
 // if it has none. For example, "data/*/x.csv" yields "data/" and "*/x.csv".
 func SplitPattern(pattern string) (dir, rest string) {
 	elems := strings.Split(pattern, "/")
-	i := slices.IndexFunc(elems, func(e string) bool { return tree.IsPattern(escaped.ReplaceAllString(e, "")) })
+	i := slices.IndexFunc(elems, func(e string) bool { return filetree.IsPattern(escaped.ReplaceAllString(e, "")) })
 	if i < 0 {
 		i = len(elems) - 1
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Selection decides which files in directories are uploaded.
@@ -55,7 +55,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 			return err
 		}
 
-		to.Mode = uint32(tree.InputMode(in.Path, st.Mode()).Perm())
+		to.Mode = uint32(filetree.InputMode(in.Path, st.Mode()).Perm())
 		to.ModTime = st.ModTime()
 	}
 
@@ -71,7 +71,7 @@ func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
 		return err
 	}
 
-	return p.PackTree(into, func(to *tree.Packer) error {
+	return p.PackTree(into, func(to *filetree.Packer) error {
 		for _, in := range inTree {
 			if err := s.addToTree(to, in, s.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
 				return err
@@ -91,7 +91,7 @@ func (p *Packer) filesToJoin(into Files, all []InputFile) map[InputFile]bool {
 	}
 
 	small := map[InputFile]bool{}
-	links := tree.Links{} // hard-linked names must stay separate files on the worker
+	links := filetree.Links{} // hard-linked names must stay separate files on the worker
 	for _, in := range all {
 		st, err := os.Lstat(in.Path)
 		hasOwnBytes := err == nil && st.Mode().IsRegular() && st.Size() > 0 // files below /proc have no size
@@ -110,7 +110,7 @@ func (p *Packer) filesToJoin(into Files, all []InputFile) map[InputFile]bool {
 // describe it. That applies to a directory, a sparse file, and a name that is not valid text.
 func NeedsTree(in InputFile) bool {
 	st, err := os.Stat(in.Path)
-	return err == nil && (st.IsDir() || tree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
+	return err == nil && (st.IsDir() || filetree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
 }
 
 // IsDir reports whether a value of -in is a directory.
@@ -128,7 +128,7 @@ func (s Selection) survey(files []InputFile) error {
 			continue
 		}
 
-		to := tree.NewPacker(tree.NewWriter(io.Discard))
+		to := filetree.NewPacker(filetree.NewWriter(io.Discard))
 		to.Note = func(string) {}
 		to.Apart = func(string, string, fs.FileInfo) bool { return true }
 		if err := s.addToTree(to, in, s.Filter.Survey(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
@@ -139,7 +139,7 @@ func (s Selection) survey(files []InputFile) error {
 }
 
 // addToTree adds a file, or a directory without the files that walk omits.
-func (s Selection) addToTree(to *tree.Packer, in InputFile, walk *omit.Walk) error {
+func (s Selection) addToTree(to *filetree.Packer, in InputFile, walk *omit.Walk) error {
 	to.CopyOutside = walk.CopiesLinks()
 	to.Skip = func(file, name string) bool {
 		below := name

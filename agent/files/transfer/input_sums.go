@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // SumOfFile returns the sum of a regular file on this host.
@@ -37,13 +37,13 @@ func (p *Packer) packOrDescribe(u upload, describe func() (digest.Sum, error)) e
 }
 
 // describeTree returns the sum of the tree that add would fill.
-func (p *Packer) describeTree(add func(*tree.Packer) error) (none digest.Sum, _ error) {
+func (p *Packer) describeTree(add func(*filetree.Packer) error) (none digest.Sum, _ error) {
 	var listing bytes.Buffer
 	var unread error
 	sums := map[string]digest.Sum{}
 
-	w := tree.NewWriter(&listing)
-	to := tree.NewPacker(w)
+	w := filetree.NewWriter(&listing)
+	to := filetree.NewPacker(w)
 	to.Note = func(string) {}
 	to.OutsideLink = p.OutsideLink
 	to.Apart = func(path, name string, _ fs.FileInfo) bool {

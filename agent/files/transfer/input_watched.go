@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // watchedFile is an open file that notices whether another program writes into it while it is read. A pipe or a terminal
@@ -42,7 +42,7 @@ func openFile(path string) func() (io.ReadCloser, error) {
 // to the end.
 func (w *watchedFile) Read(p []byte) (int, error) {
 	n, err := w.content.Read(p)
-	if w.opened != nil && tree.WrittenSince(w.file, w.opened) {
+	if w.opened != nil && filetree.WrittenSince(w.file, w.opened) {
 		w.changed.Store(true)
 	}
 	return n, err
@@ -56,6 +56,6 @@ func (w *watchedFile) Close() error { return w.file.Close() }
 // warnIfChanged calls note if r is a watchedFile that has changed. what names the file.
 func warnIfChanged(r io.Reader, what string, note func(string)) {
 	if w, isWatched := r.(*watchedFile); isWatched && w.changed.Load() {
-		note(tree.ChangedText(what))
+		note(filetree.ChangedText(what))
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // agentThatCalls returns a client whose agent calls midway after the first bytes of each upload.
@@ -42,7 +42,7 @@ func TestFileThatChangesDuringUploadGetsOneWarning(t *testing.T) {
 		return f
 	}
 	packDir := func(_ *testing.T, p *Packer, file string) error {
-		return p.PackTree(FilesOfTask(&tasks.Task{}), func(to *tree.Packer) error { return to.Add(filepath.Dir(file), "d") })
+		return p.PackTree(FilesOfTask(&tasks.Task{}), func(to *filetree.Packer) error { return to.Add(filepath.Dir(file), "d") })
 	}
 
 	for _, c := range []struct {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // PackFlat packs files like PackInputs, but makes each file and directory a separate input instead
@@ -18,7 +18,7 @@ import (
 func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, isFree func(name string) bool) (packed bool, _ error) {
 	dirs := statDirs(all)
 	entries, paths := s.listFlat(all, limit)
-	collides := func(e tree.Entry) bool {
+	collides := func(e filetree.Entry) bool {
 		isInput := slices.ContainsFunc(*into.Inputs, func(in tasks.Input) bool { return in.Name == e.Name })
 		return isInput || !e.Mode.IsDir() && !isFree(e.Name)
 	}
@@ -47,17 +47,17 @@ func (p *Packer) PackFlat(into Files, all []InputFile, s Selection, limit int, i
 
 // listFlat returns the entries for PackFlat, and the local path of each file by name. It returns
 // nil if the files need a tree, or after an error, which PackInputs will then report.
-func (s Selection) listFlat(all []InputFile, limit int) (entries []tree.Entry, paths map[string]string) {
+func (s Selection) listFlat(all []InputFile, limit int) (entries []filetree.Entry, paths map[string]string) {
 	var listing bytes.Buffer
 	paths = map[string]string{}
 	isPlain := true
 
-	w := tree.NewWriter(&listing)
-	to := tree.NewPacker(w)
+	w := filetree.NewWriter(&listing)
+	to := filetree.NewPacker(w)
 	to.Note = func(string) { isPlain = false }
 	to.Apart = func(path, name string, st fs.FileInfo) bool {
 		paths[name] = path
-		isPlain = isPlain && !tree.HasHoles(st)
+		isPlain = isPlain && !filetree.HasHoles(st)
 		return true
 	}
 	for _, in := range all {
@@ -71,7 +71,7 @@ func (s Selection) listFlat(all []InputFile, limit int) (entries []tree.Entry, p
 	}
 
 	seen := map[string]bool{}
-	for r := tree.NewReaderOfSize(&listing, int64(listing.Len())); isPlain && len(entries) <= limit; {
+	for r := filetree.NewReaderOfSize(&listing, int64(listing.Len())); isPlain && len(entries) <= limit; {
 		e, _, err := r.Next()
 		if err == io.EOF {
 			return entries, paths

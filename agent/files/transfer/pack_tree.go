@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // minSeparateBytes is the size from which a file in a directory is uploaded separately, so that
@@ -35,7 +35,7 @@ type separateFile struct {
 
 // PackTree packs the tree of a task or a setup; add adds the files to it. A large tree is packed again during the upload, so
 // that it is never in memory as a whole.
-func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
+func (p *Packer) PackTree(into Files, add func(*filetree.Packer) error) error {
 	*into.Tree = &tasks.Content{}
 	var last *packedTree
 
@@ -62,16 +62,16 @@ func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
 	return p.packOrDescribe(u, func() (digest.Sum, error) { return p.describeTree(add) })
 }
 
-func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error) error {
-	tw := tree.NewWriter(w)
-	to := tree.NewPacker(tw)
+func (k *packedTree) write(w io.Writer, into Files, add func(*filetree.Packer) error) error {
+	tw := filetree.NewWriter(w)
+	to := filetree.NewPacker(tw)
 	to.Note = func(s string) { k.notes = append(k.notes, s) }
 	to.Apart = func(path, name string, st fs.FileInfo) bool {
-		canTravelAlone := st.Size() >= minSeparateBytes && !tree.HasHoles(st) && tasks.CheckName(name) == nil
+		canTravelAlone := st.Size() >= minSeparateBytes && !filetree.HasHoles(st) && tasks.CheckName(name) == nil
 		if !canTravelAlone || len(*into.Inputs)+len(k.apart) >= tasks.MaxInputs {
 			return false
 		}
-		k.apart = append(k.apart, &separateFile{path, st, tasks.Input{Name: name, Mode: uint32(tree.InputMode(path, st.Mode()).Perm())}})
+		k.apart = append(k.apart, &separateFile{path, st, tasks.Input{Name: name, Mode: uint32(filetree.InputMode(path, st.Mode()).Perm())}})
 		return true
 	}
 

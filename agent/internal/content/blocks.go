@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/squeeze"

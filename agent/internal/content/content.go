@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/block"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 	"github.com/scagent/scagent/tasks/store/inprocess"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/store/stream"
@@ -51,7 +51,7 @@ type Store struct {
 	Fallbacks *fallback.Log    // of the whole agent; may be nil
 	InProcess *inprocess.Table // set by Open
 
-	Hints hints.Table // shared with the master of this node
+	Hints holdings.Table // shared with the master of this node
 
 	silent   silentHolders
 	chains   chains
@@ -352,7 +352,7 @@ func (s *Store) Release(c *tasks.Content) {
 //
 // # Fetching only the missing parts
 //
-// Numbers in these routes are uvarints, and tasks/store/chunk defines the chunk boundaries. After a
+// Numbers in these routes are uvarints, and tasks/store/internal/chunk defines the chunk boundaries. After a
 // 404 or 405, the caller fetches the whole content.
 //
 //   - GET outline returns the size, a byte that is 1 for a packed directory, and 16 evenly spaced

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxGathering is the maximum number of concurrent requests in GatherTemp.
@@ -57,7 +57,7 @@ func (s *Store) gatherTree(ctx context.Context, holder string, hashes []string) 
 	}
 
 	s.readTree(ctx, holder, treeRequest{Blobs: hashes}, func(_ string, data []byte) error {
-		hash, _, err := s.Blobs.TakeCached(ctx, bytes.NewReader(data), tree.MaxBlobBytes)
+		hash, _, err := s.Blobs.TakeCached(ctx, bytes.NewReader(data), filetree.MaxBlobBytes)
 		if err == nil {
 			budget.ReleaseAtEnd(ctx, func() { s.Blobs.Release(hash) })
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 const (
@@ -32,16 +32,16 @@ const (
 // bytes left to download.
 func (s *Store) noteHolder(hash, node string, left int64) {
 	if left == 0 {
-		s.Hints.Note(hints.KeyOf(hash), node)
+		s.Hints.Note(holdings.KeyOf(hash), node)
 	} else {
-		s.Hints.Forget(hints.KeyOf(hash), node)
+		s.Hints.Forget(holdings.KeyOf(hash), node)
 	}
 }
 
 // holdersFor returns the holders that can supply a blob to a member: those in its subnet, then those at its site.
 func (s *Store) holdersFor(hash string, to *membership.Member) (nodes []string) {
 	var holders []membership.Member
-	for _, id := range s.Hints.Holders(hints.KeyOf(hash)) {
+	for _, id := range s.Hints.Holders(holdings.KeyOf(hash)) {
 		if m, listed := s.Member(id); listed && id != to.ID && canSupply(&m) {
 			holders = append(holders, m)
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // heldFile is a content of a master.
@@ -34,7 +34,7 @@ func newHeldFile(t *testing.T, master *Store, size int, holders ...string) *held
 	}
 
 	for _, node := range holders {
-		master.Hints.Note(hints.KeyOf(f.Blob), node)
+		master.Hints.Note(holdings.KeyOf(f.Blob), node)
 	}
 	return f
 }

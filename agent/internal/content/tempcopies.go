@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // OpenTemp opens a temporary file for reading, without storing it on this node. It tries the holder
@@ -32,7 +32,7 @@ func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (_ io.ReadSeekCl
 // tempSources returns the nodes to ask for c, in order. The holder comes first, or last if it
 // recently failed to respond.
 func (s *Store) tempSources(c *tasks.Content) (nodes []string) {
-	for _, id := range s.Hints.Holders(hints.KeyOf(c.Blob)) {
+	for _, id := range s.Hints.Holders(holdings.KeyOf(c.Blob)) {
 		m, listed := s.Member(id)
 		mayAnswer := listed && m.Status.Present() && !s.silent.has(id)
 		if mayAnswer && id != c.Holder {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Small temporary files are transferred together, as a tree of blobs that their holder packs on
@@ -54,7 +54,7 @@ func (s *Store) packTree(req treeRequest) io.ReadCloser {
 
 func (s *Store) writeTree(to io.Writer, req treeRequest) error {
 	buffered := bufio.NewWriterSize(to, 64<<10)
-	w := tree.NewWriter(buffered)
+	w := filetree.NewWriter(buffered)
 	for _, hash := range req.Blobs {
 		if err := s.addToTree(w, hash, req.OnlyNames); err != nil {
 			return err
@@ -67,7 +67,7 @@ func (s *Store) writeTree(to io.Writer, req treeRequest) error {
 	return buffered.Flush()
 }
 
-func (s *Store) addToTree(w *tree.Writer, hash string, onlyName bool) error {
+func (s *Store) addToTree(w *filetree.Writer, hash string, onlyName bool) error {
 	if !tasks.IsHash(hash) {
 		return nil
 	}
@@ -77,9 +77,9 @@ func (s *Store) addToTree(w *tree.Writer, hash string, onlyName bool) error {
 	}
 	defer f.Close()
 
-	e := &tree.Entry{Name: hash, Mode: 0o600, Size: size, Apart: onlyName}
+	e := &filetree.Entry{Name: hash, Mode: 0o600, Size: size, Apart: onlyName}
 	switch {
-	case size > tree.MaxBlobBytes:
+	case size > filetree.MaxBlobBytes:
 		return nil
 	case onlyName:
 		return w.Add(e)
@@ -136,9 +136,9 @@ func (s *Store) readTree(ctx context.Context, holder string, what treeRequest, e
 		asked[hash] = true
 	}
 
-	tree.ReadBlobs(packed, func(hash string, data []byte) error {
+	filetree.ReadBlobs(packed, func(hash string, data []byte) error {
 		if !asked[hash] {
-			return tree.ErrBad
+			return filetree.ErrBad
 		}
 		delete(asked, hash)
 		return each(hash, data)
@@ -168,7 +168,7 @@ func (t *remoteTree) Close() error {
 func smallByHolder(files []tasks.Content) map[string][]string {
 	byHolder := map[string][]string{}
 	for _, c := range files {
-		if c.Size <= tree.MaxBlobBytes {
+		if c.Size <= filetree.MaxBlobBytes {
 			byHolder[c.Holder] = append(byHolder[c.Holder], c.Blob)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
-	"github.com/scagent/scagent/tasks/startup"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/startup"
 )
 
 const (

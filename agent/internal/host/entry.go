@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/policy"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/policy"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/git"
@@ -64,7 +64,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	cfg.Budget.SetIdleProcesses(r.Interpreters.EndIdle)
 
 	r.ByKind = map[tasks.Kind]worker.Runner{
-		tasks.Command:  command.New(r.Work),
+		tasks.Command:  cmdrun.New(r.Work),
 		tasks.File:     file.New(r.Work),
 		tasks.Git:      r.git,
 		tasks.Function: r.functions,

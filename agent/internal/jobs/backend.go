@@ -6,8 +6,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 	"github.com/scagent/scagent/tasks/reuse"
 )
 

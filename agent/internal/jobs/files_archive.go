@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // PutTree converts a tar archive into a blob for use as tasks.Task.Tree, and stores it. If it
@@ -19,7 +19,7 @@ func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string
 	from, to := io.Pipe()
 	converted := make(chan error, 1)
 	go func() {
-		err := tree.FromTar(to, archive)
+		err := filetree.FromTar(to, archive)
 		to.CloseWithError(err)
 		converted <- err
 	}()
@@ -77,7 +77,7 @@ func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
 
 // WriteTar writes the files as a tar archive, under their paths in the work directory.
 func (a *Archive) WriteTar(to io.Writer) error {
-	w := tree.NewTarWriter(to)
+	w := filetree.NewTarWriter(to)
 	add := a.addFiles
 	if a.packed != nil {
 		add = a.addTree
@@ -90,9 +90,9 @@ func (a *Archive) WriteTar(to io.Writer) error {
 }
 
 // addFiles adds the outputs of a task without a tree.
-func (a *Archive) addFiles(w *tree.TarWriter) error {
+func (a *Archive) addFiles(w *filetree.TarWriter) error {
 	for _, out := range a.files {
-		e := &tree.Entry{Name: out.Name, Mode: fs.FileMode(out.Mode), ModTime: a.ended}
+		e := &filetree.Entry{Name: out.Name, Mode: fs.FileMode(out.Mode), ModTime: a.ended}
 		if e.Mode.Type() == fs.ModeSymlink {
 			e.Target = string(out.Inline)
 		}
@@ -105,13 +105,13 @@ func (a *Archive) addFiles(w *tree.TarWriter) error {
 }
 
 // addTree adds the entries of the tree. The other outputs are the contents of its large files.
-func (a *Archive) addTree(w *tree.TarWriter) error {
+func (a *Archive) addTree(w *filetree.TarWriter) error {
 	apart := map[string]*tasks.Content{}
 	for _, out := range a.files {
 		apart[out.Name] = &out.Content
 	}
 
-	return eachTreeEntry(a.backend, a.packed, func(e *tree.Entry, r *tree.Reader) error {
+	return eachTreeEntry(a.backend, a.packed, func(e *filetree.Entry, r *filetree.Reader) error {
 		if !e.Apart {
 			return w.Add(e, r.File(e))
 		}
@@ -122,7 +122,7 @@ func (a *Archive) addTree(w *tree.TarWriter) error {
 	})
 }
 
-func (a *Archive) addContent(w *tree.TarWriter, e *tree.Entry, c *tasks.Content) error {
+func (a *Archive) addContent(w *filetree.TarWriter, e *filetree.Entry, c *tasks.Content) error {
 	f, err := openContent(a.backend, c)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 )
 
@@ -41,7 +41,7 @@ func (svc *Service) openOwnSelection(ctx context.Context, task tasks.ID, req api
 		defer whole.Close()
 
 		buffered := bufio.NewWriter(to)
-		err := tree.Selection(rawtext.UnescapeAll(req.Patterns)).Copy(buffered, whole)
+		err := filetree.Selection(rawtext.UnescapeAll(req.Patterns)).Copy(buffered, whole)
 		to.CloseWithError(cmp.Or(err, buffered.Flush()))
 	}()
 

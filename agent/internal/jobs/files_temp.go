@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // tempOf returns the temporary file with the given hash that t left on its worker, or nil if there
@@ -96,6 +96,6 @@ func (svc *Service) OpenOwnTempTree(ctx context.Context, task tasks.ID, hashes [
 
 func emptyTree() io.ReadCloser {
 	var b bytes.Buffer
-	tree.NewWriter(&b).Close() // a buffer does not fail
+	filetree.NewWriter(&b).Close() // a buffer does not fail
 	return io.NopCloser(&b)
 }

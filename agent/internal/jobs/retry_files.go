@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // replacedInputs is a set of input files that a retry adds, replaces or removes.
@@ -54,7 +54,7 @@ func newReplacedInputs(ctx context.Context, b Backend, files *api.RetryFiles) (*
 	for _, in := range t.Inputs {
 		r.isDir[in.Name] = fs.FileMode(in.Mode).IsDir()
 	}
-	err = eachTreeEntry(b, t.Tree, func(e *tree.Entry, _ *tree.Reader) error {
+	err = eachTreeEntry(b, t.Tree, func(e *filetree.Entry, _ *filetree.Reader) error {
 		r.isDir[e.Name] = e.Mode.IsDir()
 		return nil
 	})
@@ -113,7 +113,7 @@ func (r *replacedInputs) mergedTree(old *tasks.Content) (*tasks.Content, error) 
 
 	// Write the new entries first, because they include the parent directories of old files that
 	// are kept.
-	merged, err := r.storeTree(func(w *tree.Writer) error {
+	merged, err := r.storeTree(func(w *filetree.Writer) error {
 		if err := r.copyTree(w, r.files.Tree, func(string) bool { return true }); err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (r *replacedInputs) mergedTree(old *tasks.Content) (*tasks.Content, error) 
 }
 
 // storeTree stores a tree as a blob. add writes its entries.
-func (r *replacedInputs) storeTree(add func(*tree.Writer) error) (*tasks.Content, error) {
+func (r *replacedInputs) storeTree(add func(*filetree.Writer) error) (*tasks.Content, error) {
 	from, to := io.Pipe()
 	written := make(chan struct{})
 	go func() {
@@ -143,9 +143,9 @@ func (r *replacedInputs) storeTree(add func(*tree.Writer) error) (*tasks.Content
 }
 
 // writeTree writes a tree to the writer to, calling add to supply its entries.
-func writeTree(to io.Writer, add func(*tree.Writer) error) error {
+func writeTree(to io.Writer, add func(*filetree.Writer) error) error {
 	buffered := bufio.NewWriter(to)
-	w := tree.NewWriter(buffered)
+	w := filetree.NewWriter(buffered)
 
 	if err := add(w); err != nil {
 		return err
@@ -157,7 +157,7 @@ func writeTree(to io.Writer, add func(*tree.Writer) error) error {
 }
 
 // copyTree adds to w the entries of the tree c for which keep returns true. c may be nil.
-func (r *replacedInputs) copyTree(w *tree.Writer, c *tasks.Content, keep func(name string) bool) error {
+func (r *replacedInputs) copyTree(w *filetree.Writer, c *tasks.Content, keep func(name string) bool) error {
 	if c == nil {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (r *replacedInputs) copyTree(w *tree.Writer, c *tasks.Content, keep func(na
 	}
 	defer f.Close()
 
-	if err := tree.CopyEntries(w, tree.NewReader(f), keep); err != nil {
+	if err := filetree.CopyEntries(w, filetree.NewReader(f), keep); err != nil {
 		return api.BadTask("%v", err)
 	}
 	return nil
@@ -186,7 +186,7 @@ func openContent(b Backend, c *tasks.Content) (io.ReadCloser, error) {
 
 // eachTreeEntry calls do for each entry of the tree c, along with the reader from which to get the
 // entry's data. c may be nil.
-func eachTreeEntry(b Backend, c *tasks.Content, do func(*tree.Entry, *tree.Reader) error) error {
+func eachTreeEntry(b Backend, c *tasks.Content, do func(*filetree.Entry, *filetree.Reader) error) error {
 	if c == nil {
 		return nil
 	}
@@ -197,7 +197,7 @@ func eachTreeEntry(b Backend, c *tasks.Content, do func(*tree.Entry, *tree.Reade
 	}
 	defer f.Close()
 
-	for r := tree.NewReader(f); ; {
+	for r := filetree.NewReader(f); ; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:

@@ -14,11 +14,11 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/reuse"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/rawtext"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -181,7 +181,7 @@ func (s *sentFiles) addContent(name string, c *tasks.Content) {
 }
 
 // addEntry adds a file whose content is in a tree.
-func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
+func (s *sentFiles) addEntry(e *filetree.Entry, r *filetree.Reader) error {
 	defer s.markInTree(e.Name) // also for a large file, whose data was uploaded separately
 
 	hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // applyShared applies the changes that a retry makes to all of its tasks: the setup, the
@@ -153,7 +153,7 @@ func (r *replacedInputs) divide(s *tasks.Setup, script string) (d dividedInputs,
 	for _, in := range s.Inputs {
 		has[path.Clean(in.Name)] = true
 	}
-	err = eachTreeEntry(r.b, s.Tree, func(e *tree.Entry, _ *tree.Reader) error {
+	err = eachTreeEntry(r.b, s.Tree, func(e *filetree.Entry, _ *filetree.Reader) error {
 		has[e.Name] = true
 		return nil
 	})
@@ -185,7 +185,7 @@ func (r *replacedInputs) only(selected func(name string) bool) (*replacedInputs,
 	files := tasks.Task{Inputs: slices.DeleteFunc(slices.Clone(r.files.Inputs), func(in tasks.Input) bool { return !selected(in.Name) })}
 
 	hasEntries := false
-	err := eachTreeEntry(r.b, r.files.Tree, func(e *tree.Entry, _ *tree.Reader) error {
+	err := eachTreeEntry(r.b, r.files.Tree, func(e *filetree.Entry, _ *filetree.Reader) error {
 		hasEntries = hasEntries || selected(e.Name)
 		return nil
 	})
@@ -193,7 +193,7 @@ func (r *replacedInputs) only(selected func(name string) bool) (*replacedInputs,
 		return r.with(files), err
 	}
 
-	files.Tree, err = r.storeTree(func(w *tree.Writer) error { return r.copyTree(w, r.files.Tree, selected) })
+	files.Tree, err = r.storeTree(func(w *filetree.Writer) error { return r.copyTree(w, r.files.Tree, selected) })
 	return r.with(files), err
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
 // Named finds owner's jobs with the given name on this agent and on the keepers, as

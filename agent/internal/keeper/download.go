@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 const (

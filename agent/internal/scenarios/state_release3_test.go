@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // The two archives have the state directories of agents of release 27af0c7 that were killed, without the file host.
@@ -257,7 +257,7 @@ func (s *storedJobs) files(task *api.TaskStatus) map[string]string {
 		}
 
 		if out.Type == api.TypeTree {
-			s.addTree(files, tree.NewReader(bytes.NewReader(content)))
+			s.addTree(files, filetree.NewReader(bytes.NewReader(content)))
 		} else {
 			files[out.Name] = string(content)
 		}
@@ -265,7 +265,7 @@ func (s *storedJobs) files(task *api.TaskStatus) map[string]string {
 	return files
 }
 
-func (s *storedJobs) addTree(files map[string]string, r *tree.Reader) {
+func (s *storedJobs) addTree(files map[string]string, r *filetree.Reader) {
 	for {
 		entry, note, err := r.Next()
 		if err == io.EOF {

@@ -89,12 +89,12 @@ func (s *storedJobs) checkJoblog(file string) {
 	s.must(err)
 	defer batch.Close()
 
-	s.must(batch.Add(&api.BatchTask{TaskSpec: api.TaskSpec{Task: tasks.Task{
+	s.must(batch.Add(&api.BatchTask{TaskSpec: api.TaskSpec{
 		Kind:       tasks.Command,
 		Argv:       []string{"sh", "-c", "cat state 2>/dev/null || { echo half >state; exit 4; }", "a"},
 		InputText:  "a",
 		Checkpoint: &tasks.Checkpoint{Paths: []string{"state"}},
-	}}}))
+	}}))
 	batch.Seal()
 
 	var event api.StreamEvent

@@ -25,7 +25,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/blob"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 const (
@@ -49,7 +49,7 @@ func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Sp
 			part := filepath.Join(spec.Dir, "part")
 			err = errors.Join(os.WriteFile(part, []byte(word), 0o644), os.Truncate(part, 8*tempPartBytes))
 		case "holes":
-			if st, _ := os.Stat(filepath.Join(spec.Dir, "part")); st == nil || !tree.HasHoles(st) {
+			if st, _ := os.Stat(filepath.Join(spec.Dir, "part")); st == nil || !filetree.HasHoles(st) {
 				err = errors.New("no holes")
 			}
 		case "many":

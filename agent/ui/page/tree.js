@@ -1,4 +1,4 @@
-// Reads trees, the archives in which tasks return small files. See package tasks/store/tree.
+// Reads trees, the archives in which tasks return small files. See package tasks/store/filetree.
 
 // unpack returns the files of a tree as { name, size, parts }, and its notes as { note }. It omits directories,
 // symbolic links, and large files, which are sent separately. Sparse files have no parts.

@@ -11,11 +11,11 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 // AvailableCommand is "scagent available".
@@ -93,7 +93,7 @@ func describeAvailability(e *cmdutil.Env, a *api.Availability) {
 		e.Status("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
 	}
 	if n := a.AtMostOnce; n > 0 {
-		e.Messages().Advise(message.Warning, "%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
+		e.Messages().Advise(cmdmsg.Warning, "%d %s will fail, because -attempts 1 doesn't allow a restart", n, tasks.Plural(n, "task", "tasks"))
 	}
 }
 

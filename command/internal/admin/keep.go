@@ -11,8 +11,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -148,7 +148,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	loss += "; note: jobs that have since finished or been cancelled may run again"
 
 	if o.yes {
-		e.Messages().Advise(message.Warning, "%s", loss)
+		e.Messages().Advise(cmdmsg.Warning, "%s", loss)
 		return nil
 	}
 	e.Warn("%s", loss)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -36,7 +36,7 @@ func noteJobsThatStay(ctx context.Context, e *cmdutil.Env, cl *client.Client) {
 		run := &runs[i]
 		isOpenHere := run.FinishedAt == nil && strings.HasPrefix(info.ID, run.Run.Owner())
 		switch {
-		case isOpenHere && jobs.IsListedSchedule(run):
+		case isOpenHere && jobcmd.IsListedSchedule(run):
 			schedules = append(schedules, run.ShownID().Short())
 		case isOpenHere:
 			others = append(others, run.ShownID().Short())

@@ -11,9 +11,9 @@ import (
 	busmessage "github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -92,7 +92,7 @@ func formatEvent(ev *api.Event) string {
 	if t := ev.Task; t != nil {
 		words = append(words, t.ID.String(), string(t.Kind), string(t.State), render.Prefixed("on ", t.Worker))
 		if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
-			words = append(words, "("+message.Summary(outcome.TargetText(t))+")")
+			words = append(words, "("+cmdmsg.Summary(outcome.TargetText(t))+")")
 		}
 	}
 

@@ -11,9 +11,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -70,9 +70,9 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
 	if done.Repeated() {
-		e.Messages().Print(message.Note, "the secret is unchanged, because you already removed %s", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
+		e.Messages().Print(cmdmsg.Note, "the secret is unchanged, because you already removed %s", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
 	} else {
-		e.Messages().Print(message.Note, "open invitations expire on each host that gets the new secret; hint: if a host has joined but not yet started its agent, invite it again")
+		e.Messages().Print(cmdmsg.Note, "open invitations expire on each host that gets the new secret; hint: if a host has joined but not yet started its agent, invite it again")
 	}
 	return cmdutil.ExitOK, checkConfirmed(done.Stay)
 }
@@ -83,7 +83,7 @@ func checkConfirmed(hosts []api.KnownHost) error {
 	var causes []string
 	for _, h := range hosts {
 		if h.Problem != "" {
-			causes = append(causes, fmt.Sprintf("%s (%s)", printable.Text(h.Name), printable.Text(message.Summary(h.Problem))))
+			causes = append(causes, fmt.Sprintf("%s (%s)", printable.Text(h.Name), printable.Text(cmdmsg.Summary(h.Problem))))
 		}
 	}
 	if len(causes) == 0 {
@@ -103,7 +103,7 @@ func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 // confirmRemoval shows the plan, and returns an error unless the user accepts it.
 func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 	table := strings.TrimSuffix(formatRemoval(plan, "will be removed", prospectOfHost), "\n")
-	e.Messages().Print(message.Status, "this will replace the pool's secret:\n%s", table)
+	e.Messages().Print(cmdmsg.Status, "this will replace the pool's secret:\n%s", table)
 	noteLeftOut(e, plan.LeftOut, "to keep it in the pool, run this command on a host that knows it")
 
 	if !e.InTerminal || !e.Confirm("Check that you recognize every host that gets the new secret. Continue?") {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -112,7 +112,7 @@ func newSecret(e *cmdutil.Env, source *secret.Source) error {
 		return err
 	}
 
-	e.Messages().Print(message.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600)%s",
+	e.Messages().Print(cmdmsg.Status, "saved a new secret in %s; hint: copy that file to the other hosts (mode 0600)%s",
 		path, render.Prefixed(", and start their agents with", secretFileFlag(e, path)))
 	return nil
 }
@@ -132,11 +132,11 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 	}
 
 	if now {
-		e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is no longer valid, so other hosts can't connect until they have the new one"+
+		e.Messages().Print(cmdmsg.Status, "saved a new secret in %s; note: the old secret is no longer valid, so other hosts can't connect until they have the new one"+
 			"; hint: copy the file (or the output of scagent secret token%s) to them", path, secretFileFlag(e, path))
 		return nil
 	}
-	e.Messages().Print(message.Status, "saved a new secret in %s; note: the old secret is accepted until %s"+
+	e.Messages().Print(cmdmsg.Status, "saved a new secret in %s; note: the old secret is accepted until %s"+
 		"; note: if an agent on this host uses the file, it sends the new secret to the pool"+
 		"; hint: otherwise, copy the file to the other hosts", path, chain[1].Until.UTC().Format(time.RFC3339))
 	return nil

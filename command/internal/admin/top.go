@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/top"
 )
 
@@ -43,5 +43,5 @@ func runTop(e *cmdutil.Env, o *cmdutil.Common, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return cmdutil.ExitOK, top.Watch(ctx, top.Config{Screen: screen, Connect: connect, Explain: jobs.Condition, Signals: signals})
+	return cmdutil.ExitOK, top.Watch(ctx, top.Config{Screen: screen, Connect: connect, Explain: jobcmd.Condition, Signals: signals})
 }

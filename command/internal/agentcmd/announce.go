@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -22,27 +22,27 @@ import (
 // -bind. Scripts wait for the text " is up at ", and read the address that starts with "unix://".
 func formatUp(i *api.Info, bind string) string {
 	var b strings.Builder
-	say := func(level message.Level, format string, a ...any) {
-		b.WriteString(message.Format(level, printable.Text(fmt.Sprintf(format, a...)), false))
+	say := func(level cmdmsg.Level, format string, a ...any) {
+		b.WriteString(cmdmsg.Format(level, printable.Text(fmt.Sprintf(format, a...)), false))
 	}
 
-	say(message.Status, "agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))
+	say(cmdmsg.Status, "agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))
 	if _, chosen, _ := port.ParseBind(bind); !chosen && !strings.HasSuffix(i.Addr, fmt.Sprintf(":%d", port.DefaultNumber)) {
-		say(message.Note, "port %d is already in use, so other hosts need the full address: -join %s", port.DefaultNumber, i.Addr)
+		say(cmdmsg.Note, "port %d is already in use, so other hosts need the full address: -join %s", port.DefaultNumber, i.Addr)
 	}
 
-	say(message.Status, "%s", i.Trust)
+	say(cmdmsg.Status, "%s", i.Trust)
 	if i.SocketGroup != "" {
-		say(message.Status, "members of the group %q can submit tasks", i.SocketGroup)
+		say(cmdmsg.Status, "members of the group %q can submit tasks", i.SocketGroup)
 	}
 	if i.HTTP != "" {
-		say(message.Status, "HTTP at %s with the token in %s", i.HTTP, i.TokenFile)
+		say(cmdmsg.Status, "HTTP at %s with the token in %s", i.HTTP, i.TokenFile)
 	}
 
 	if i.Socket != "" {
-		say(message.Status, "local API at unix://%s", i.Socket)
+		say(cmdmsg.Status, "local API at unix://%s", i.Socket)
 	} else {
-		say(message.Status, "no local socket")
+		say(cmdmsg.Status, "no local socket")
 	}
 	return b.String()
 }
@@ -83,12 +83,12 @@ const maxAnnouncements = 10
 
 // announcer prints a message when a member joins, leaves or fails, up to a rate limit.
 type announcer struct {
-	out        message.Printer
+	out        cmdmsg.Printer
 	limit      *rate.Limiter
 	isSkipping bool
 }
 
-func newAnnouncer(out message.Printer) *announcer {
+func newAnnouncer(out cmdmsg.Printer) *announcer {
 	return &announcer{out: out, limit: rate.NewLimiter(rate.Every(time.Second), maxAnnouncements)}
 }
 

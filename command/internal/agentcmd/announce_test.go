@@ -7,14 +7,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/membership"
 )
 
 func TestAnnouncerNamesOnlyOtherHostsAndNeverFloods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b strings.Builder
-		a := newAnnouncer(message.Printer{Writer: func() io.Writer { return &b }})
+		a := newAnnouncer(cmdmsg.Printer{Writer: func() io.Writer { return &b }})
 		host := membership.Member{Name: "n2", AddrPort: netip.MustParseAddrPort("10.0.0.2:44201")}
 
 		for _, c := range []membership.Change{

@@ -11,8 +11,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -96,7 +96,7 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 	}
 
 	info := p.agent.Info()
-	p.manager.notify("READY=1", fmt.Sprintf("STATUS=Up at %s as %s; %s", info.Addr, strings.Join(info.Roles, ", "), message.Summary(info.Trust)))
+	p.manager.notify("READY=1", fmt.Sprintf("STATUS=Up at %s as %s; %s", info.Addr, strings.Join(info.Roles, ", "), cmdmsg.Summary(info.Trust)))
 	if p.manager.watchdog == 0 {
 		return
 	}

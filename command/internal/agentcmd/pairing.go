@@ -18,9 +18,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 

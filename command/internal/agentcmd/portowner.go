@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // withPortOwner replaces an "address in use" error with one that says which agent on this host is

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 // answerOf converts the status of a finished task to the reply for its call. It leaves ID unset.

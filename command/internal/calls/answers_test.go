@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 func TestPrintsMarkPiecesOfLinesAndOmitTraceback(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 // maxDownloads limits how many results are downloaded from the agent at once. It applies separately

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // beyondWindow is a number of calls of which some wait in the ledger.
@@ -334,7 +334,7 @@ func (c *caller) readTree(content *tasks.Content) map[string]string {
 	defer f.Close()
 
 	files := map[string]string{}
-	r := tree.NewReader(f)
+	r := filetree.NewReader(f)
 	for e, _, err := r.Next(); err == nil; e, _, err = r.Next() {
 		text, _ := io.ReadAll(r)
 		files[e.Name] += string(text)

@@ -10,8 +10,8 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -75,7 +75,7 @@ func (o *options) borrowFlags(f *cmdflag.Set) {
 // check rejects invalid combinations of flags, and sets the options that are derived from them.
 func (o *options) check(operands []string) error {
 	if o.job != "" {
-		return jobs.CheckIDs([]string{o.job})
+		return jobcmd.CheckIDs([]string{o.job})
 	}
 
 	if !o.HasCallee() || len(o.Flags.Given("py", "node")) > 1 {

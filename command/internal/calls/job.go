@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
@@ -21,7 +21,7 @@ import (
 // position in the job as the ID.
 func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 	c := sender.Client
-	id, err := jobs.FindID(ctx, sender.Env, c, b.options.job)
+	id, err := jobcmd.FindID(ctx, sender.Env, c, b.options.job)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (b *bridge) readJob(ctx context.Context, sender *sender.Sender) error {
 		return err
 	}
 
-	watch, err := jobs.NewWatch(ctx, sender.Env, c, &jobs.FetchOptions{Common: b.options.Common, OutDir: b.options.OutDir}, run.Run, delivery.Config{})
+	watch, err := jobcmd.NewWatch(ctx, sender.Env, c, &jobcmd.FetchOptions{Common: b.options.Common, OutDir: b.options.OutDir}, run.Run, delivery.Config{})
 	if err != nil {
 		return err
 	}

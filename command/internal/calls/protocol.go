@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 

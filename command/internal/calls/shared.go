@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // share adds input files for all later calls. Each value has the syntax of -in, and replaces any
@@ -79,13 +79,13 @@ func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*ta
 // added files.
 func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.InputFile) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
-	w := tree.NewWriter(buffered)
+	w := filetree.NewWriter(buffered)
 
 	if err := f.copyTree(ctx, w, namesOf(added)); err != nil {
 		return err
 	}
 
-	packer := tree.NewPacker(w)
+	packer := filetree.NewPacker(w)
 	packer.Note = f.builder.Note
 	packer.Exclude = f.exclude
 	for _, in := range added {
@@ -102,7 +102,7 @@ func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.In
 
 // copyTree copies the current tree to w, skipping the replaced names. It reads the tree from the
 // agent, because the local files may have changed since they were uploaded.
-func (f *files) copyTree(ctx context.Context, w *tree.Writer, replaced nameSet) error {
+func (f *files) copyTree(ctx context.Context, w *filetree.Writer, replaced nameSet) error {
 	if f.common.Tree == nil {
 		return nil
 	}
@@ -113,7 +113,7 @@ func (f *files) copyTree(ctx context.Context, w *tree.Writer, replaced nameSet) 
 	}
 	defer old.Close()
 
-	return tree.CopyEntries(w, tree.NewReader(old), func(name string) bool { return !replaced.covers(name) })
+	return filetree.CopyEntries(w, filetree.NewReader(old), func(name string) bool { return !replaced.covers(name) })
 }
 
 // nameSet is a set of paths relative to the work directory.

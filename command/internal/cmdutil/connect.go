@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -40,9 +40,9 @@ func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("
 
 // NoteKeepers prints the state of the keepers, except with -q.
 func (e *Env) NoteKeepers(k *api.Keepers) {
-	level := message.Status
+	level := cmdmsg.Status
 	if k.Problem != "" {
-		level = message.Warning
+		level = cmdmsg.Warning
 	}
 	e.Messages().Advise(level, "%s", printable.Text(k.Summary()))
 }
@@ -50,6 +50,6 @@ func (e *Env) NoteKeepers(k *api.Keepers) {
 // NoteJoinError tells the user if the agent has not joined the pool that it was started for.
 func (e *Env) NoteJoinError(info *api.Info) {
 	if info.JoinError != "" {
-		e.Messages().Advise(message.Warning, "%s", printable.Text(info.JoinError))
+		e.Messages().Advise(cmdmsg.Warning, "%s", printable.Text(info.JoinError))
 	}
 }

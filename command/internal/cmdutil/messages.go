@@ -4,13 +4,13 @@ import (
 	"errors"
 	"io"
 
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Messages returns the printer for this command's standard error. The methods below are shorthands for it.
-func (e *Env) Messages() message.Printer {
-	return message.Printer{
+func (e *Env) Messages() cmdmsg.Printer {
+	return cmdmsg.Printer{
 		Writer: func() io.Writer { return e.Stderr },
 		Color:  e.ErrTerminal && e.allowsColor(),
 		Quiet:  e.Quiet,
@@ -55,6 +55,6 @@ func (e *Env) Fail(err error) int {
 	}
 
 	text := printable.Text(InTermsOfFlags(WithUpgradeHint(err).Error(), e.Args))
-	e.Error("%s", message.WithoutRepeats(text, e.waitedFor))
+	e.Error("%s", cmdmsg.WithoutRepeats(text, e.waitedFor))
 	return ExitFailed
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -217,7 +217,7 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 		if p.format.Several { // only the label says which task is meant
 			prefix = label + ": "
 		}
-		p.s.Advise(message.Warning, "%signore the task's earlier output on %s, because %s", prefix, streamNames[StreamIndex(like.Stream)], why)
+		p.s.Advise(cmdmsg.Warning, "%signore the task's earlier output on %s, because %s", prefix, streamNames[StreamIndex(like.Stream)], why)
 	}
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 

@@ -10,8 +10,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/once"
 	"github.com/scagent/scagent/tasks"
 )
@@ -36,7 +36,7 @@ type Streams struct {
 	// Bar is erased before any text is written. It may be nil.
 	Bar *Bar
 	// Printer prints messages in their place among the output of tasks.
-	message.Printer
+	cmdmsg.Printer
 	// Notices prints the notes and warnings about task results. Set it to nil if they are printed
 	// elsewhere.
 	Notices *notice.Printer
@@ -122,7 +122,7 @@ func (s *Streams) NoteTemp(job tasks.ID, t *api.TaskStatus) {
 // noteTurn warns that a task has switched to another attempt, so its earlier output should be
 // ignored. turn is the result of turnText.
 func (s *Streams) noteTurn(turn string) {
-	s.Advise(message.Warning, "%s, so ignore its earlier output", turn)
+	s.Advise(cmdmsg.Warning, "%s, so ignore its earlier output", turn)
 }
 
 // noteEarlierRound tells the user, at most once, when a task's output is from an earlier round
@@ -144,9 +144,9 @@ func (s *Streams) noteCut(label string, e *api.StreamEvent) {
 
 // LevelOfNotice returns the message level for a notice from the agent. A notice that explains a
 // wait is a status, which is printed without a label.
-func LevelOfNotice(text string) message.Level {
+func LevelOfNotice(text string) cmdmsg.Level {
 	if strings.HasPrefix(text, "waiting") {
-		return message.Status
+		return cmdmsg.Status
 	}
-	return message.Note
+	return cmdmsg.Note
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -100,7 +100,7 @@ func (c *CommandWords) isWritten(i int) bool {
 		return true
 	}
 	name := path.Clean(c.Words[i])
-	return slices.ContainsFunc(c.Outputs, func(pattern string) bool { return tree.Matches(pattern, name) })
+	return slices.ContainsFunc(c.Outputs, func(pattern string) bool { return filetree.Matches(pattern, name) })
 }
 
 // isPattern reports whether a word looks like a pattern for a shell, and not like a script or a URL.

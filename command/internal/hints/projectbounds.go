@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -67,7 +67,7 @@ func (h *MissingFiles) aboutToolsAbove(stderr string, words []string, t *api.Tas
 }
 
 func fromHere(dir string) string {
-	here, _ := tree.RealPath(".") // on error, Rel fails too
+	here, _ := filetree.RealPath(".") // on error, Rel fails too
 	if relative, err := filepath.Rel(here, dir); err == nil {
 		return relative
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -55,7 +55,7 @@ func (r *installed) String() string {
 
 // describeFailure returns the error of a host as one line, followed by any log lines and hints.
 func describeFailure(host, failure string, log []string) string {
-	lines := message.Split(message.Status, failure)
+	lines := cmdmsg.Split(cmdmsg.Status, failure)
 
 	text := printable.Text(host+": "+lines[0].Text) + render.If(len(log) > 0, ":") + "\n"
 	for _, l := range log {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/scagent/scagent/agent/client/notice"
 	"github.com/scagent/scagent/agent/files/projectdir"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
@@ -45,7 +45,7 @@ func (o *Job) WarnOfActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line str
 		i := slices.IndexFunc(environments, func(env activatedEnvironment) bool { return env.provides(file) })
 		if i >= 0 {
 			text := fmt.Sprintf("the task won't use %s from your %s", name, environments[i].title)
-			o.informOf(e, message.Warning, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
+			o.informOf(e, cmdmsg.Warning, text+notice.AdviceOnPath+notice.AdviceFor(o.NeedsGPU()))
 			return
 		}
 	}

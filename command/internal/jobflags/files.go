@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Files says which local files all tasks get, and how directories are packed.
@@ -62,7 +62,7 @@ func (o *Files) addInputTo(list *[]transfer.InputFile, s string) error {
 		return errors.New("expected FILE or FILE:NAME")
 	}
 
-	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
+	if _, err := os.Lstat(in.Path); err != nil && filetree.IsPattern(filepath.ToSlash(in.Path)) {
 		in.Pattern = filepath.ToSlash(in.Path)
 	}
 	if o.HasProject() { // the builder checks later that the name is inside the project

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 )

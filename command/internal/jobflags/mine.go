@@ -12,9 +12,9 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/mine"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/shell"
@@ -73,9 +73,9 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 		System:   e.SystemDirs,
 		Waiting:  func() { e.Status("waiting for another command to finish its snapshot of this host's programs") },
 
-		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, message.Note, enteredNotice(dirs)) },
+		Entered:   func(dirs []catalog.DirSize) { o.informOf(e, cmdmsg.Note, enteredNotice(dirs)) },
 		Unsettled: func(paths []string) { o.warnOf(e, unsettledNotice(paths)) },
-		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, message.Warning, o.unsentNotice(variables)) },
+		Unsent:    func(variables []mine.UnsentVariable) { o.informOf(e, cmdmsg.Warning, o.unsentNotice(variables)) },
 	}
 	if o.located != nil {
 		options.Project = o.located.Path
@@ -93,7 +93,7 @@ func (o *Job) mineOptions(e *cmdutil.Env) mine.Options {
 // freezeProgress returns the progress callback for the -image mine snapshot. Before the first file
 // is read, the callback warns if no worker could use the snapshot.
 func (o *Job) freezeProgress(ctx context.Context, e *cmdutil.Env, c *client.Client) func(mine.Progress) {
-	checkWorkers := sync.OnceFunc(func() { o.informOf(e, message.Warning, unableWorkersNotice(ctx, c, o.Target)) })
+	checkWorkers := sync.OnceFunc(func() { o.informOf(e, cmdmsg.Warning, unableWorkersNotice(ctx, c, o.Target)) })
 	bar := &freezeBar{env: e}
 
 	return func(p mine.Progress) {

@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/mine"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -36,9 +36,9 @@ func describeSnapshot(e *cmdutil.Env, parts, largest []catalog.DirSize) {
 		}
 	}
 
-	e.Messages().Print(message.Note, "-image mine contains %s (a worker with FUSE downloads only what its tasks read):", humanize.Bytes(uint64(total)))
+	e.Messages().Print(cmdmsg.Note, "-image mine contains %s (a worker with FUSE downloads only what its tasks read):", humanize.Bytes(uint64(total)))
 	list(parts)
-	e.Messages().Print(message.Note, "its largest directories, which you can skip with -image-exclude:")
+	e.Messages().Print(cmdmsg.Note, "its largest directories, which you can skip with -image-exclude:")
 	list(largest)
 }
 
@@ -51,7 +51,7 @@ func printRow(e *cmdutil.Env, size, path string) {
 func describeWithheld(e *cmdutil.Env, paths []string) {
 	const maxLines = 50
 
-	e.Messages().Print(message.Note, "these paths are private, so they are skipped unless you add them with -image-in:")
+	e.Messages().Print(cmdmsg.Note, "these paths are private, so they are skipped unless you add them with -image-in:")
 	for _, path := range abridged(paths, maxLines) {
 		printRow(e, "", path)
 	}

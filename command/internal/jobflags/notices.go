@@ -1,15 +1,15 @@
 package jobflags
 
 import (
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // warnOf prints a warning about preparing the job, even with -q.
-func (o *Job) warnOf(e *cmdutil.Env, text string) { o.show(e, message.Warning, text) }
+func (o *Job) warnOf(e *cmdutil.Env, text string) { o.show(e, cmdmsg.Warning, text) }
 
-func (o *Job) show(e *cmdutil.Env, level message.Level, text string) {
+func (o *Job) show(e *cmdutil.Env, level cmdmsg.Level, text string) {
 	if o.Notify != nil {
 		o.Notify(text)
 		return
@@ -21,7 +21,7 @@ func (o *Job) show(e *cmdutil.Env, level message.Level, text string) {
 
 // informOf prints a message about preparing the job, unless text is empty or -q was given. If
 // Notify is set, it receives the message even with -q.
-func (o *Job) informOf(e *cmdutil.Env, level message.Level, text string) {
+func (o *Job) informOf(e *cmdutil.Env, level cmdmsg.Level, text string) {
 	if text != "" && (o.Notify != nil || !e.Quiet) {
 		o.show(e, level, text)
 	}
@@ -29,5 +29,5 @@ func (o *Job) informOf(e *cmdutil.Env, level message.Level, text string) {
 
 // Warner returns a function that prints a warning, except with -q. Its text may come from another host.
 func Warner(e *cmdutil.Env) func(text string) {
-	return func(text string) { e.Messages().Advise(message.Warning, "%s", printable.Text(text)) }
+	return func(text string) { e.Messages().Advise(cmdmsg.Warning, "%s", printable.Text(text)) }
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/flagfile"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -40,13 +40,13 @@ func (file *optionsFile) isInConfigDir() bool {
 		return false
 	}
 
-	configDir, err := tree.RealPath(filepath.Join(configs, "scagent"))
+	configDir, err := filetree.RealPath(filepath.Join(configs, "scagent"))
 	if err != nil {
 		return false
 	}
 
 	dir, _ := filepath.Split(file.path)
-	dir, err = tree.RealPath(cmp.Or(dir, "."))
+	dir, err = filetree.RealPath(cmp.Or(dir, "."))
 	return err == nil && filename.WithinOnHost(dir, configDir)
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // ProjectOptions holds the values of -project and its related flags. It is only used as part of
@@ -129,7 +129,7 @@ func (o *Job) LocateProject(e *cmdutil.Env, joblog string) error {
 		p.Programs = projectdir.ProgramsIn(p, e.Getenv("PATH"))
 	}
 	if joblog != "" {
-		dir, _ := tree.RealPath(filepath.Dir(joblog)) // any error is reported when the file is opened
+		dir, _ := filetree.RealPath(filepath.Dir(joblog)) // any error is reported when the file is opened
 		p.Joblog = filepath.Join(dir, filepath.Base(joblog))
 	}
 

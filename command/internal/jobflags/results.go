@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 )
 
 // Results says which files of a task are kept.

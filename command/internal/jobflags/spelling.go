@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 )
 
 // Speller corrects arguments and inputs that refer to a project file, but encode the accents in its

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -163,7 +163,7 @@ func (o *Start) waitsFor(job string) bool {
 func (o *Start) FindJobs(ctx context.Context, e *cmdutil.Env, c *client.Client) (err error) {
 	o.jobs = map[string]tasks.ID{}
 	for _, text := range slices.Concat(o.after, o.afterAny) {
-		if o.jobs[text], err = jobs.FindID(ctx, e, c, text); err != nil {
+		if o.jobs[text], err = jobcmd.FindID(ctx, e, c, text); err != nil {
 			return err
 		}
 	}

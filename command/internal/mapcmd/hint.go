@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 )
 
 // sayEarlyHint warns at submission about a likely mistake in an -at or -every job. first is the
@@ -31,7 +31,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 	}
 
 	if hint := hints.Early(&m.o.Job, c); hint != "" {
-		m.Env.Messages().Advise(message.Warning, "%s", hint)
+		m.Env.Messages().Advise(cmdmsg.Warning, "%s", hint)
 	}
 }
 
@@ -95,6 +95,6 @@ func (o *mapOptions) noteUnsentInput(e *cmdutil.Env) {
 	}
 
 	if hints.HasUnreadInput(e) {
-		e.Messages().Advise(message.Warning, "standard input isn't sent to the tasks; hint: give each task a file with: %s", e.LineWith("-stdin", "FILE"))
+		e.Messages().Advise(cmdmsg.Warning, "standard input isn't sent to the tasks; hint: give each task a file with: %s", e.LineWith("-stdin", "FILE"))
 	}
 }

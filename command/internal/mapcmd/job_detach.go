@@ -10,8 +10,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 )
@@ -27,11 +27,11 @@ func (m *mapper) runDetached(ctx context.Context) (int, error) {
 		return cmdutil.ExitOK, sender.PrintSubmitted(ctx, m.Env, m.Client, &o.Common, &run, o.Flags.IsSet("checkpoint"))
 	}
 
-	view := &jobs.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
+	view := &jobcmd.AttachOptions{Keep: o.keep, Lines: o.lines, Bar: o.bar, Joblog: o.joblog, JSONStream: o.JSONStream}
 	view.Common = o.Common
 	view.OutDir = "." // the job has already recorded where its files go
 
-	status, err := jobs.Attach(ctx, m.Env, m.Client, view, run.Run)
+	status, err := jobcmd.Attach(ctx, m.Env, m.Client, view, run.Run)
 	if m.Stop.Signalled() && !run.Duplicate {
 		_, err = m.Client.Cancel(context.WithoutCancel(ctx), run.Run, tasks.StopCancel)
 		return cmdutil.ExitCancelled, err

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/hints"
-	"github.com/scagent/scagent/command/internal/message"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -25,8 +25,8 @@ import (
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -301,7 +301,7 @@ func (m *mapper) notice(e *api.StreamEvent) {
 
 	text, level := printable.Text(e.Text), follow.LevelOfNotice(e.Text)
 	m.Out.Advise(level, "%s", text)
-	if level == message.Status {
+	if level == cmdmsg.Status {
 		m.Env.RecordWait(text)
 	}
 	m.noticed.Send()
@@ -407,7 +407,7 @@ func (m *mapper) result(end follow.Ending) {
 		if dropped := outcome.DroppedFiles(t); dropped != "" {
 			m.Out.Warn("input %d: %s", job.Seq, dropped)
 		} else if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
-			m.Out.Advise(message.Error, "%s", why)
+			m.Out.Advise(cmdmsg.Error, "%s", why)
 		}
 		if t.StartedAt == nil {
 			m.neverStarted++

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -178,7 +178,7 @@ const noInputsText = "no inputs were given; hint: to give inputs on the command 
 // hides it.
 func (m *mapper) noteAtOnce(text string) {
 	if !m.o.Quiet {
-		m.printAtOnce(message.Note, text)
+		m.printAtOnce(cmdmsg.Note, text)
 	}
 }
 
@@ -190,9 +190,9 @@ func (m *mapper) adviseAtOnce(text string) {
 }
 
 // warnAtOnce prints a warning immediately, even with -q.
-func (m *mapper) warnAtOnce(text string) { m.printAtOnce(message.Warning, text) }
+func (m *mapper) warnAtOnce(text string) { m.printAtOnce(cmdmsg.Warning, text) }
 
-func (m *mapper) printAtOnce(level message.Level, text string) {
+func (m *mapper) printAtOnce(level cmdmsg.Level, text string) {
 	if m.bar != nil {
 		io.WriteString(m.Env.Stderr, "\r\x1b[K")
 	}

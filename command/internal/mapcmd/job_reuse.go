@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client/jobstream"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse"
@@ -286,7 +286,7 @@ func (m *mapper) printChanged(ctx context.Context) (int, error) {
 	})
 
 	if err == nil && !m.o.Quiet {
-		m.printAtOnce(message.Status, tally.Forecast())
+		m.printAtOnce(cmdmsg.Status, tally.Forecast())
 	}
 	return status, err
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )

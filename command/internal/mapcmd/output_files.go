@@ -10,14 +10,14 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/inplace"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -65,9 +65,9 @@ func (m *mapper) noteNumberedDirs(job *openJob, t *api.TaskStatus) {
 	// conflict.
 	first := m.o.Outputs[0]
 	remedy := "to choose their paths, put {} or {#} in -out"
-	if tree.IsPattern(first) && m.o.WorksAsProject() && !m.o.Flags.IsSet("out-dir") {
+	if filetree.IsPattern(first) && m.o.WorksAsProject() && !m.o.Flags.IsSet("out-dir") {
 		remedy = "if each task writes different file names, download them in place with: " + m.Env.LineWith("-project")
-	} else if !tree.IsPattern(first) {
+	} else if !filetree.IsPattern(first) {
 		remedy = "to choose their paths, use: -out " + tasks.QuoteWord(first+":"+path.Join(path.Dir(first), "{#}-"+path.Base(first)))
 	}
 
@@ -85,7 +85,7 @@ func (m *mapper) noteUnwritten(job *openJob, err error) {
 	var last *inplace.ConflictError
 	switch {
 	case !errors.As(m.failed, &last):
-	case message.Summary(last.Error()) == message.Summary(err.Error()):
+	case cmdmsg.Summary(last.Error()) == cmdmsg.Summary(err.Error()):
 		m.sameConflicts++
 	default:
 		m.sameConflicts = 0

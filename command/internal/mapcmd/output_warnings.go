@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -18,7 +18,7 @@ type fileWarnings struct {
 }
 
 // print prints those warnings of an input that are new.
-func (w *fileWarnings) print(p message.Printer, seq int, warnings []string) {
+func (w *fileWarnings) print(p cmdmsg.Printer, seq int, warnings []string) {
 	for _, text := range warnings {
 		later, isPrinted := w.repeats[text]
 		if isPrinted {
@@ -38,7 +38,7 @@ func (w *fileWarnings) print(p message.Printer, seq int, warnings []string) {
 }
 
 // printRepeats lists the inputs whose warnings print has skipped.
-func (w *fileWarnings) printRepeats(p message.Printer) {
+func (w *fileWarnings) printRepeats(p cmdmsg.Printer) {
 	const maxListed = 5
 
 	for _, text := range w.repeated {
@@ -47,6 +47,6 @@ func (w *fileWarnings) printRepeats(p message.Printer) {
 		if more := len(seqs) - maxListed; more > 0 {
 			list += fmt.Sprintf(" and %d more", more)
 		}
-		p.Warn("%s %s: %s", tasks.Plural(len(seqs), "input", "inputs"), list, message.Summary(text))
+		p.Warn("%s %s: %s", tasks.Plural(len(seqs), "input", "inputs"), list, cmdmsg.Summary(text))
 	}
 }

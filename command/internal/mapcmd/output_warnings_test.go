@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 )
 
 func TestRepeatedFileWarningListsItsInputs(t *testing.T) {
 	var said strings.Builder
-	p := message.Printer{Writer: func() io.Writer { return &said }}
+	p := cmdmsg.Printer{Writer: func() io.Writer { return &said }}
 
 	var w fileWarnings
 	for seq := 1; seq <= 8; seq++ {

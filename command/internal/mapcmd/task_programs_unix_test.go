@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 func TestLineExpectsItsProgramsThatThisHostHas(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -49,11 +49,11 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK:
 		n.addLine(index, levelOf(t), endingText(label, TargetText(t), t))
 		if line := keptLine("the task", t); line != "" {
-			n.addLine(index, message.Note, line)
+			n.addLine(index, cmdmsg.Note, line)
 		}
 	case err != nil:
 		n.Tally.Bad++
-		n.addLine(index, message.Error, label+": "+printable.Text(err.Error()))
+		n.addLine(index, cmdmsg.Error, label+": "+printable.Text(err.Error()))
 		if n.Several {
 			n.reported = err
 		}
@@ -62,7 +62,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 
 // Report prints which tasks failed and why. For a single task, it prints only what the exit status
 // doesn't already tell. Lost files are reported even if p is quiet.
-func (n *Endings) Report(p message.Printer) {
+func (n *Endings) Report(p cmdmsg.Printer) {
 	if p.Quiet {
 		for _, line := range n.losses {
 			p.Warn("%s", line)
@@ -82,7 +82,7 @@ func (n *Endings) Report(p message.Printer) {
 		}
 	case !p.Quiet:
 		slices.SortStableFunc(n.lines, func(a, b ending) int { return a.index - b.index })
-		printEach(p, lists.Map(n.lines, func(e ending) message.Line { return e.Line }))
+		printEach(p, lists.Map(n.lines, func(e ending) cmdmsg.Line { return e.Line }))
 		if n.Causes != nil {
 			n.Causes.Print(p)
 		}
@@ -92,28 +92,28 @@ func (n *Endings) Report(p message.Printer) {
 // ending is a message about one task, with the index that it is sorted by.
 type ending struct {
 	index int
-	message.Line
+	cmdmsg.Line
 }
 
-func (n *Endings) addLine(index int, level message.Level, text string) {
-	n.lines = append(n.lines, ending{index, message.Line{Level: level, Text: text}})
+func (n *Endings) addLine(index int, level cmdmsg.Level, text string) {
+	n.lines = append(n.lines, ending{index, cmdmsg.Line{Level: level, Text: text}})
 }
 
 // levelOf returns the level for a task that didn't succeed. A cancellation is usually what the user asked for.
-func levelOf(t *api.TaskStatus) message.Level {
+func levelOf(t *api.TaskStatus) cmdmsg.Level {
 	if Cancelled(t) && !CancelledByAgent(t) {
-		return message.Status
+		return cmdmsg.Status
 	}
-	return message.Error
+	return cmdmsg.Error
 }
 
 // printEach prints several messages. A hint that follows more than one of them appears only after the last.
-func printEach(p message.Printer, messages []message.Line) {
-	var lines []message.Line
+func printEach(p cmdmsg.Printer, messages []cmdmsg.Line) {
+	var lines []cmdmsg.Line
 	lastOfHint := map[string]int{}
 	for _, m := range messages {
-		for _, line := range message.Split(m.Level, m.Text) {
-			if line.Level == message.Hint {
+		for _, line := range cmdmsg.Split(m.Level, m.Text) {
+			if line.Level == cmdmsg.Hint {
 				lastOfHint[line.Text] = len(lines)
 			}
 			lines = append(lines, line)
@@ -121,7 +121,7 @@ func printEach(p message.Printer, messages []message.Line) {
 	}
 
 	for i, line := range lines {
-		if line.Level != message.Hint || lastOfHint[line.Text] == i {
+		if line.Level != cmdmsg.Hint || lastOfHint[line.Text] == i {
 			p.Advise(line.Level, "%s", line.Text)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -62,7 +62,7 @@ func TestShellThatMissesAProgramInAnImageNamesEntrypoint(t *testing.T) {
 	for name, endings := range map[string]*Endings{"one": {}, "all": {Several: true}, "map": {Several: true, Causes: &Summary{}}} {
 		var report strings.Builder
 		endings.Add(0, "n1", &task, nil)
-		endings.Report(message.Printer{Writer: func() io.Writer { return &report }})
+		endings.Report(cmdmsg.Printer{Writer: func() io.Writer { return &report }})
 		if said := report.String(); strings.Count(said, "-entrypoint") != 1 {
 			t.Errorf("%s: the report is %q, want -entrypoint once", name, said)
 		}

@@ -1,20 +1,20 @@
 package outcome
 
 import (
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
 )
 
 // SuggestRetry prints hints with the commands that show and rerun the failed tasks of a map job.
 // The agent must still have the job.
-func (n *Tally) SuggestRetry(p message.Printer, job tasks.ID) {
+func (n *Tally) SuggestRetry(p cmdmsg.Printer, job tasks.ID) {
 	n.SuggestNextSteps(p, job, "with: scagent retry -wait "+job.Short())
 }
 
 // SuggestNextSteps prints a hint on how to see a job's failures. Unless howToRerun is empty, a
 // second hint says how to rerun them. It prints nothing if no task has failed, not counting
 // cancelled tasks.
-func (n *Tally) SuggestNextSteps(p message.Printer, job tasks.ID, howToRerun string) {
+func (n *Tally) SuggestNextSteps(p cmdmsg.Printer, job tasks.ID, howToRerun string) {
 	failed := n.Bad - n.Cancelled
 	if failed == 0 {
 		return

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/oldtext"
@@ -182,7 +182,7 @@ func errorText(t *api.TaskStatus) string {
 
 	failure := printable.Text(cause.PrepareError)
 	workers := printable.Text(cause.FailedOn)
-	summary := message.Summary(failure)
+	summary := cmdmsg.Summary(failure)
 	rest := render.Prefixed("; note: it failed with another error on ", printable.Text(cause.FailedOtherwiseOn)) + failure[len(summary):]
 
 	if how, isOfSetup := strings.CutPrefix(summary, "setup failed"); isOfSetup {

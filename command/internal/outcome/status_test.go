@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -63,7 +63,7 @@ func TestLinesOfSeveralTargetsSayHowEachEnded(t *testing.T) {
 		var report strings.Builder
 		endings := Endings{Several: true}
 		endings.Add(0, "n2", &task, nil)
-		endings.Report(message.Printer{Writer: func() io.Writer { return &report }})
+		endings.Report(cmdmsg.Printer{Writer: func() io.Writer { return &report }})
 
 		if want = "scagent: error: n2: " + want + "\n"; report.String() != want {
 			t.Errorf("the report is %q, want %q", report.String(), want)

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -92,7 +92,7 @@ var numbers = text.MustCompile(`[0-9]+`)
 // CauseAndLine returns the cause with the last line that the program wrote to standard error.
 func CauseAndLine(t *api.TaskStatus) string {
 	cause := CauseOf(t)
-	summary := message.Summary(cause)
+	summary := cmdmsg.Summary(cause)
 	hints := cause[len(summary):]
 	return render.JoinNonEmpty(": ", summary, printable.Text(t.LastLine)) + hints
 }
@@ -148,12 +148,12 @@ func (s *Summary) add(f failure, worker, why string) *cause {
 }
 
 // Print prints the summary, unless p is quiet.
-func (s *Summary) Print(p message.Printer) { printEach(p, s.messages()) }
+func (s *Summary) Print(p cmdmsg.Printer) { printEach(p, s.messages()) }
 
 // Lines returns the summary as plain lines, for the status of a job.
 func (s *Summary) Lines() (lines []string) {
 	for _, m := range s.messages() {
-		for i, line := range message.Split(m.Level, m.Text) {
+		for i, line := range cmdmsg.Split(m.Level, m.Text) {
 			lines = append(lines, render.If(i > 0, string(line.Level)+": ")+line.Text)
 		}
 	}
@@ -161,25 +161,25 @@ func (s *Summary) Lines() (lines []string) {
 }
 
 // messages returns an error for each cause, followed by any advice.
-func (s *Summary) messages() (messages []message.Line) {
-	add := func(level message.Level, text string) {
+func (s *Summary) messages() (messages []cmdmsg.Line) {
+	add := func(level cmdmsg.Level, text string) {
 		if text != "" {
-			messages = append(messages, message.Line{Level: level, Text: text})
+			messages = append(messages, cmdmsg.Line{Level: level, Text: text})
 		}
 	}
 
 	for _, c := range s.causes {
-		add(message.Error, s.describe(c))
+		add(cmdmsg.Error, s.describe(c))
 	}
 	if s.More > 0 {
-		add(message.Error, fmt.Sprintf("%d more %s", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
+		add(cmdmsg.Error, fmt.Sprintf("%d more %s", s.More, tasks.Plural(s.More, "task failed", "tasks failed")))
 	}
 
 	for _, c := range s.causes {
-		add(message.Note, c.kept.line)
+		add(cmdmsg.Note, c.kept.line)
 	}
-	add(message.Note, s.missing.line())
-	add(message.Note, render.If(s.missing.withoutEntrypoint, entrypointLine))
+	add(cmdmsg.Note, s.missing.line())
+	add(cmdmsg.Note, render.If(s.missing.withoutEntrypoint, entrypointLine))
 	return messages
 }
 

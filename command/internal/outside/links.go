@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxLinks is the most symbolic links that are followed for one path, so that a loop ends.
@@ -113,7 +113,7 @@ func (p *Paths) AddResult(file string) {
 func (p *Paths) AddResults(dir, pattern string) {
 	followed := map[string]bool{} // by target
 
-	glob := tree.Glob{
+	glob := filetree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) {
 			file := filepath.Join(dir, name)
 			st, err := os.Lstat(file)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -117,7 +117,7 @@ func (f *Fields) Add(name, value string) {
 // fields that contain scagent's own messages, because a user's text could contain the markers by
 // chance.
 func (f *Fields) SplitHints(names ...string) {
-	labels := map[message.Level]string{message.Hint: "Hint:", message.Note: "Note:"}
+	labels := map[cmdmsg.Level]string{cmdmsg.Hint: "Hint:", cmdmsg.Note: "Note:"}
 
 	var rows Table
 	for _, row := range f.Table {
@@ -126,7 +126,7 @@ func (f *Fields) SplitHints(names ...string) {
 			continue
 		}
 
-		for _, line := range message.Split(message.Status, row[1]) {
+		for _, line := range cmdmsg.Split(cmdmsg.Status, row[1]) {
 			rows = append(rows, []string{cmp.Or(labels[line.Level], row[0]), line.Text})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxLooks limits how many names are checked in the search for deleted files. With -in {}:NAME,
@@ -93,7 +93,7 @@ func sourceOf(in transfer.InputFile, name string) string {
 	}
 
 	dir, pattern := transfer.SplitPattern(in.Pattern)
-	if !tree.Matches(pattern, below) {
+	if !filetree.Matches(pattern, below) {
 		return ""
 	}
 	return filepath.Join(dir, below)

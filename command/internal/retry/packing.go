@@ -8,9 +8,9 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -91,10 +91,10 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 	}
 	r.builder.Filter.ReportUnmatched(r.env.NoteOf)
 
-	mayHaveFiles := len(preview.Files) > 0 || jobs.IsActiveSchedule(&j.job)
+	mayHaveFiles := len(preview.Files) > 0 || jobcmd.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0
 	if mayLackPatterns && slices.ContainsFunc(r.sent, transfer.IsDir) {
-		r.env.Messages().Advise(message.Warning, "uploading whole directories, because the agent didn't record which files %s excluded; "+
+		r.env.Messages().Advise(cmdmsg.Warning, "uploading whole directories, because the agent didn't record which files %s excluded; "+
 			"hint: if the job used -exclude, cancel this retry and pass it again", j.id.Short())
 	}
 

@@ -13,10 +13,10 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
@@ -75,7 +75,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 			o.Target.On = nil
 		}
 
-		if err := jobs.CheckIDs(ids); err != nil {
+		if err := jobcmd.CheckIDs(ids); err != nil {
 			return fmt.Errorf("%w%s", err, render.If(len(ids) > 1, "; hint: to give a new command, put -- before it"))
 		}
 		return o.checkRetry(ids)
@@ -155,7 +155,7 @@ type retried struct {
 // -wait, it prints the new IDs in the order of the operands. On error, it still prints the IDs of
 // the retries that it has started.
 func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (named, rounds []retried, err error) {
-	ids, err := jobs.FindIDs(ctx, e, cl, jobs.ToChange, operands)
+	ids, err := jobcmd.FindIDs(ctx, e, cl, jobcmd.ToChange, operands)
 	if errors.As(err, new(cmdutil.UsageError)) && len(operands) > 1 {
 		return nil, nil, cmdutil.UsageError{Err: fmt.Errorf("%w; hint: to give a new command, put -- before it", err)}
 	}
@@ -286,13 +286,13 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, fmt.Errorf("job %s was cancelled and is still stopping; hint: retry it once it has stopped, with: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
 	}
 	if why := whyNotRepeated(j); why != "" {
-		r.env.Messages().Print(message.Status, "nothing to retry: %s", why)
+		r.env.Messages().Print(cmdmsg.Status, "nothing to retry: %s", why)
 		return false, nil
 	}
 
 	preview, err := r.preview(ctx, j)
 	if isNothingToRepeat(err) && len(r.perInput) == 0 {
-		r.env.Messages().Print(message.Status, "%s", printable.Text(err.Error()))
+		r.env.Messages().Print(cmdmsg.Status, "%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
@@ -315,7 +315,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 
 	j.round, err = cl.Retry(ctx, j.id, request)
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
-		r.env.Messages().Print(message.Status, "%s", printable.Text(err.Error()))
+		r.env.Messages().Print(cmdmsg.Status, "%s", printable.Text(err.Error()))
 		return false, nil
 	}
 	if err != nil {
@@ -326,10 +326,10 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	}
 
 	j.savesCheckpoints = len(preview.Checkpoint) > 0
-	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
+	if j.job.Schedule != nil && !jobcmd.IsActiveSchedule(&j.job) {
 		r.env.Warn("schedule %s was cancelled, so this retry runs it only once", j.id.Short())
 	}
-	if jobs.IsActiveSchedule(&j.job) && r.o.replaces {
+	if jobcmd.IsActiveSchedule(&j.job) && r.o.replaces {
 		r.env.Warn("your changes apply only to this run; hint: to change schedule %s, cancel it and submit it again", j.id.Short())
 	}
 	if preview.PickledCode {
@@ -347,7 +347,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 func whyNotRepeated(j *retried) string {
 	job := &j.job.RunSummary
 	switch {
-	case jobs.IsActiveSchedule(&j.job):
+	case jobcmd.IsActiveSchedule(&j.job):
 		return ""
 	case job.Found:
 		return j.id.Short() + " already met its -halt success condition"

@@ -9,7 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -19,7 +19,7 @@ import (
 // retry's files alone.
 func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	mayHaveSuccesses := j.job.Done+j.job.Queued+j.job.Running > 0
-	if !mayHaveSuccesses || jobs.IsActiveSchedule(&j.job) {
+	if !mayHaveSuccesses || jobcmd.IsActiveSchedule(&j.job) {
 		return nil
 	}
 
@@ -34,7 +34,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 	defer results.Close()
 
 	submitted := stream.Submitted()
-	files, err := jobs.NewReceiver(ctx, f.client, f.fetchOptions(), j.id, &submitted, delivery.Config{
+	files, err := jobcmd.NewReceiver(ctx, f.client, f.fetchOptions(), j.id, &submitted, delivery.Config{
 		Purpose:  decide.CatchingUp,
 		Resumer:  follow.NewResumer(f.env, submitted.ShownID(), follow.RestartPatience),
 		Claims:   f.claims,
@@ -56,7 +56,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 			return nil, nil
 		}
 
-		err := jobs.Receive(ctx, f.env, files, e)
+		err := jobcmd.Receive(ctx, f.env, files, e)
 		switch {
 		case !cmdutil.HasCode(err, api.CodeUnknownBlob):
 			return nil, err
@@ -83,7 +83,7 @@ func (f *roundFollower) writeUnreceived(ctx context.Context, j *retried) error {
 		f.env.Warn("the files of %d earlier %s were downloaded to another directory, and the agent no longer has them", elsewhere, tasks.Plural(elsewhere, "task", "tasks"))
 	}
 	if gone > 0 {
-		return jobs.ExplainRemoval(ctx, f.client, j.id, jobs.FilesGoneError(gone))
+		return jobcmd.ExplainRemoval(ctx, f.client, j.id, jobcmd.FilesGoneError(gone))
 	}
 	return cmp.Or(job.Unwritten, follow.Explain(job.Broken, submitted.ShownID()))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
@@ -81,7 +81,7 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 		if isOpen && !j.hasRound && !j.job.Found {
 			return fmt.Errorf("job %s hasn't finished; hint: follow it with: scagent attach %[1]s", j.id.Short())
 		}
-		if isOpen && j.hasRound && !jobs.IsActiveSchedule(&j.job) {
+		if isOpen && j.hasRound && !jobcmd.IsActiveSchedule(&j.job) {
 			e.Warn("the exit status doesn't cover the tasks of %s that were still unfinished; hint: follow them with: scagent attach %[1]s", j.id.Short())
 		}
 		if !j.job.Interrupted || j.job.Growing {
@@ -95,7 +95,7 @@ func checkComplete(ctx context.Context, e *cmdutil.Env, cl *client.Client, named
 		if now.Done < now.Count { // some tasks haven't succeeded, whether or not inputs are left
 			continue
 		}
-		if err := jobs.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {
+		if err := jobcmd.CheckNoInputIsLeft(j.id, &now.RunSummary); err != nil {
 			return err
 		}
 	}
@@ -137,16 +137,16 @@ type roundFollower struct {
 	incomplete error               // why output, or the files of earlier successful tasks, are missing
 }
 
-func (f *roundFollower) fetchOptions() *jobs.FetchOptions {
-	return &jobs.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}
+func (f *roundFollower) fetchOptions() *jobcmd.FetchOptions {
+	return &jobcmd.FetchOptions{Common: f.o.Common, OutDir: f.o.OutDir}
 }
 
 // follow follows one round to its end.
 func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 	run := job.round.Run
-	defer cmdutil.Background(ctx, func(ctx context.Context) { jobs.ExplainWait(ctx, f.env, f.client, run) })()
+	defer cmdutil.Background(ctx, func(ctx context.Context) { jobcmd.ExplainWait(ctx, f.env, f.client, run) })()
 
-	w, err := jobs.NewWatch(ctx, f.env, f.client, f.fetchOptions(), run, delivery.Config{Claims: f.claims, Claimant: job.id})
+	w, err := jobcmd.NewWatch(ctx, f.env, f.client, f.fetchOptions(), run, delivery.Config{Claims: f.claims, Claimant: job.id})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 

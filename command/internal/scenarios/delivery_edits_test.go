@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -89,9 +89,9 @@ func TestTimeOfFileDecidesWithoutListOfChanges(t *testing.T) {
 		f, _ := os.Open(content) // the test misses the files after an error
 		defer f.Close()
 		var packed bytes.Buffer
-		w := tree.NewWriter(&packed)
-		w.File(&tree.Entry{Name: "input", Mode: 0o644, Size: 3, ModTime: time.Now().Add(-time.Hour)}, f)
-		w.File(&tree.Entry{Name: "made", Mode: 0o644, Size: 3, ModTime: time.Now()}, f)
+		w := filetree.NewWriter(&packed)
+		w.File(&filetree.Entry{Name: "input", Mode: 0o644, Size: 3, ModTime: time.Now().Add(-time.Hour)}, f)
+		w.File(&filetree.Entry{Name: "made", Mode: 0o644, Size: 3, ModTime: time.Now()}, f)
 		w.Close()
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: ".", Mode: tasks.TreeMode, Content: tasks.Content{Inline: packed.Bytes()}}}}
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // halfDone is a program that leaves the files in its arguments, each with the text "half", and then reaches
@@ -28,11 +28,11 @@ func halfDone(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		o = tasks.Outcome{}
 	}
 	var b bytes.Buffer
-	w := tree.NewWriter(&b)
+	w := filetree.NewWriter(&b)
 	w.Note(`output "none" was not made`)
 	for _, name := range a.Task.Argv[1:] {
 		o.Outputs = append(o.Outputs, tasks.OutputFile{Name: name, Mode: 0o644, Content: tasks.Content{Inline: []byte("half")}})
-		w.Add(&tree.Entry{Name: name, Mode: 0o644, ModTime: time.Now(), Size: 4})
+		w.Add(&filetree.Entry{Name: name, Mode: 0o644, ModTime: time.Now(), Size: 4})
 		b.WriteString("half")
 	}
 	if w.Close(); strings.HasSuffix(a.Task.Argv[0], "tree") {

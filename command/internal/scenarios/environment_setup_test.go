@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -75,7 +75,7 @@ func describeFiles(l *cmdtest.ResultLab, inputs []tasks.Input, packed *tasks.Con
 		add(in.Name, read(&in.Content))
 	}
 	if packed != nil {
-		r := tree.NewReader(bytes.NewReader(read(packed)))
+		r := filetree.NewReader(bytes.NewReader(read(packed)))
 		for e, _, err := r.Next(); err == nil; e, _, err = r.Next() {
 			if e.Mode.IsRegular() {
 				content, _ := io.ReadAll(r.File(&e))

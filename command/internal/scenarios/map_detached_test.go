@@ -23,7 +23,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -200,7 +200,7 @@ func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "a.txt", Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}}}}
 		}
 		var packed bytes.Buffer
-		w := tree.NewWriter(&packed)
+		w := filetree.NewWriter(&packed)
 		if err := cmp.Or(w.Note(missing), w.Close()); err != nil {
 			t.Error(err)
 		}

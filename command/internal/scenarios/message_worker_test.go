@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -33,7 +33,7 @@ func TestNoteOnAnOutputIsPrintedOnce(t *testing.T) {
 	const note = `output "link" is a symbolic link that leads nowhere inside the work directory: left out`
 	b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
 		var packed bytes.Buffer
-		w := tree.NewWriter(&packed)
+		w := filetree.NewWriter(&packed)
 		w.Note(note)
 		w.Close()
 		return tasks.Outcome{Text: note, Outputs: []tasks.OutputFile{{Name: ".", Mode: tasks.TreeMode, Content: tasks.Content{Inline: packed.Bytes()}}}}

@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
@@ -70,7 +70,7 @@ func inputTexts(t *tasks.Task, store func(hash string) io.Reader) (texts []strin
 		texts = append(texts, fmt.Sprintf("%s=%s", in.Name, content))
 	}
 	if t.Tree != nil {
-		r := tree.NewReader(open(t.Tree))
+		r := filetree.NewReader(open(t.Tree))
 		for e, _, err := r.Next(); err == nil; e, _, err = r.Next() {
 			if content, _ := io.ReadAll(r); !e.Mode.IsDir() {
 				texts = append(texts, fmt.Sprintf("%s=%s", e.Name, content))

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/ownership"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 )
 
 // DraftPlace identifies the user, host and directory for which the file paths in a tasks.Draft are

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/programs"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 )
 
 // ExpectPrograms makes t prefer workers that have the programs which its shell line or script uses.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
@@ -156,7 +156,7 @@ func (u *unseenFinder) isUnsent(path string) bool {
 func mayBeInWorkDirectory(t *tasks.Task, name string) bool {
 	name = filepath.ToSlash(filepath.Clean(name))
 	isInput := func(in tasks.Input) bool { return in.Name == name }
-	isOutput := func(pattern string) bool { return tree.Selects(pattern, name) }
+	isOutput := func(pattern string) bool { return filetree.Selects(pattern, name) }
 
 	hasUnknownFiles := t.URL != "" || t.Setup != nil || len(t.JobInputs) > 0
 	return hasUnknownFiles || slices.ContainsFunc(t.Inputs, isInput) || slices.ContainsFunc(t.AllOutputs(), isOutput)

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/files/taskbuild"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // requestOf returns the request for the arguments of submit.
@@ -253,7 +253,7 @@ func treeOf(t *testing.T, task *tasks.Task) (list []string) {
 	if task.Tree == nil {
 		return nil
 	}
-	r := tree.NewReader(bytes.NewReader(task.Tree.Inline))
+	r := filetree.NewReader(bytes.NewReader(task.Tree.Inline))
 	for {
 		e, note, err := r.Next()
 		if err == io.EOF {

@@ -14,11 +14,11 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
-	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
@@ -250,7 +250,7 @@ func (f *follower) writeFiles(ctx context.Context, e *api.StreamEvent) (notes []
 	notes = delivery.NotesBeyondNotice(e.Result, all)
 	if f.earlier {
 		notes, err = delivery.ExplainEarlierFiles(e.Result, notes, err)
-		err = jobs.ExplainRemoval(ctx, f.Client, e.Result.ID, err)
+		err = jobcmd.ExplainRemoval(ctx, f.Client, e.Result.ID, err)
 	}
 
 	return notes, f.adviseFetch(e.Result, err)

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/hints"
-	"github.com/scagent/scagent/command/internal/message"
 	"github.com/scagent/scagent/command/internal/sender"
 	"github.com/scagent/scagent/command/internal/shellwords"
 )
@@ -27,7 +27,7 @@ func sayEarlyHint(s *sender.Sender, o *Options) {
 	c.How = func(i int) string { return hints.HowToSend(c.Words[i]) }
 
 	if hint := hints.Early(&o.Job, c); hint != "" {
-		s.Env.Messages().Advise(message.Warning, "%s", hint)
+		s.Env.Messages().Advise(cmdmsg.Warning, "%s", hint)
 	}
 }
 
@@ -57,6 +57,6 @@ func (o *Options) noteUnsentInput(e *cmdutil.Env) bool {
 		return false
 	}
 
-	e.Messages().Advise(message.Warning, "standard input isn't sent to the task; hint: send it with: %s", e.LineWith("-stdin"))
+	e.Messages().Advise(cmdmsg.Warning, "standard input isn't sent to the task; hint: send it with: %s", e.LineWith("-stdin"))
 	return true
 }

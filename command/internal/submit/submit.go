@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/hints"
+	"github.com/scagent/scagent/command/internal/jobcmd"
 	"github.com/scagent/scagent/command/internal/jobflags"
-	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/sender"
@@ -193,13 +193,13 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 		if *seconds < 0 {
 			return submit(*req) // the agent rejects it
 		}
-		wait = time.Duration(min(*seconds, jobs.MaxWaitSeconds) * float64(time.Second))
+		wait = time.Duration(min(*seconds, jobcmd.MaxWaitSeconds) * float64(time.Second))
 	}
 
 	if wait == tasks.DetachedWait { // the agent does the waiting; only -on and -expect need workers now
 		wait = tasks.DefaultOptions().WaitWorkers
 		if len(req.Target.On) > 0 && req.Options.Expect == 0 && !req.Options.ExpectAll {
-			wait = 2 * jobs.WaitSlice // enough for a worker that is joining
+			wait = 2 * jobcmd.WaitSlice // enough for a worker that is joining
 		}
 	}
 
@@ -208,15 +208,15 @@ func submitWhenMatched(s *sender.Sender, req *api.SubmitRequest, submit func(api
 	for {
 		left := wait - time.Since(start)
 		r := *req
-		r.Wait = max(time.Nanosecond, min(left, jobs.WaitSlice)) // 0 would mean no limit
+		r.Wait = max(time.Nanosecond, min(left, jobcmd.WaitSlice)) // 0 would mean no limit
 
 		err := submit(r)
-		mayWait := err != nil && left > jobs.WaitSlice && cmdutil.HasCode(err, api.CodeNoMatch)
+		mayWait := err != nil && left > jobcmd.WaitSlice && cmdutil.HasCode(err, api.CodeNoMatch)
 		if !mayWait || s.Stop.Signalled() {
 			return err
 		}
 
-		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
+		if !said && (time.Since(start) >= jobcmd.WaitUnsaid || req.Options.Need != nil) {
 			said = true
 			why := printable.Text(err.Error())
 			s.Env.Status("waiting: %s", why)

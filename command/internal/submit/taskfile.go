@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/jobflags"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // requestOfFile returns the request and the task builder for -task. Each field in the file has the
@@ -119,7 +119,7 @@ func (n *namedInputs) find(name string) (file transfer.InputFile, found bool) {
 			return transfer.InputFile{Path: at, Name: name}, true
 		}
 	}
-	if !tree.IsPattern(name) {
+	if !filetree.IsPattern(name) {
 		return file, false
 	}
 

@@ -11,7 +11,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
@@ -71,7 +71,7 @@ func memberOf(m *api.Member) *member {
 		k.color = style
 		k.note = note
 	}
-	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+message.Summary(why)) }
+	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+cmdmsg.Summary(why)) }
 
 	isWorker := slices.Contains(m.Roles, "worker")
 	switch {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -71,7 +71,7 @@ type wish struct {
 
 // newModel returns a model that shows nothing yet.
 func newModel(explain func(*api.TaskStatus) string) *model {
-	summarize := func(t *api.TaskStatus) string { return message.Summary(explain(t)) }
+	summarize := func(t *api.TaskStatus) string { return cmdmsg.Summary(explain(t)) }
 	return &model{explain: summarize, focus: paneRuns}
 }
 
@@ -139,7 +139,7 @@ func (m *model) noAnswer(err error, now time.Time) {
 	if m.unreachable == "" {
 		m.unreachableSince = now
 	}
-	m.unreachable = message.Summary(err.Error())
+	m.unreachable = cmdmsg.Summary(err.Error())
 	m.known = false // another agent may answer next
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/client/jobstream"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -252,11 +252,11 @@ func follow(ctx context.Context, connect func() (*client.Client, error), id task
 		case ctx.Err() != nil || err == nil:
 			return
 		case errors.As(err, &own):
-			to.addRemark("can't show the output: " + message.Summary(err.Error()))
+			to.addRemark("can't show the output: " + cmdmsg.Summary(err.Error()))
 			return
 		}
 
-		to.addRemark("can't reach the agent, retrying: " + message.Summary(err.Error()))
+		to.addRemark("can't reach the agent, retrying: " + cmdmsg.Summary(err.Error()))
 		if !wake.Wait(ctx, time.After(askEvery)) {
 			return
 		}
@@ -333,7 +333,7 @@ func writeResult(to *tail, e *api.StreamEvent, written bool) {
 
 	text := "the task finished: " + string(t.State)
 	if t.Error != "" {
-		text += ", " + message.Summary(t.Error)
+		text += ", " + cmdmsg.Summary(t.Error)
 	}
 	to.addRemark(text)
 }

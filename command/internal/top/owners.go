@@ -18,7 +18,7 @@ func (l *list) addOwners(columns []column, window []row, cells [][]string, width
 	return slices.Insert(columns, ownerColumn, column{"OWNER", width / 5, false})
 }
 
-// hasSeveralOwners reports whether rows are runs of different owners. Jobs of older versions have no owner.
+// hasSeveralOwners reports whether rows are runs of different owners. Some stored jobs have none.
 func hasSeveralOwners(rows []row) bool {
 	first := ""
 	for _, r := range rows {

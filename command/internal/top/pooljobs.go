@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 )
 
@@ -82,7 +82,7 @@ func poolJobsErrorText(err error) string {
 	if errors.As(err, &refusal) && refusal.Code == api.CodeWorkerToken {
 		return "this host has only a worker token, so list the pool's jobs on a host that can submit"
 	}
-	return "can't list the pool's jobs: " + message.Summary(err.Error())
+	return "can't list the pool's jobs: " + cmdmsg.Summary(err.Error())
 }
 
 // pressPoolJobs handles a key while the view is open.

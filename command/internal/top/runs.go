@@ -10,7 +10,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -31,7 +31,7 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 	m.pace = make(map[tasks.ID]*pace, len(list))
 
 	for i := range list {
-		r := &run{RunSummary: &list[i], state: StateOf(&list[i]), rate: -1, why: message.Summary(list[i].Waits)}
+		r := &run{RunSummary: &list[i], state: StateOf(&list[i]), rate: -1, why: cmdmsg.Summary(list[i].Waits)}
 		if t := r.singleTask(); t != nil {
 			r.why = m.explain(t)
 		}

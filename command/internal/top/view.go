@@ -12,7 +12,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 	"github.com/gdamore/tcell/v3/color"
 
-	"github.com/scagent/scagent/command/internal/message"
+	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
@@ -155,7 +155,7 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 		g.ShowCursor(x, y)
 		g.put(x+2, y, g.width, "enter: apply  esc: clear", styleFaint)
 	case m.notice != "" && now.Sub(m.noticeAt) < noticeFor:
-		g.put(0, y, g.width, message.Summary(m.notice), styleStrong)
+		g.put(0, y, g.width, cmdmsg.Summary(m.notice), styleStrong)
 	default:
 		g.put(0, y, g.width, m.keyLine(g.width), styleFaint)
 	}

@@ -1,5 +1,4 @@
-// Package account finds users and groups by name or numeric id. It is one of scagent's building
-// blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package account finds users and groups by name or numeric id.
 //
 // A static binary can read only /etc/passwd and /etc/group. For accounts from elsewhere, such as
 // LDAP or SSSD, this package runs the programs getent and id.

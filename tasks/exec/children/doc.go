@@ -1,7 +1,6 @@
 // Package children runs calls in child processes, which are reused between calls and can be killed.
 // JavaScript (package js/child) and shipped programs (package shipped) run this way. The agent uses
-// a Pool, and the child calls Serve. It is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// a Pool, and the child calls Serve.
 //
 // # The life of a process
 //

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // acquire returns a ready entry for an attempt, and builds it if necessary. The caller releases it.

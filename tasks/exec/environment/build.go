@@ -14,9 +14,9 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/mask"
 	"github.com/scagent/scagent/tasks/internal/notfound"
-	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 const stepSetup = "is setting up"

@@ -1,6 +1,5 @@
 // Package environment prepares the directories of tasks that have a setup (an install command) or a
-// container image, and caches them for later tasks. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// container image, and caches them for later tasks.
 //
 // # Entries
 //

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/tasks/runner/file"
 )
 
@@ -73,7 +73,7 @@ func runBuiltCases(t *testing.T, cases []builtCase) {
 		run := file.New(work).Run
 		if c.task.Kind != tasks.File {
 			c.task.Kind = tasks.Command
-			run = command.New(work).Run
+			run = cmdrun.New(work).Run
 		}
 
 		var stdout bytes.Buffer

@@ -3,7 +3,7 @@ package environment
 import (
 	"sync"
 
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // facts caches information about a ready entry for all the attempts that use it. Each item is read

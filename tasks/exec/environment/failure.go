@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // failure is the error of a setup that has failed.

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // rig is a cache whose setups are no processes. Each takes ten seconds and makes the file "made". The line
@@ -140,8 +140,8 @@ func treeOf(t *testing.T, text string, modified time.Time) []byte {
 	defer f.Close()
 
 	var b bytes.Buffer
-	w := tree.NewWriter(&b)
-	if _, err := w.File(&tree.Entry{Name: "lock", Mode: 0o644, Size: int64(len(text)), ModTime: modified}, f); err != nil {
+	w := filetree.NewWriter(&b)
+	if _, err := w.File(&filetree.Entry{Name: "lock", Mode: 0o644, Size: int64(len(text)), ModTime: modified}, f); err != nil {
 		t.Fatal(err)
 	}
 	w.Close()
@@ -156,7 +156,7 @@ func describe(t *testing.T, out tasks.Outcome) string {
 	}
 
 	var files []string
-	for r := tree.NewReader(bytes.NewReader(out.Outputs[0].Inline)); ; {
+	for r := filetree.NewReader(bytes.NewReader(out.Outputs[0].Inline)); ; {
 		e, _, err := r.Next()
 		if err != nil {
 			return strings.Join(files, " ")
@@ -167,7 +167,7 @@ func describe(t *testing.T, out tasks.Outcome) string {
 
 		text, _ := io.ReadAll(r)
 		file := e.Name + "=" + strings.TrimSpace(string(text)) + e.Target
-		if e.Change == tree.Unchanged {
+		if e.Change == filetree.Unchanged {
 			file += "(unchanged)"
 		}
 		files = append(files, file)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 )
 
 func runOnHost(t *testing.T, task tasks.Task) tasks.Outcome {
@@ -19,7 +19,7 @@ func runOnHost(t *testing.T, task tasks.Task) tasks.Outcome {
 	a := r.attempt("")
 	task.Kind = tasks.Command
 	a.Task = &task
-	return command.New(work).Run(t.Context(), a)
+	return cmdrun.New(work).Run(t.Context(), a)
 }
 
 func TestHostHomeIsRealForTaskButNotForSetup(t *testing.T) {

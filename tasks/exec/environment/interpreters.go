@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 )
 
 func TestKeptDirectoryHasItsEnvironmentAndOutputs(t *testing.T) {
@@ -46,7 +46,7 @@ func TestKeptDirectoryHasItsEnvironmentAndOutputs(t *testing.T) {
 				cfg.Images = images
 				cfg.Overlays = func() bool { return true }
 			})
-			runner := command.New(workdir.Config{Root: r.cfg.Work.Root, Environments: r.Cache})
+			runner := cmdrun.New(workdir.Config{Root: r.cfg.Work.Root, Environments: r.Cache})
 
 			task.Shell = `echo why >log; echo temp >"$TMPDIR/t"`
 			task.Outputs = []string{"log", "missing"}

@@ -16,10 +16,10 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 const (
@@ -147,7 +147,7 @@ func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt, packed *tasks.Co
 
 	sum, err := readDigest(ctx, a, packed)
 	switch {
-	case errors.Is(err, tree.ErrBad):
+	case errors.Is(err, filetree.ErrBad):
 		return nil, process.BadInput("input directory: %v", err)
 	case err != nil:
 		return nil, fmt.Errorf("fetch the input directory: %w", err)
@@ -193,7 +193,7 @@ func digestOf(ctx context.Context, from io.Reader) (*treeSummary, error) {
 	buf := make([]byte, 64<<10)
 	var dirs []string
 
-	for r := tree.NewReader(from); ctx.Err() == nil; {
+	for r := filetree.NewReader(from); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:

@@ -6,7 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 )
 
 func TestOwnHomeIsFreshAndOutsideOfProject(t *testing.T) {
@@ -37,7 +37,7 @@ func TestOwnHomeIsFreshAndOutsideOfProject(t *testing.T) {
 			a.Task.PackOutputs = true
 
 			want := "main=1(unchanged) seen=main " + c.login
-			if got := describe(t, command.New(work).Run(t.Context(), a)); got != want {
+			if got := describe(t, cmdrun.New(work).Run(t.Context(), a)); got != want {
 				t.Errorf("%s: the outputs are %q, want %q", name, got, want)
 			}
 		}

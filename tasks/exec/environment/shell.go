@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/bashrun"
-	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 

@@ -1,8 +1,5 @@
 // Package fitness checks whether this machine can run tasks at all. An agent that is unfit
 // announces that it is unavailable, so that it doesn't fail one task after another.
-//
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
 package fitness
 
 import (
@@ -15,7 +12,7 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )

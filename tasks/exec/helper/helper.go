@@ -1,5 +1,4 @@
-// Package helper re-executes the running binary as a helper process. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// Package helper re-executes the running binary as a helper process.
 //
 // Some work needs a process other than the agent, such as evaluating JavaScript that may have to be
 // killed, or killing tasks after the agent has died. Using the same binary for this avoids the need

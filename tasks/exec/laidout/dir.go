@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 var (
@@ -129,7 +129,7 @@ func (d *Dir) HasFile(name string) bool { return !d.Lacks(name) && d.has[name].M
 
 // Missing returns the entries of list that the caller must write, as their positions in the packed
 // tree, and their total size.
-func (d *Dir) Missing(list *List) (extents []tree.Extent, bytes int64) {
+func (d *Dir) Missing(list *List) (extents []filetree.Extent, bytes int64) {
 	if d.missing == nil {
 		d.missing = map[*List][]*Entry{}
 		for name := range d.pending {

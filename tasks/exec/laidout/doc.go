@@ -1,6 +1,5 @@
 // Package laidout caches work directories with their inputs in place ("laid out"), so that the next
-// task only has to write what differs. It is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// task only has to write what differs.
 //
 // A Plan lists the entries that an attempt expects to find in its directory. This package removes
 // whatever doesn't belong there, and the caller writes what is missing. In outline:

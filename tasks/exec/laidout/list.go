@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // List contains the entries of a packed tree or of a prepared directory. It never changes, so plans
@@ -40,10 +40,10 @@ func sumOf(parts ...any) uint64 { return maphash.String(seed, fmt.Sprintf("%#v",
 func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub string) (*List, error) {
 	list := &List{}
 	links := map[string][]string{} // the other names of each hard-linked file
-	linkExtents := map[string]tree.Extent{}
+	linkExtents := map[string]filetree.Extent{}
 	buffer := make([]byte, min(source.Len()+1, 64<<10))
 
-	for r := tree.NewReaderOfSize(from, source.Len()); ctx.Err() == nil; {
+	for r := filetree.NewReaderOfSize(from, source.Len()); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:
@@ -87,7 +87,7 @@ func ListTree(ctx context.Context, from io.Reader, source *tasks.Content, sub st
 }
 
 // addLinks adds an entry for each additional name of a hard-linked file.
-func (l *List) addLinks(links map[string][]string, extents map[string]tree.Extent) error {
+func (l *List) addLinks(links map[string][]string, extents map[string]filetree.Extent) error {
 	var further []Entry
 	for _, entries := range [][]Entry{l.Entries, l.Apart} {
 		for i := range entries {
@@ -122,7 +122,7 @@ func (l *List) addLinks(links map[string][]string, extents map[string]tree.Exten
 // only if isCopied accepts them.
 func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo) bool) (*List, error) {
 	list := &List{}
-	firstNames := tree.Links{}
+	firstNames := filetree.Links{}
 	isLinked := map[string]bool{}
 
 	err := filepath.Walk(dir, func(at string, info fs.FileInfo, err error) error {
@@ -157,7 +157,7 @@ func ListDir(ctx context.Context, dir, version string, isCopied func(fs.FileInfo
 
 // Extents returns the positions of the named entries in l's packed tree, in ascending order. Both
 // l.Entries and names must be sorted by compare.
-func (l *List) Extents(names []string, compare func(a, b string) int) (extents []tree.Extent) {
+func (l *List) Extents(names []string, compare func(a, b string) int) (extents []filetree.Extent) {
 	if len(l.Entries) == 0 {
 		return nil
 	}
@@ -179,6 +179,6 @@ func (l *List) Extents(names []string, compare func(a, b string) int) (extents [
 	return extents
 }
 
-func sortExtents(extents []tree.Extent) {
-	slices.SortFunc(extents, func(a, b tree.Extent) int { return cmp.Compare(a.At, b.At) })
+func sortExtents(extents []filetree.Extent) {
+	slices.SortFunc(extents, func(a, b filetree.Extent) int { return cmp.Compare(a.At, b.At) })
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // A file is cloned from any other file with the same Entry.Content, whatever its name.
@@ -33,8 +33,8 @@ func TestDifferentFilesHaveDifferentSums(t *testing.T) {
 	}
 
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed)
-	must(t, tree.NewPacker(w).Add(dir, "data"))
+	w := filetree.NewWriter(&packed)
+	must(t, filetree.NewPacker(w).Add(dir, "data"))
 	must(t, w.Close())
 
 	ofTree, err := ListTree(t.Context(), &packed, &tasks.Content{Inline: packed.Bytes()}, "")

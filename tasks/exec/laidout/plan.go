@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Entry is a file, a directory or a symbolic link of a plan.
@@ -22,8 +22,8 @@ type Entry struct {
 	Content uint64 // identifies the contents or link target, whatever the name; if 0, a file or link is never reused
 	Linked  bool   // the file has several hard links, and Content covers their names too
 
-	list   *List       // the List that contains the entry, or nil
-	extent tree.Extent // position in that list's packed tree, if it has one
+	list   *List           // the List that contains the entry, or nil
+	extent filetree.Extent // position in that list's packed tree, if it has one
 
 	isBytecode bool // compiled by Python during a task, and kept (bytecode.go)
 }
@@ -203,7 +203,7 @@ func (p *Plan) Add(e *Entry) error {
 	p.put(e)
 	switch parent := p.entries[parentOf(e.Name)]; {
 	case parent == nil:
-		return p.Add(&Entry{Name: parentOf(e.Name), Mode: fs.ModeDir | tree.ParentMode})
+		return p.Add(&Entry{Name: parentOf(e.Name), Mode: fs.ModeDir | filetree.ParentMode})
 	case !parent.Mode.IsDir():
 		return ErrAmbiguous
 	}

@@ -1,6 +1,5 @@
 // Package lazyfs mounts a snapshot of the submitter's software (-image mine) as a read-only file
-// system, and downloads each file when a task opens it. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// system, and downloads each file when a task opens it.
 //
 // # Processes
 //

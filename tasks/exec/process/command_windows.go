@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/windows"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/cmdline"
+	"github.com/scagent/scagent/tasks/internal/cmdline"
 )
 
 // newCommand returns the command with the program, the command line and the environment of s. Shell lines and

@@ -1,6 +1,4 @@
-// Package process starts programs, and kills them together with everything that they started. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package process starts programs, and kills them together with everything that they started.
 //
 // Run starts one program in its own process group, away from this process's terminal. It copies the
 // output to the writers in the Spec, and returns when all of the program's processes have ended.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 const (

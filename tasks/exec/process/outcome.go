@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/exec/errno"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // Outcome returns the outcome of an attempt that ran this one program. ctx is the

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (

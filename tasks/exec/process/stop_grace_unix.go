@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 // groupPauses are the intervals at which awaitStoppedGroup checks whether the process group still

@@ -12,7 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 const (

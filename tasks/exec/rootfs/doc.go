@@ -1,6 +1,4 @@
-// Package rootfs unpacks container images on a worker, and caches them for later tasks. It is one
-// of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package rootfs unpacks container images on a worker, and caches them for later tasks.
 //
 // # The cache
 //

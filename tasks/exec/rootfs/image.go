@@ -15,8 +15,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/lazyfs"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/catalog"
-	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 const rootName = "root"

@@ -10,9 +10,9 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/catalog"
-	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // Without FUSE, each part of a snapshot is a layer. So a change in one installation leaves the others as they are.

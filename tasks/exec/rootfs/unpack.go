@@ -17,7 +17,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/exec/fitness"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // fetchError wraps an error from downloading a layer, as opposed to unpacking it.

@@ -1,6 +1,5 @@
 // Package sandbox runs a program with a different view of the file system than the host's, such as
-// an overlay or a container image. It is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// an overlay or a container image.
 //
 // A caller describes the mounts in a Box, and runs the program with process.Run. The agent itself
 // mounts nothing. Instead, a helper process starts in new namespaces, makes the mounts, drops its

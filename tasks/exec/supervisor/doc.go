@@ -1,6 +1,5 @@
 // Package supervisor makes sure that an agent's tasks leave no processes or directories behind when
-// the agent ends or is killed. It is one of scagent's building blocks, and isn't meant for direct
-// use, though its exported names stay compatible.
+// the agent ends or is killed.
 //
 // An agent that is a worker has a supervisor process, which ps shows as "scagent __supervisor". An
 // agent with hooks has a separate one for them. This package treats hooks like tasks.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
-	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // Config says where attempts run, as which user, and with which limits.

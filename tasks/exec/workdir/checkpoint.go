@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/backoff"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // earlierFiles stores the outputs of a task's earlier attempts, in a directory next to the work
@@ -85,10 +85,10 @@ func (d *Dir) unpackLayers(ctx context.Context, contents []tasks.Content, trees 
 // unpack adds a layer, and returns its files.
 func (e *earlierFiles) unpack(ctx context.Context, r io.Reader) (madeFiles, error) {
 	var names []string
-	u := tree.NewUnpacker(e.files.root)
+	u := filetree.NewUnpacker(e.files.root)
 	u.Replace = true
 	u.Outside = true // links that point outside are left for the collector to check
-	u.Each = func(entry *tree.Entry) {
+	u.Each = func(entry *filetree.Entry) {
 		names = append(names, entry.Name)
 		if entry.Mode.IsDir() { // keep it writable, because later layers add to it
 			entry.Mode |= 0o700
@@ -127,7 +127,7 @@ func (c *carrier) close() {
 
 func (e *earlierFiles) hasMatch(pattern string) bool {
 	for name := range e.made {
-		if tree.Matches(pattern, name) {
+		if filetree.Matches(pattern, name) {
 			return true
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/carried"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxLayers limits the number of layers. Once it is reached, the smaller half of them are merged
@@ -144,8 +144,8 @@ func (l layer) current(wanted, covered madeFiles) madeFiles {
 }
 
 func (files madeFiles) pack(to io.Writer) error {
-	w := tree.NewWriter(to)
-	links := tree.Links{}
+	w := filetree.NewWriter(to)
+	links := filetree.Links{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		f := files[name]
 		if err := f.from.packEntry(w, links, f.scannedFile); err != nil {

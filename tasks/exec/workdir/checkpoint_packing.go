@@ -10,15 +10,15 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // pack writes the files of a snapshot as a tree. It returns a *beingWrittenError if they have
 // changed by the time it finishes. New files don't count as a change. Nor does replacing a
 // checkpoint's only file, because the file that pack has open is still intact.
 func (c checkpointFiles) pack(to io.Writer, s snapshot) error {
-	w := tree.NewWriter(to)
-	links := tree.Links{}
+	w := filetree.NewWriter(to)
+	links := filetree.Links{}
 	for _, f := range s.files {
 		if err := c.packEntry(w, links, f); err != nil {
 			return err
@@ -36,8 +36,8 @@ func (c checkpointFiles) hasChanged(scanned scannedFile) bool {
 	return err != nil || !scanned.isBeginningOf(now)
 }
 
-func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f scannedFile) error {
-	e := &tree.Entry{Name: f.name, Mode: f.Mode & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
+func (c checkpointFiles) packEntry(w *filetree.Writer, links filetree.Links, f scannedFile) error {
+	e := &filetree.Entry{Name: f.name, Mode: f.Mode & (fs.ModeType | fs.ModePerm), ModTime: f.info.ModTime(), Target: filepath.ToSlash(f.target)}
 	if e.Mode.IsRegular() {
 		e.Size = f.Size
 		e.Same = links.First(f.info, f.name)
@@ -51,7 +51,7 @@ func (c checkpointFiles) packEntry(w *tree.Writer, links tree.Links, f scannedFi
 
 // packFile adds a regular file to the tree. It returns a *beingWrittenError unless the file matches
 // scanned both before and after it is read.
-func (c checkpointFiles) packFile(w *tree.Writer, e *tree.Entry, scanned scannedFile) error {
+func (c checkpointFiles) packFile(w *filetree.Writer, e *filetree.Entry, scanned scannedFile) error {
 	torn := &beingWrittenError{e.Name}
 
 	f, before, err := c.open(e.Name)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/store/tree"
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // restore unpacks the first readable copy in Checkpoint.From into the directory. It returns how
@@ -63,9 +63,9 @@ func (d *Dir) unpackCheckpoint(ctx context.Context, r io.Reader, files checkpoin
 	var failed error
 	isUnpacked := map[string]bool{} // directories
 
-	u := tree.NewUnpacker(files.root)
+	u := filetree.NewUnpacker(files.root)
 	u.Outside = true // the task made these links itself
-	u.Each = func(e *tree.Entry) {
+	u.Each = func(e *filetree.Entry) {
 		if !isUnpacked[path.Dir(e.Name)] {
 			failed = cmp.Or(failed, files.remove(e.Name))
 		}

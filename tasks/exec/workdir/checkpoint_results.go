@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/internal/carried"
 	"github.com/scagent/scagent/tasks/internal/wording"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // ResultSaver is a tasks.CheckpointSaver that also stores the task's results so far
@@ -162,7 +162,7 @@ func (c checkpointFiles) tops() []string {
 
 // walkMatches calls walk for each match of an output pattern, and reports whether there is one.
 func (c checkpointFiles) walkMatches(ctx context.Context, pattern string, visit func(scannedFile, error) error) (found bool) {
-	glob := tree.Glob{
+	glob := filetree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) { return c.root.Lstat(filepath.FromSlash(name)) },
 		List: func(dir string) ([]fs.DirEntry, error) { return readDir(c.root, dir+"/.") },
 		Found: func(name string, _ fs.FileMode) error {

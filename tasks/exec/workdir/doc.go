@@ -1,6 +1,5 @@
 // Package workdir gives each attempt its own work directory, puts the task's inputs into it, and
-// collects its outputs. It is one of scagent's building blocks, and isn't meant for direct use,
-// though its exported names stay compatible.
+// collects its outputs.
 //
 // The directory always looks new, even if it is reused. It has mode 0700, and disappears from its
 // path when the attempt ends:

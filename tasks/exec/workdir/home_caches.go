@@ -13,8 +13,8 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // HomeCaches preserves the caches that tools create in HOME, such as ~/.cache, from one task of a

@@ -188,8 +188,8 @@ func (c sharedCache) adopt(project, shared *os.Root) error {
 }
 
 // unlinkShared decrements the project's count of holders, and removes its links to the shared
-// caches when that reaches zero. The shared entry can then be evicted, and after a downgrade
-// nothing would repair the dangling links, which make tools fail. The links would also keep an
+// caches when that reaches zero. The shared entry can then be evicted, and dangling links
+// make tools fail. The links would also keep an
 // otherwise empty entry on the disk.
 func (h *heldCaches) unlinkShared() {
 	h.caches.mu.Lock()

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // NewLayouts returns the value of Config.Layouts for a root.
@@ -195,7 +195,7 @@ func (l *layout) subEntry() []laidout.Entry {
 	if l.sub == "" {
 		return nil
 	}
-	return []laidout.Entry{{Name: l.sub, Mode: fs.ModeDir | tree.ParentMode}}
+	return []laidout.Entry{{Name: l.sub, Mode: fs.ModeDir | filetree.ParentMode}}
 }
 
 func (l *layout) addShared(plan *laidout.Plan) error {
@@ -252,7 +252,7 @@ func (l *layout) entriesOf(inputs []tasks.Input) (entries []laidout.Entry, _ err
 			e.Linked = apart[e.Name].Linked
 			delete(apart, e.Name)
 		case fs.ModeDir:
-			e.Mode |= cmp.Or(mode.Perm(), tree.ParentMode)
+			e.Mode |= cmp.Or(mode.Perm(), filetree.ParentMode)
 		}
 		entries = append(entries, e)
 	}
@@ -266,8 +266,8 @@ func (l *layout) entriesOf(inputs []tasks.Input) (entries []laidout.Entry, _ err
 func (l *layout) isKept() bool { return l != nil && l.dir != nil }
 
 // fill writes one file of a cached directory, cloning an earlier copy if possible. It is used as
-// tree.Unpacker.Fill.
-func (l *layout) fill(f *os.File, e *tree.Entry, write func() error) error {
+// filetree.Unpacker.Fill.
+func (l *layout) fill(f *os.File, e *filetree.Entry, write func() error) error {
 	return l.pass.Write(f, path.Join(l.sub, e.Name), write)
 }
 
@@ -323,15 +323,15 @@ func (l *layout) lacksBelow() bool {
 
 // eachPresent calls do for each entry of the tree that is already in the cached directory, except
 // for files that were uploaded as separate inputs.
-func (l *layout) eachPresent(do func(*tree.Entry)) {
+func (l *layout) eachPresent(do func(*filetree.Entry)) {
 	if !l.isKept() {
 		return
 	}
 
-	var present tree.Entry
+	var present filetree.Entry
 	for _, e := range l.tree.Entries {
 		if !l.dir.Lacks(e.Name) {
-			present = tree.Entry{Name: strings.TrimPrefix(e.Name[len(l.sub):], "/"), Mode: e.Mode, Size: e.Bytes}
+			present = filetree.Entry{Name: strings.TrimPrefix(e.Name[len(l.sub):], "/"), Mode: e.Mode, Size: e.Bytes}
 			do(&present)
 		}
 	}
@@ -339,7 +339,7 @@ func (l *layout) eachPresent(do func(*tree.Entry)) {
 
 // presentBytes returns the total size of the tree's files that are already in the cached directory.
 func (l *layout) presentBytes() (bytes int64) {
-	l.eachPresent(func(e *tree.Entry) { bytes += e.Size })
+	l.eachPresent(func(e *filetree.Entry) { bytes += e.Size })
 	return bytes
 }
 

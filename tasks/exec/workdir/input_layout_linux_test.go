@@ -22,7 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/observe/fallback"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // layoutHost runs attempts with the files of a project in laid-out directories.
@@ -93,8 +93,8 @@ func (h *layoutHost) pack() {
 	h.task.Inputs = []tasks.Input{inline("own/without-time", "x", 0o755)}
 
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed)
-	to := tree.NewPacker(w)
+	w := filetree.NewWriter(&packed)
+	to := filetree.NewPacker(w)
 	to.Note = func(string) {}
 	to.Apart = func(path, name string, st fs.FileInfo) bool {
 		if filepath.Base(name) != "apart" {

@@ -1,6 +1,6 @@
 package workdir
 
-import "github.com/scagent/scagent/tasks/store/tree"
+import "github.com/scagent/scagent/tasks/store/filetree"
 
 // noteInput adds the name of a file or link to InputNames.
 func (d *Dir) noteInput(name string) {
@@ -17,11 +17,11 @@ func (d *Dir) InputNames() []string { return d.view.inputNames }
 // and mode. Call it only if the Dir has a View with Keep set.
 func (d *Dir) IsUnchangedInput(name string) bool {
 	change, _ := d.changeOf(name)
-	return change == tree.Unchanged
+	return change == filetree.Unchanged
 }
 
 // HasOtherContents reports whether the file called name is known to differ from its input.
 func (d *Dir) HasOtherContents(name string) bool {
 	change, _ := d.changeOf(name)
-	return change == tree.Changed
+	return change == filetree.Changed
 }

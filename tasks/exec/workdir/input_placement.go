@@ -15,14 +15,14 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/project"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
@@ -47,14 +47,14 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		return err
 	}
 
-	u := tree.NewUnpacker(root)
+	u := filetree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
 	if d.layout.isKept() {
-		u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) }
+		u.Only = func(e *filetree.Entry) bool { return d.layout.lacks(e.Name) }
 		u.Fill = d.layout.fill
 	}
 	if c := a.Task.Callee; c != nil {
-		u.Only = func(e *tree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
+		u.Only = func(e *filetree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
 	}
 
 	parts, inputs := project.Divide(a.Task)
@@ -65,7 +65,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 
 	var returning []string
-	u.Each = func(e *tree.Entry) {
+	u.Each = func(e *filetree.Entry) {
 		taken.add(path.Clean(e.Name), e.Mode.IsDir())
 		if e.Mode.IsDir() {
 			return
@@ -89,7 +89,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 		in := &inputs[i]
 		if !filename.Allowed(runtime.GOOS, in.Name) {
-			return placeError(in.Name, tree.ErrName)
+			return placeError(in.Name, filetree.ErrName)
 		}
 		if err := tasks.CheckName(in.Name); err != nil {
 			return process.BadInput("input: %v", err)
@@ -105,11 +105,11 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		switch mode.Type() {
 		case 0:
 			if !in.ModTime.IsZero() && d.layout.lacks(name) {
-				u.Later(tree.Entry{Name: name, ModTime: in.ModTime})
+				u.Later(filetree.Entry{Name: name, ModTime: in.ModTime})
 			}
 			err = d.putFile(ctx, a, root, name, in)
 		case fs.ModeDir:
-			u.Later(tree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), tree.ParentMode), ModTime: in.ModTime})
+			u.Later(filetree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), filetree.ParentMode), ModTime: in.ModTime})
 			err = putDir(root, name, in)
 		case fs.ModeSymlink:
 			links = append(links, in)
@@ -149,7 +149,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 func hasInputs(t *tasks.Task) bool { return len(t.Inputs) > 0 || t.Tree != nil }
 
 // unpack unpacks the task's tree.
-func (d *Dir) unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
+func (d *Dir) unpack(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker) error {
 	defer d.layout.closeSource()
 
 	d.layout.eachPresent(u.Each)
@@ -176,13 +176,13 @@ func (d *Dir) unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) er
 
 // treeError returns the error of an attempt whose tree could not be unpacked.
 func treeError(err error) error {
-	var at *tree.PathError
+	var at *filetree.PathError
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &at):
 		return placeError(at.Name, at.Err)
-	case errors.Is(err, tree.ErrBad):
+	case errors.Is(err, filetree.ErrBad):
 		return process.BadInput("input directory: %v", err)
 	}
 	return internal("input directory", err)
@@ -223,7 +223,7 @@ func putDir(root *os.Root, name string, in *tasks.Input) error {
 	case in.Len() > 0:
 		return process.BadInput("input %q is a directory, so it can't have content", tasks.Shorten(name, 80))
 	}
-	return placeError(name, tree.MkdirAll(root, name))
+	return placeError(name, filetree.MkdirAll(root, name))
 }
 
 // putLinks makes symbolic links. Then it checks where they lead, because one may go
@@ -236,7 +236,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 			return process.BadInput("input %q is a symbolic link to %.80q, which is outside the work directory", tasks.Shorten(name, 80), target)
 		}
 
-		err := tree.MkdirAll(root, path.Dir(name))
+		err := filetree.MkdirAll(root, path.Dir(name))
 		if err == nil {
 			err = root.Symlink(filepath.FromSlash(target), filepath.FromSlash(name))
 		}
@@ -272,7 +272,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return nil
 	}
 
-	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
+	if err := filetree.MkdirAll(root, path.Dir(name)); err != nil {
 		return placeError(name, err)
 	}
 
@@ -280,7 +280,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return nil
 	}
 	if in.Blob != "" {
-		budget.EnsureFree(ctx, tree.CopyBytes(from, in.Size))
+		budget.EnsureFree(ctx, filetree.CopyBytes(from, in.Size))
 	}
 
 	mode := cmp.Or(fs.FileMode(in.Mode), defaultMode).Perm()
@@ -373,7 +373,7 @@ func copyInput(root *os.Root, name string, mode fs.FileMode, from io.Reader) (in
 		return 0, err
 	}
 
-	n, err := tree.CopySparse(f, from)
+	n, err := filetree.CopySparse(f, from)
 	if err == nil {
 		err = f.Chmod(mode) // exactly, whatever the umask
 	}
@@ -421,7 +421,7 @@ func placeError(name string, err error) error {
 		return process.BadInput("input %q conflicts with another input that has the same name or is inside it", name)
 	case errors.Is(err, syscall.ENOTDIR):
 		return process.BadInput("input %q: one of its parent directories has the same name as an input file", name)
-	case errors.Is(err, tree.ErrName):
+	case errors.Is(err, filetree.ErrName):
 		return notOnThisSystem(name, "doesn't allow that name")
 	case errors.Is(err, syscall.EILSEQ), errors.Is(err, syscall.EINVAL):
 		return process.BadInput("input %q: this worker (%s) can't store a file with that name", tasks.Shorten(name, 80), runtime.GOOS)

@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // MaxOutputs limits the number of files and links that one attempt may return. The same limit
@@ -128,7 +128,7 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 	}
 	if a.Task.PackOutputs {
 		c.check = tasks.CheckPath
-		c.inside = tree.LeadsInside
+		c.inside = filetree.LeadsInside
 		c.maxNotes = maxPackedNotes
 		c.maxFiles = math.MaxInt
 	}
@@ -198,7 +198,7 @@ type collector struct {
 	out     Collected
 
 	// These are empty without a project.
-	formers        []*tree.Former
+	formers        []*filetree.Former
 	times          ranking
 	repositories   map[string]bool // used by addRepository
 	droppedChanges string          // the note from limitKeptChanges, if it left out files
@@ -274,10 +274,10 @@ func (c *collector) keepReturned() error {
 			return context.Cause(c.ctx)
 		}
 
-		out := tasks.OutputFile{Name: it.name, Mode: uint32(tree.ModeToSend(it.mode))}
+		out := tasks.OutputFile{Name: it.name, Mode: uint32(filetree.ModeToSend(it.mode))}
 		switch it.mode.Type() {
 		case fs.ModeDir:
-			if parents[it.name] && fs.FileMode(out.Mode).Perm() == tree.ParentMode {
+			if parents[it.name] && fs.FileMode(out.Mode).Perm() == filetree.ParentMode {
 				continue
 			}
 		case fs.ModeSymlink:
@@ -331,7 +331,7 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string
 		}
 	}
 
-	out.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
+	out.Mode = uint32(filetree.ModeToSend(st.Mode()).Perm())
 	if c.leavesFiles() {
 		staged = c.putBack(staged, from)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // apartBytes is the size from which a file is returned as a separate output instead of inside the
@@ -31,7 +31,7 @@ func (c *collector) pack() error {
 	defer f.Close()
 
 	b := bufio.NewWriterSize(budget.Writer(c.ctx, f), 256<<10)
-	p := &treePacker{collector: c, w: tree.NewWriter(b), linked: tree.Links{}}
+	p := &treePacker{collector: c, w: filetree.NewWriter(b), linked: filetree.Links{}}
 	for _, f := range c.formers {
 		p.w.Former(f) // b.Flush reports any error
 	}
@@ -60,16 +60,16 @@ func (c *collector) pack() error {
 
 // packNotes adds the notes about missing and skipped outputs to the tree. It ignores write errors,
 // because flushing w's buffer reports them.
-func (c *collector) packNotes(w *tree.Writer) {
+func (c *collector) packNotes(w *filetree.Writer) {
 	for _, pattern := range c.out.unexplained() {
-		w.NoteOn(&tree.Entry{Name: pattern, Change: tree.Missing}, missingText(pattern))
+		w.NoteOn(&filetree.Entry{Name: pattern, Change: filetree.Missing}, missingText(pattern))
 	}
 	for _, n := range c.out.Notes {
 		w.Note(n)
 	}
 	switch {
 	case c.droppedChanges != "":
-		w.NoteOn(&tree.Entry{Name: project.KeptChanges, Change: tree.Partial}, c.droppedChanges)
+		w.NoteOn(&filetree.Entry{Name: project.KeptChanges, Change: filetree.Partial}, c.droppedChanges)
 	case c.out.Incomplete && c.a.Task.Project != nil && (c.dir.keepsChanges || c.a.Task.Always):
 		w.NotePartial()
 	}
@@ -81,18 +81,18 @@ func (c *collector) packNotes(w *tree.Writer) {
 // treePacker packs the files that a collector has found.
 type treePacker struct {
 	*collector
-	w      *tree.Writer
-	linked tree.Links
+	w      *filetree.Writer
+	linked filetree.Links
 }
 
 // add adds item i to the tree.
 func (p *treePacker) add(it *item, i int) error {
-	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: p.times.of(it.time)}
+	e := &filetree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: p.times.of(it.time)}
 	if !it.mode.IsDir() {
 		e.Change, e.Input = p.dir.changeOf(it.name)
 	}
-	if p.a.Task.Project != nil && e.Change == tree.Made { // in a project, only the tree's Formers say what was uploaded
-		e.Change = tree.Changed
+	if p.a.Task.Project != nil && e.Change == filetree.Made { // in a project, only the tree's Formers say what was uploaded
+		e.Change = filetree.Changed
 	}
 
 	if it.mode.IsRegular() {
@@ -115,10 +115,10 @@ func staysApart(name string, st fs.FileInfo) bool {
 	if st.Size() < apartBytes {
 		return false
 	}
-	return !tree.HasHoles(st) && tasks.CheckName(name) == nil && !tree.Linked(st)
+	return !filetree.HasHoles(st) && tasks.CheckName(name) == nil && !filetree.Linked(st)
 }
 
-func (p *treePacker) addFile(e *tree.Entry, i int) error {
+func (p *treePacker) addFile(e *filetree.Entry, i int) error {
 	f, before, err := p.openFile(filepath.FromSlash(e.Name))
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 		if err := p.keepFile(&out, i, p.a.Keep); err != nil {
 			return err
 		}
-		out.Mode = uint32(tree.ModeToSend(e.Mode))
+		out.Mode = uint32(filetree.ModeToSend(e.Mode))
 		p.out.Files = append(p.out.Files, out)
 		e.Apart = true
 		return p.w.Add(e)

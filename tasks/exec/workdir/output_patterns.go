@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // item is a file, directory or link that is an output.
@@ -30,7 +30,7 @@ func (c *collector) find(pattern string) error {
 
 	before := c.matches
 	takenBefore := c.taken
-	glob := tree.Glob{Stat: c.statCandidate, List: c.listCandidates, Found: c.add}
+	glob := filetree.Glob{Stat: c.statCandidate, List: c.listCandidates, Found: c.add}
 	err := glob.Match(pattern)
 	switch {
 	case c.ctx.Err() != nil:

@@ -13,16 +13,16 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // taskDirCopier copies outputs to the work directory from the directory in which the program ran.
 type taskDirCopier struct {
 	*collector
 	from    *os.Root
-	work    fs.FileInfo     // the work directory, which may be below from
-	later   *tree.Unpacker  // sets times, and the modes of directories
-	seen    map[string]bool // by name
+	work    fs.FileInfo        // the work directory, which may be below from
+	later   *filetree.Unpacker // sets times, and the modes of directories
+	seen    map[string]bool    // by name
 	pattern string
 }
 
@@ -59,7 +59,7 @@ func (c *collector) copyFrom(dir string, patterns []string) error {
 	b := &taskDirCopier{
 		collector: c,
 		from:      from,
-		later:     tree.NewUnpacker(c.root),
+		later:     filetree.NewUnpacker(c.root),
 		seen:      map[string]bool{},
 	}
 	if b.work, err = c.root.Stat("."); err != nil {
@@ -67,7 +67,7 @@ func (c *collector) copyFrom(dir string, patterns []string) error {
 	}
 
 	for _, b.pattern = range patterns {
-		glob := tree.Glob{Stat: b.stat, List: b.list, Found: b.add}
+		glob := filetree.Glob{Stat: b.stat, List: b.list, Found: b.add}
 		if err := glob.Match(b.pattern); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (c *collector) copyFrom(dir string, patterns []string) error {
 
 func (b *taskDirCopier) stat(name string) (fs.FileInfo, error) {
 	st, err := b.from.Lstat(filepath.FromSlash(name))
-	if errors.Is(err, fs.ErrPermission) && !tree.IsPattern(b.pattern) {
+	if errors.Is(err, fs.ErrPermission) && !filetree.IsPattern(b.pattern) {
 		b.leaveOut(name, unreadable)
 	}
 	return st, err
@@ -137,7 +137,7 @@ func (b *taskDirCopier) add(name string, mode fs.FileMode) error {
 	}
 	b.seen[name] = true
 
-	if err := tree.MkdirAll(b.root, path.Dir(name)); err != nil {
+	if err := filetree.MkdirAll(b.root, path.Dir(name)); err != nil {
 		return err
 	}
 
@@ -169,10 +169,10 @@ func (b *taskDirCopier) addDir(name string) error {
 		return nil
 	}
 
-	if err := tree.MkdirAll(b.root, name); err != nil {
+	if err := filetree.MkdirAll(b.root, name); err != nil {
 		return err
 	}
-	b.later.Later(tree.Entry{Name: name, Mode: st.Mode(), ModTime: st.ModTime()})
+	b.later.Later(filetree.Entry{Name: name, Mode: st.Mode(), ModTime: st.ModTime()})
 
 	for _, e := range entries {
 		if err := b.add(path.Join(name, e.Name()), e.Type()); err != nil {
@@ -211,7 +211,7 @@ func (b *taskDirCopier) addFile(name string) error {
 
 	defer context.AfterFunc(b.ctx, func() { f.Close() })()
 	size := cmp.Or(st.Size(), math.MaxInt64) // limit a file that may grow; files in /proc report no size
-	b.later.Later(tree.Entry{Name: name, ModTime: st.ModTime()})
+	b.later.Later(filetree.Entry{Name: name, ModTime: st.ModTime()})
 	_, err = b.dir.write(b.root, filepath.FromSlash(name), st.Mode().Perm(), io.LimitReader(f, size))
 	return err
 }

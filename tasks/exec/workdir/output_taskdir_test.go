@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -107,7 +107,7 @@ func TestCopiedOutputsKeepModeAndTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	u := tree.NewUnpacker(root)
+	u := filetree.NewUnpacker(root)
 	if err := cmp.Or(u.Unpack(t.Context(), bytes.NewReader(out.Outputs[0].Inline), "."), u.Finish()); err != nil {
 		t.Fatal(err)
 	}

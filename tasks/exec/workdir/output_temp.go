@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // isComplete reports whether no output found so far is missing or incomplete, so that the attempt
@@ -43,7 +43,7 @@ func (c *collector) keepTemp() error {
 	}
 
 	for i, it := range c.temp {
-		out := tasks.OutputFile{Name: it.name, Mode: uint32(tree.ModeToSend(it.mode))}
+		out := tasks.OutputFile{Name: it.name, Mode: uint32(filetree.ModeToSend(it.mode))}
 		switch it.mode.Type() {
 		case fs.ModeDir:
 			out.ModTime = it.time

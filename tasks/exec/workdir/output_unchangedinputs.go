@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // An output pattern may match one of the inputs. The packed outputs then record whether the task
@@ -52,7 +52,7 @@ func (d *Dir) remembers(t *tasks.Task, name string) bool {
 	if t.Callee != nil && !d.ofCall {
 		return t.PackOutputs
 	}
-	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return tree.Matches(pattern, name) })
+	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return filetree.Matches(pattern, name) })
 }
 
 // rememberInputs records the state of the task's inputs that may also be outputs. inTree lists such
@@ -76,27 +76,27 @@ func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 }
 
 // changeOf reports whether the named file was created or changed by the task or its setup. For a
-// changed input, it also returns the original state, which is the value for tree.Entry.Input.
-func (d *Dir) changeOf(name string) (_ tree.Change, input *tree.Former) {
+// changed input, it also returns the original state, which is the value for filetree.Entry.Input.
+func (d *Dir) changeOf(name string) (_ filetree.Change, input *filetree.Former) {
 	before, isInput := d.placed[name]
 	if !isInput && d.view != nil {
 		before, isInput = d.view.setupInput(name)
 	}
 	if !isInput {
-		return tree.Made, nil
+		return filetree.Made, nil
 	}
 
 	switch now := readHashedFile(d.root, name); {
 	case !now.equal(before):
-		return tree.Changed, before.asSent(name)
+		return filetree.Changed, before.asSent(name)
 	case now.hash == [sha256.Size]byte{}:
-		return tree.ChangeUnknown, nil
+		return filetree.ChangeUnknown, nil
 	}
-	return tree.Unchanged, nil
+	return filetree.Unchanged, nil
 }
 
-func (f hashedFile) asSent(name string) *tree.Former {
-	sent := &tree.Former{Name: name, Mode: f.Mode, Size: f.Size}
+func (f hashedFile) asSent(name string) *filetree.Former {
+	sent := &filetree.Former{Name: name, Mode: f.Mode, Size: f.Size}
 	if f.Mode.IsRegular() && f.hash != [sha256.Size]byte{} {
 		sent.Sum = hex.EncodeToString(f.hash[:])
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/mask"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // runAndFindUnfinished calls run, and sets Cause.UnfinishedFile if a process that the program left
@@ -90,7 +90,7 @@ func isResult(t *tasks.Task, name string) bool {
 	}
 
 	returnsAll := t.Project != nil && len(t.Outputs) == 0
-	return returnsAll || slices.ContainsFunc(t.CollectedOutputs(), func(pattern string) bool { return tree.Selects(pattern, name) })
+	return returnsAll || slices.ContainsFunc(t.CollectedOutputs(), func(pattern string) bool { return filetree.Selects(pattern, name) })
 }
 
 func liesInCache(top, name string) bool {

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/internal/kept"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // runInProject implements Run for a task with a Project. If this worker can't mount the project at
@@ -112,7 +112,7 @@ func (d *Dir) makeStart(p *tasks.Project) error {
 	if _, err := d.root.Lstat(start); err == nil {
 		return nil
 	}
-	return placeError(start, asUser(d.cfg.User, func() error { return tree.MkdirAll(d.root, start) }))
+	return placeError(start, asUser(d.cfg.User, func() error { return filetree.MkdirAll(d.root, start) }))
 }
 
 // prependToPath adds dirs, which are relative to top, to the front of PATH in env.

@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func contentsOfPart(number int) string { return strings.Repeat(fmt.Sprint(number), 100_000) }
@@ -36,8 +36,8 @@ func slowAttempt(t *testing.T, parts int) *tasks.Attempt {
 		}
 
 		var part bytes.Buffer
-		w := tree.NewWriter(&part)
-		if err := errors.Join(tree.NewPacker(w).Add(file, fmt.Sprint(i)), w.Close()); err != nil {
+		w := filetree.NewWriter(&part)
+		if err := errors.Join(filetree.NewPacker(w).Add(file, fmt.Sprint(i)), w.Close()); err != nil {
 			t.Fatal(err)
 		}
 

@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // projectCollector finds a task's changes to its project, and adds them to a collector: the changed
@@ -159,7 +159,7 @@ func (p *projectCollector) hasSentContents(name string) bool {
 		return false
 	}
 
-	sum, err := tree.SumAt(p.root, name, st.Mode())
+	sum, err := filetree.SumAt(p.root, name, st.Mode())
 	return err == nil && sum == sent.Sum
 }
 
@@ -214,7 +214,7 @@ func isDiscarded(t *tasks.Task, name string) bool {
 		if !strings.Contains(pattern, "/") {
 			pattern = "**/" + pattern
 		}
-		return tree.Matches(strings.TrimPrefix(pattern, "/"), name)
+		return filetree.Matches(strings.TrimPrefix(pattern, "/"), name)
 	})
 }
 

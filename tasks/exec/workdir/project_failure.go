@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // appliesAlways reports whether a failed program's changes are returned as if it had succeeded
@@ -119,7 +119,7 @@ func (c *collector) limitKeptChanges() {
 // describeDropped returns the note about the files that didn't fit in project.MaxKeptBytes. names
 // must list the largest file first.
 func describeDropped(p *tasks.Project, names []string) string {
-	var list tree.NameList
+	var list filetree.NameList
 	for _, name := range names {
 		list.Add(name)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // If a worker may keep build products of a project between jobs, the project's files get the times that
@@ -233,7 +233,7 @@ func readFilesOfPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content)
 	defer from.Close()
 
 	buffer := make([]byte, 64<<10)
-	for r := tree.NewReaderOfSize(from, part.Len()); ctx.Err() == nil; {
+	for r := filetree.NewReaderOfSize(from, part.Len()); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/laidout"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // projectContents is how error messages refer to the parts of a project.
@@ -35,7 +35,7 @@ func (c coverage) add(name string, isDir bool) {
 
 // covers reports whether an entry of the project is overridden by another input, and so must be
 // skipped. Two directories with the same name are merged instead.
-func (c coverage) covers(e *tree.Entry) bool {
+func (c coverage) covers(e *filetree.Entry) bool {
 	if len(c) == 0 {
 		return false
 	}
@@ -53,24 +53,24 @@ func (c coverage) covers(e *tree.Entry) bool {
 
 // unpackParts unpacks the project's entries that the directory lacks. Call it after the task's
 // other inputs have been placed.
-func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, parts []*tasks.Content, taken coverage) error {
+func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker, parts []*tasks.Content, taken coverage) error {
 	if len(parts) == 0 {
 		return nil
 	}
 	defer awaitForks()
 
-	u.Only = func(e *tree.Entry) bool { return d.layout.lacks(e.Name) && !taken.covers(e) }
+	u.Only = func(e *filetree.Entry) bool { return d.layout.lacks(e.Name) && !taken.covers(e) }
 	if times := taskTimesOf(ctx); times.hasPlan() {
 		u.TimeOf = times.of
 	}
-	u.Each = func(e *tree.Entry) {
+	u.Each = func(e *filetree.Entry) {
 		if !e.Mode.IsDir() {
 			d.noteInput(e.Name)
 		}
 	}
 
 	for i, part := range parts {
-		var missing []tree.Extent
+		var missing []filetree.Extent
 		missingBytes := part.Len()
 		if l := d.layout; l.isKept() {
 			if missing, missingBytes = l.dir.Missing(l.parts[i]); missing == nil {
@@ -87,7 +87,7 @@ func (d *Dir) unpackParts(ctx context.Context, a *tasks.Attempt, u *tree.Unpacke
 }
 
 // unpackPart unpacks the given extents of one part of a project, or the whole part if only is nil.
-func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *tasks.Content, only []tree.Extent) error {
+func unpackPart(ctx context.Context, a *tasks.Attempt, u *filetree.Unpacker, part *tasks.Content, only []filetree.Extent) error {
 	r, err := openContent(ctx, a, part, projectContents)
 	if err != nil {
 		return err
@@ -99,11 +99,11 @@ func unpackPart(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker, part *t
 }
 
 // extract returns a reader for the given extents of a tree, or for the whole tree if only is nil.
-func extract(from io.Reader, only []tree.Extent) io.Reader {
+func extract(from io.Reader, only []filetree.Extent) io.Reader {
 	if only == nil {
 		return from
 	}
-	return tree.Extract(from, only)
+	return filetree.Extract(from, only)
 }
 
 func listPart(ctx context.Context, a *tasks.Attempt, part *tasks.Content, sub string) (*laidout.List, error) {
@@ -143,7 +143,7 @@ func (l *layout) listParts(ctx context.Context, c *Config, job laidout.Job, a *t
 
 // extentsOf returns the positions of the named entries in each of the task's own parts, as opposed
 // to its setup's. It returns nil if the parts weren't listed.
-func (l *layout) extentsOf(names []string) (byPart [][]tree.Extent) {
+func (l *layout) extentsOf(names []string) (byPart [][]filetree.Extent) {
 	if !l.isKept() {
 		return nil
 	}

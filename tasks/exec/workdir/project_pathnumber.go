@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxSearchedParts limits how many search results pathNumbers remembers.
@@ -60,7 +60,7 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 			// Ignore errors. The attempt holds the part, and will report them when it unpacks it.
 			if r, err := openContent(context.WithoutCancel(ctx), a, part, projectContents); err == nil {
 				defer r.Close()
-				search.found = searchPart(tree.NewReaderOfSize(r, part.Len()), []byte(name+"-"))
+				search.found = searchPart(filetree.NewReaderOfSize(r, part.Len()), []byte(name+"-"))
 			}
 		})
 		found = found.or(search.found)
@@ -69,7 +69,7 @@ func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) 
 }
 
 // searchPart looks for a prefix followed by a number in the files and link targets of a part.
-func searchPart(r *tree.Reader, prefix []byte) (found storedPath) {
+func searchPart(r *filetree.Reader, prefix []byte) (found storedPath) {
 	buffer := make([]byte, searchBytes)
 	for {
 		e, _, err := r.Next()

@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/reuse/digest"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // sentLayers returns the sets of files that were uploaded for t, each in the form of a task: first
@@ -39,9 +39,9 @@ func partsOf(t *tasks.Task) (all []*tasks.Content) {
 
 // sentEntry is the state of a file, directory or link at the time it was uploaded.
 type sentEntry struct {
-	tree.Former
+	filetree.Former
 	modTime time.Time
-	covered *tree.Former // the project's file that this input overrides, or nil
+	covered *filetree.Former // the project's file that this input overrides, or nil
 
 	contents []byte // set only if isComparedGitFile is true
 }
@@ -98,7 +98,7 @@ func (s *sentSearch) add(e *sentEntry) {
 
 func (s *sentSearch) searchInputs(inputs []tasks.Input) {
 	for _, in := range inputs {
-		f := tree.Former{Name: path.Clean(in.Name), Mode: cmp.Or(fs.FileMode(in.Mode), defaultMode), Size: in.Len(), Added: true}
+		f := filetree.Former{Name: path.Clean(in.Name), Mode: cmp.Or(fs.FileMode(in.Mode), defaultMode), Size: in.Len(), Added: true}
 		if !s.wanted[f.Name] {
 			continue
 		}
@@ -119,7 +119,7 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 
 	firstNames := map[string]string{} // maps each wanted hard link to its file's first name
 	listed := map[string]bool{}
-	err := s.read(packed, packed.Len(), func(r *tree.Reader, e *tree.Entry) error {
+	err := s.read(packed, packed.Len(), func(r *filetree.Reader, e *filetree.Entry) error {
 		if e.Same == "" {
 			listed[e.Name] = true
 			return s.addIfWanted(r, e, true)
@@ -148,7 +148,7 @@ func (s *sentSearch) searchTree(packed *tasks.Content) error {
 // searchListedParts searches parts whose entries the layout has listed, which lets it read only the
 // wanted entries.
 func (s *sentSearch) searchListedParts(parts []*tasks.Content) error {
-	add := func(r *tree.Reader, e *tree.Entry) error { return s.addIfWanted(r, e, false) }
+	add := func(r *filetree.Reader, e *filetree.Entry) error { return s.addIfWanted(r, e, false) }
 
 	for i, extents := range s.layout.extentsOf(slices.Collect(maps.Keys(s.wanted))) {
 		if extents == nil {
@@ -170,7 +170,7 @@ func (s *sentSearch) searchParts(parts []*tasks.Content) error {
 
 		// A part can contain only names from its first entry on.
 		begin := len(names)
-		err := s.read(part, 0, func(_ *tree.Reader, first *tree.Entry) error {
+		err := s.read(part, 0, func(_ *filetree.Reader, first *filetree.Entry) error {
 			begin, _ = slices.BinarySearchFunc(names, first.Name, project.Compare)
 			return io.EOF
 		})
@@ -187,7 +187,7 @@ func (s *sentSearch) searchParts(parts []*tasks.Content) error {
 
 // searchPart searches one part, and stops after the name last.
 func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
-	return s.read(part, part.Len(), func(r *tree.Reader, e *tree.Entry) error {
+	return s.read(part, part.Len(), func(r *filetree.Reader, e *filetree.Entry) error {
 		if project.Compare(e.Name, last) > 0 {
 			return io.EOF
 		}
@@ -195,12 +195,12 @@ func (s *sentSearch) searchPart(part *tasks.Content, last string) error {
 	})
 }
 
-func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (err error) {
+func (s *sentSearch) addIfWanted(r *filetree.Reader, e *filetree.Entry, isAdded bool) (err error) {
 	if !s.wanted[e.Name] || e.Apart {
 		return nil
 	}
 
-	f := tree.Former{Name: e.Name, Mode: e.Mode, Size: e.Size, Sum: e.Target, Added: isAdded}
+	f := filetree.Former{Name: e.Name, Mode: e.Mode, Size: e.Size, Sum: e.Target, Added: isAdded}
 	sent := &sentEntry{Former: f, modTime: e.ModTime}
 	if !isAdded {
 		sent.modTime = taskTimesOf(s.ctx).of(e.Name, e.ModTime)
@@ -210,10 +210,10 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 	case !e.Mode.IsRegular():
 	case isComparedGitFile(e.Name, e.Size):
 		var contents bytes.Buffer
-		sent.Sum, err = tree.SumOf(io.TeeReader(r.File(e), &contents))
+		sent.Sum, err = filetree.SumOf(io.TeeReader(r.File(e), &contents))
 		sent.contents = contents.Bytes()
 	default:
-		sent.Sum, err = tree.SumOf(r.File(e))
+		sent.Sum, err = filetree.SumOf(r.File(e))
 	}
 
 	s.add(sent)
@@ -222,20 +222,20 @@ func (s *sentSearch) addIfWanted(r *tree.Reader, e *tree.Entry, isAdded bool) (e
 
 // read calls do for each entry of a packed tree, until do returns io.EOF. bytes is roughly how much
 // it expects to read.
-func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
+func (s *sentSearch) read(packed *tasks.Content, bytes int64, do func(*filetree.Reader, *filetree.Entry) error) error {
 	return s.readOnly(packed, nil, bytes, do)
 }
 
 // readOnly calls do for the entries at the given extents of a packed tree, or for all entries if
 // only is nil. It stops when do returns io.EOF.
-func (s *sentSearch) readOnly(packed *tasks.Content, only []tree.Extent, bytes int64, do func(*tree.Reader, *tree.Entry) error) error {
+func (s *sentSearch) readOnly(packed *tasks.Content, only []filetree.Extent, bytes int64, do func(*filetree.Reader, *filetree.Entry) error) error {
 	from, err := openContent(s.ctx, s.a, packed, projectContents)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
 
-	for r := tree.NewReaderOfSize(extract(from, only), bytes); s.ctx.Err() == nil; {
+	for r := filetree.NewReaderOfSize(extract(from, only), bytes); s.ctx.Err() == nil; {
 		e, note, err := r.Next()
 		if err == nil && note == "" {
 			err = do(r, &e)

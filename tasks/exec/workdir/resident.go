@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // discard remembers the first file that an executor's call has written but that won't be returned,
@@ -25,7 +25,7 @@ func (r *Resident) discard(inBase string) {
 	}
 
 	isWanted := func(name string) bool {
-		selects := func(pattern string) bool { return tree.Selects(pattern, name) }
+		selects := func(pattern string) bool { return filetree.Selects(pattern, name) }
 		return IsOwnInput(r.call.Callee, name) || slices.ContainsFunc(r.call.AllOutputs(), selects)
 	}
 	r.discarded = r.firstFile(r.work, name, isWanted)

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/opaque"
 )
 
 func TestCopyOfPartServesConsecutiveCalls(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
-	"github.com/scagent/scagent/tasks/outputs"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/store/changes"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // residentProject is the copy of a project in which a long-running process makes its calls. Each
@@ -220,5 +220,5 @@ func (r *Resident) undoChanges() error {
 func (r *Resident) canRestore(name string) bool {
 	_, isSent := r.project.state.entries[name]
 	isInUse := strings.HasPrefix(r.dir.view.project.Start+"/", name+"/")
-	return isSent && !isInUse && !r.dir.covered.covers(&tree.Entry{Name: name})
+	return isSent && !isInUse && !r.dir.covered.covers(&filetree.Entry{Name: name})
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/laidout"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // projectState describes the version of a project that is in a Resident's directory.
@@ -101,7 +101,7 @@ func (r *Resident) UpdateProject(ctx context.Context, a *tasks.Attempt) error {
 		own.Open = openAsAgent(a.Open)
 	}
 	return asUser(r.spec.User, func() error {
-		isCovered := func(name string) bool { return r.dir.covered.covers(&tree.Entry{Name: name}) }
+		isCovered := func(name string) bool { return r.dir.covered.covers(&filetree.Entry{Name: name}) }
 		if err := r.removeAll(slices.DeleteFunc(outdated, isCovered)); err != nil {
 			return internal("update the project", err)
 		}
@@ -136,9 +136,9 @@ func (r *Resident) writeMissing(ctx context.Context, a *tasks.Attempt, parts []*
 		needed[s.entries[name].part] = true
 	}
 
-	u := tree.NewUnpacker(r.work)
+	u := filetree.NewUnpacker(r.work)
 	u.Outside = true
-	u.Only = func(e *tree.Entry) bool { return s.missing[e.Name] && !r.dir.covered.covers(e) }
+	u.Only = func(e *filetree.Entry) bool { return s.missing[e.Name] && !r.dir.covered.covers(e) }
 
 	for _, part := range parts {
 		if !needed[laidout.ContentOf(part)] {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -191,8 +191,8 @@ func TestRandomTreesReturnUnchanged(t *testing.T) {
 func thereAndBack(t *testing.T, here, dir string) (back string, notes []string) {
 	t.Helper()
 	var b bytes.Buffer
-	w := tree.NewWriter(&b)
-	p := tree.NewPacker(w)
+	w := filetree.NewWriter(&b)
+	p := filetree.NewPacker(w)
 	p.Note = func(s string) { notes = append(notes, s) }
 	if err := p.Add(here, "t"); err != nil {
 		t.Fatal(err)
@@ -218,7 +218,7 @@ func thereAndBack(t *testing.T, here, dir string) (back string, notes []string) 
 		t.Fatal(err)
 	}
 	defer root.Close()
-	u := tree.NewUnpacker(root)
+	u := filetree.NewUnpacker(root)
 	u.Replace = true
 	last := len(out.Files) - 1
 	if out.Files[last].Mode != tasks.TreeMode {

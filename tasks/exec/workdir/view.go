@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/internal/kept"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Environments runs the attempts that have a Setup or an Image, as Run does for other attempts.
@@ -156,7 +156,7 @@ func (d *Dir) makeView() error {
 	if d.view.Sub == "" || !d.layout.lacks(".") {
 		return nil
 	}
-	return os.Mkdir(d.path, tree.ParentMode)
+	return os.Mkdir(d.path, filetree.ParentMode)
 }
 
 // Scratch returns a directory that belongs to the agent and is removed along with the view. Call it

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // underlay copies prepared files into a directory, with their modes, times and hard links. It skips
@@ -32,7 +32,7 @@ type underlay struct {
 	skips   func(name string) bool // reports whether a file is left out; may be nil
 
 	matched, above map[string]bool // the names that match, and the directories above them
-	links          tree.Links
+	links          filetree.Links
 }
 
 // copyFrom copies the files of a directory.
@@ -48,7 +48,7 @@ func (c *underlay) copyFrom(dir string) error {
 func (c *underlay) copyRoot(from *os.Root) error {
 	defer awaitForks()
 
-	c.links = tree.Links{}
+	c.links = filetree.Links{}
 	if c.move != nil {
 		c.match(from)
 	}
@@ -70,7 +70,7 @@ func openBelow(dir string) (*os.Root, error) {
 // match finds the prepared files that match the patterns.
 func (c *underlay) match(from *os.Root) {
 
-	glob := tree.Glob{
+	glob := filetree.Glob{
 		Stat: func(name string) (fs.FileInfo, error) { return from.Lstat(filepath.FromSlash(name)) },
 		List: func(dir string) ([]fs.DirEntry, error) { return readDir(from, dir) },
 		Found: func(name string, _ fs.FileMode) error {

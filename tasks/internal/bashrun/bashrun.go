@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/programs"
 	"github.com/scagent/scagent/tasks/syntax/shell"
 )
 

@@ -1,6 +1,5 @@
 // Package fallback logs and counts the cases in which an agent sends or writes something in full,
-// although the changes alone might have been enough. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// although the changes alone might have been enough.
 package fallback
 
 import (

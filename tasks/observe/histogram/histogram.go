@@ -1,5 +1,4 @@
-// Package histogram counts durations in fixed buckets. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// Package histogram counts durations in fixed buckets.
 package histogram
 
 import (

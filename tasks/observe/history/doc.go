@@ -1,6 +1,5 @@
 // Package history records what happens to tasks, so that a checker can verify scagent's guarantees
-// afterwards. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// afterwards.
 //
 // A history is a file with one line of JSON for each [Event]. Agents only write histories. The
 // checker in test/check reads them, using package test/check/histories.

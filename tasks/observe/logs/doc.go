@@ -1,6 +1,5 @@
 // Package logs connects package slog, which all of scagent uses for logging, to the destination of
-// the log. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// the log.
 //
 // A message consists of a package name, a colon and the event. Details go in fields:
 //

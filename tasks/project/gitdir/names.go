@@ -1,6 +1,5 @@
 // Package gitdir parses the files in a .git directory without running git, and decides which of
-// them may be downloaded from a worker. It is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// them may be downloaded from a worker.
 //
 // Git runs the programs in its configuration and its hooks, and follows pointers to other
 // repositories. So only data is downloaded: objects, references, HEAD, the index and the file

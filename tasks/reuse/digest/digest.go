@@ -1,6 +1,5 @@
 // Package digest identifies the files of a task by their contents, regardless of how they are
-// transferred. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// transferred.
 package digest
 
 import (

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // minLargeBytes is the size from which a file in a directory may be sent separately from the
@@ -33,7 +33,7 @@ func ReadTree(ctx context.Context, packed io.Reader, apart map[string]Sum) (*Tre
 	t := &Tree{}
 	small := sha256.New()
 
-	for r := tree.NewReader(packed); ; {
+	for r := filetree.NewReader(packed); ; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:

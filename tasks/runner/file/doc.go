@@ -1,6 +1,4 @@
-// Package file runs tasks of kind file: a script or binary that the submitter has uploaded. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package file runs tasks of kind file: a script or binary that the submitter has uploaded.
 //
 // The file is placed in the attempt's work directory under its base name, with mode 0700, next to
 // the task's inputs. In a project, it keeps its path within the project. It starts in the same

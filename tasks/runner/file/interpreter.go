@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/syntax/cmdline"
+	"github.com/scagent/scagent/tasks/internal/cmdline"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
 )
 

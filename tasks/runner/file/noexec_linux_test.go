@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/cmdrun"
 	"github.com/scagent/scagent/tasks/runner/file"
 )
 
@@ -28,7 +28,7 @@ func TestWorkDirectoryWithoutExec(t *testing.T) {
 	sent := []tasks.Input{{Name: "prog", Mode: 0o755, Content: tasks.Content{Inline: program}}}
 	cfg := workdir.Config{Root: root}
 	files := file.New(cfg)
-	commands := command.New(cfg)
+	commands := cmdrun.New(cfg)
 	for _, c := range []struct {
 		name string
 		task tasks.Task

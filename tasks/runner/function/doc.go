@@ -1,6 +1,5 @@
 // Package function runs tasks of kind function: Go functions that a program which embeds the agent
-// has registered by name. It is one of scagent's building blocks, and isn't meant for direct use,
-// though its exported names stay compatible.
+// has registered by name.
 //
 // A function runs in the agent's own process. A panic in it becomes the error of that attempt, but
 // faults that the Go runtime cannot recover from (concurrent map writes, a stack overflow, no

@@ -1,6 +1,4 @@
-// Package git runs tasks of kind git: commands in a repository that is checked out for them. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package git runs tasks of kind git: commands in a repository that is checked out for them.
 //
 // # Mirrors
 //

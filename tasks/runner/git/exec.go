@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // configuration is the only configuration that the runner's git reads. It sets safe.directory,
@@ -58,7 +58,7 @@ func writeConfiguration(home string) error {
 	}
 	defer root.Close()
 
-	u := tree.NewUnpacker(root)
+	u := filetree.NewUnpacker(root)
 	u.Replace = true
 	err = u.File(name, 0o644, strings.NewReader(configuration), int64(len(configuration)))
 	return errors.Join(err, u.Finish())

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/dircache"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 )
 
 // headRef is the ref in a mirror for the HEAD of its repository.

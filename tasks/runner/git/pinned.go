@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
-	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // PinnedKey is the task metadata key that a submitter sets when it has replaced a branch or tag

@@ -1,6 +1,5 @@
 // Package interpreter runs tasks of the kinds python and node in interpreter processes that stay
-// running between calls. It is one of scagent's building blocks, and isn't meant for direct use,
-// though its exported names stay compatible.
+// running between calls.
 //
 // # Processes
 //

@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -168,9 +168,9 @@ func TestEachCallHasTheWarningOfItsSetup(t *testing.T) {
 func TestOwnPartOfATreeNeedsNoNewProcess(t *testing.T) {
 	directories := func(shared, own string) edit {
 		var b bytes.Buffer
-		w := tree.NewWriter(&b)
+		w := filetree.NewWriter(&b)
 		for _, name := range []string{shared, own, own + "/sub"} {
-			w.Add(&tree.Entry{Name: name, Mode: fs.ModeDir | 0o755})
+			w.Add(&filetree.Entry{Name: name, Mode: fs.ModeDir | 0o755})
 		}
 		w.Close()
 

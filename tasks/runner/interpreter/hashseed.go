@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/internal/processor"
-	"github.com/scagent/scagent/tasks/opaque"
 )
 
 // The calls of a graph must agree on Python's hash(), so they set hashSeedVariable to a seed

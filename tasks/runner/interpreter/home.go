@@ -7,16 +7,16 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/internal/taskmeta"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/project"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outputs"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/outputs"
 )
 
 // home is the work directory of an interpreter process. A goroutine waits inside workdir.Run until

@@ -2,7 +2,7 @@ package interpreter
 
 import (
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/opaque"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 )
 
 // withException adds a Cause to the outcome of a call that failed and returned a description of its

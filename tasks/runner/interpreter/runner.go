@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/internal/kept"
-	"github.com/scagent/scagent/tasks/opaque"
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/tasks/store/inprocess"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Task.Tree contains both the shared directories and the call's own, so the hash of the whole tree
@@ -69,7 +69,7 @@ func (t *treeIndexes) of(ctx context.Context, a *tasks.Attempt) (treeIndex, erro
 
 	index, err := readIndex(ctx, a)
 	switch {
-	case errors.Is(err, tree.ErrBad) && ctx.Err() == nil:
+	case errors.Is(err, filetree.ErrBad) && ctx.Err() == nil:
 		return nil, process.BadInput("input directory: %v", err)
 	case err != nil:
 		return nil, fmt.Errorf("fetch the input directory: %w", err)
@@ -103,7 +103,7 @@ func readIndex(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
 	defer from.Close()
 
 	index := treeIndex{".": 0}
-	for r := tree.NewReader(from); ctx.Err() == nil; {
+	for r := filetree.NewReader(from); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:
@@ -128,7 +128,7 @@ func readIndex(ctx context.Context, a *tasks.Attempt) (treeIndex, error) {
 }
 
 // hashEntry returns the hash of the current entry of r with its content.
-func hashEntry(ctx context.Context, r *tree.Reader, e *tree.Entry) (uint64, error) {
+func hashEntry(ctx context.Context, r *filetree.Reader, e *filetree.Entry) (uint64, error) {
 	const pieceBytes = 1 << 20 // a sparse file can be of any size, so check ctx between pieces
 
 	var h maphash.Hash

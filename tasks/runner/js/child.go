@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/js/child"
+	"github.com/scagent/scagent/tasks/runner/js/internal/child"
 )
 
 // Helper is the name under which a program offers Child, see package helper.

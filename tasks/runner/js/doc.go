@@ -1,6 +1,4 @@
-// Package js runs tasks of kind js, which consist of the source of a JavaScript function. It is one
-// of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package js runs tasks of kind js, which consist of the source of a JavaScript function.
 //
 // # The source
 //

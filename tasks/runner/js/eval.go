@@ -18,7 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/runner/js/child"
+	"github.com/scagent/scagent/tasks/runner/js/internal/child"
 )
 
 // MaxCalls is how deep a script's calls may nest. The time to unwind calls that pass

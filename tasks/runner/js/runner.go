@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/js/child"
+	"github.com/scagent/scagent/tasks/runner/js/internal/child"
 )
 
 // DefaultMemoryBytes is the default of Config.MemoryBytes.

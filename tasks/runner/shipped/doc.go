@@ -1,6 +1,5 @@
 // Package shipped runs Go functions in a binary that the caller has uploaded together with its call
-// (see tasks.CallOptions.Ship). It is one of scagent's building blocks, and isn't meant for direct
-// use, though its exported names stay compatible.
+// (see tasks.CallOptions.Ship).
 //
 // The worker copies the binary from its cache to a file that only the agent can change, and starts
 // one process for each busy slot. The process gets a single argument, only the variables from

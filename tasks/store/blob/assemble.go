@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/observe/fallback"
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -54,7 +54,7 @@ func (d *download) planFetch(ctx context.Context, host string) *assembly {
 	o, err := d.askOutline(ctx, host, func(io.Reader, int64) error { return ErrCorrupt })
 	if err != nil || o.Size != d.total {
 		d.decline(fallback.BlobNotDescribed, err)
-		return nil // an older sender has no outlines; the full download reports other errors
+		return nil // the full download reports the error
 	}
 	return d.plan(ctx, o, candidates)
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 const (

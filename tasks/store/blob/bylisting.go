@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/fallback"
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 
@@ -22,7 +22,7 @@ const minListedBytes = 16 << 10
 // maxListingBytes limits the uncompressed size of a listing.
 const maxListingBytes = 256 << 20
 
-// errNoListing means that the sender is of release 7 or older, or that the request has failed.
+// errNoListing means that the sender has no listing, or that the request has failed.
 var errNoListing = errors.New("the sender has sent no listing")
 
 // planByListing requests the blob's listing, and plans how to build the blob from the files of

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 const listedFiles, listedFileBytes = 100, 10_000
@@ -18,13 +18,13 @@ const listedFiles, listedFileBytes = 100, 10_000
 // packedDir returns a tree whose contents do not depend on the name of its directory.
 func packedDir(dir string) []byte {
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed)
+	w := filetree.NewWriter(&packed)
 	noise := rand.NewChaCha8([32]byte{})
 
 	for i := range listedFiles {
 		content := make([]byte, listedFileBytes)
 		noise.Read(content)
-		w.Bytes(&tree.Entry{Name: fmt.Sprint(dir, "/", i), Mode: 0o644}, content)
+		w.Bytes(&filetree.Entry{Name: fmt.Sprint(dir, "/", i), Mode: 0o644}, content)
 	}
 	w.Close()
 	return packed.Bytes()

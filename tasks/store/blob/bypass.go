@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 // Peers pass a blob along a chain, so a slow host slows down every node behind it. Only the first
@@ -176,7 +176,7 @@ func (d *download) try(ctx context.Context, url string, speed float64) trial {
 	}
 	defer resp.Body.Close()
 
-	has, _ := strconv.ParseInt(resp.Header.Get(hasHeader), 10, 64) // an older peer sends no such header, which gives 0
+	has, _ := strconv.ParseInt(resp.Header.Get(hasHeader), 10, 64) // 0 without the header
 	isAhead := url == d.from || has >= at+size
 	if !isAhead || resp.StatusCode >= http.StatusMultipleChoices {
 		return notAhead

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 

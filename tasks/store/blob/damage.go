@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/tasks/taskerr"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 )
 
 // trustTime is how long Get relies on the last check of a blob whose file hasn't changed. This

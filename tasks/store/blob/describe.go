@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 	"github.com/scagent/scagent/tasks/store/listing"
 )
 

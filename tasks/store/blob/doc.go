@@ -1,9 +1,6 @@
 // Package blob stores the files that are too large to be sent inside a task, and transfers them
 // between nodes. A blob is a file that is named by the hex SHA-256 of its contents.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // A Store owns one directory. Put stores a blob from a reader, Get opens it, and ServeHTTP serves
 // it to other nodes, which download it with Fetch. A blob becomes visible only when it is complete.
 // Stage adds a task's output file under a random name without hashing it. Another node downloads

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/membership/backoff"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -138,8 +138,8 @@ func (d *download) end(err error) {
 	d.discard()
 }
 
-// askMarks requests the blob's marks from the sender, and stores them in d.sums.want. Older senders
-// have no marks, which is not an error.
+// askMarks requests the blob's marks from the sender, and stores them in d.sums.want. A sender may have
+// no marks, which is not an error.
 func (d *download) askMarks(ctx context.Context) error {
 	err := d.retry(ctx, func() error {
 		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {

@@ -7,19 +7,19 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/hints"
+	"github.com/scagent/scagent/tasks/store/holdings"
 )
 
 // Inventory returns the keys of cached blobs: first the ones in use, and then the most recently
-// used. The argument most limits their number. It leaves out blobs below hints.MinBytes, and the
+// used. The argument most limits their number. It leaves out blobs below holdings.MinBytes, and the
 // files of snapshots.
-func (s *Store) Inventory(most int) (keys []hints.Key) {
+func (s *Store) Inventory(most int) (keys []holdings.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	add := func(hash string) {
-		if e := s.blobs[hash]; len(keys) < most && e.size >= hints.MinBytes && e.kind != budget.Program {
-			keys = append(keys, hints.KeyOf(hash))
+		if e := s.blobs[hash]; len(keys) < most && e.size >= holdings.MinBytes && e.kind != budget.Program {
+			keys = append(keys, holdings.KeyOf(hash))
 		}
 	}
 

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // A blob from KeepTemp may be the only copy, so its file is never moved to a task. If the disk has
@@ -112,5 +112,5 @@ func (s *Store) isLent(e *entry) bool {
 
 func isLinked(path string) bool {
 	st, err := os.Lstat(path)
-	return err == nil && tree.Linked(st)
+	return err == nil && filetree.Linked(st)
 }

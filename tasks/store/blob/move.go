@@ -9,7 +9,7 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // MoveTo moves the blob's file to path, which must not exist, if that is better than copying it. It
@@ -23,7 +23,7 @@ import (
 // copy, MoveTo calls Surrender.
 func (h *Held) MoveTo(path string) (bool, error) {
 	s, e := h.s, h.e
-	if e != nil && s.freeBytes(filepath.Dir(path)) < tree.CopyBytes(h, e.size) {
+	if e != nil && s.freeBytes(filepath.Dir(path)) < filetree.CopyBytes(h, e.size) {
 		return h.Surrender(path)
 	}
 	return h.move(path, true)

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // ReportInterval is the time between two calls of a Report.

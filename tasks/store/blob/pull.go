@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/fallback"
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // Origin is a node that serves blobs to Pull.
@@ -118,7 +118,7 @@ func (p *pull) run(ctx context.Context) error {
 		return err
 	}
 
-	// Try to resume the broken transfer. An older sender doesn't support that, and then the first
+	// Try to resume the broken transfer. If that fails too, the first
 	// error is returned.
 	complete, again := p.runByChunks(ctx, p.retry)
 	if complete {

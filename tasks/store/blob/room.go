@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // SetRoom sets a function that frees disk space. When the disk is full, the Store calls it with the

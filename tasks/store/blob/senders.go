@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // Speeds in bytes a second.

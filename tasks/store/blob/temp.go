@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/store/budget"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // FreshTime is how long a blob from KeepTemp is held after it is stored and after Open, unless the
@@ -53,7 +53,7 @@ func (s *Store) adopt(ctx context.Context, path string, e *entry) (hash string, 
 	if err != nil {
 		return "", 0, fmt.Errorf("blob store: %w", err)
 	}
-	if tree.Linked(st) {
+	if filetree.Linked(st) {
 		return s.putFile(ctx, path, st.Size(), e)
 	}
 	return s.moveIn(ctx, path, st, e)

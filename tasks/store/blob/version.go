@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/fallback"
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // FetchVersion downloads a blob that is a new version of stored blobs, and holds it once. earlier

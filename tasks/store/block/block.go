@@ -1,8 +1,5 @@
 // Package block keeps the input blocks of map -pipe in memory.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // Only one task reads a block, and a job that uses blocks never outlives its agent. So a block
 // needs neither a file nor a hash. Its name looks like a blob's hash, and consists of a fixed
 // prefix, the block's CRC-32C and a random part.

@@ -1,9 +1,6 @@
 // Package budget limits the disk space that an agent's caches use together, and decides which
 // entries to evict.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // Each Cache can list its entries and remove one. The Budget sees the entries of all caches, and
 // removes the least recently used first, so an unused image can make room for an input. Entries
 // that are in use are never removed, and don't count towards the limit.

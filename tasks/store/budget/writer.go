@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 )
 
 // Writer wraps a file that the agent writes for the attempt in ctx. If a write finds the disk full,

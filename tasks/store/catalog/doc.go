@@ -1,9 +1,6 @@
 // Package catalog defines the format of a snapshot: the frozen copy of a host's programs that
 // -image mine sends to workers.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // Like package listing, a snapshot identifies each file by its SHA-256. But a whole system has too
 // many files for a single list: 400,000 files take 17 MB. So the entries of a large directory are
 // stored separately, in a catalog, which is fetched like a file's data. A worker fetches only the

@@ -1,8 +1,5 @@
 // Package changes finds out which files were created, changed or removed in a directory.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // A Snapshot records the state of each entry: its mode, owner, size, identity, link count and
 // times. For most files the change time (ctime) is decisive, because no program can set it. So a
 // comparison only has to read directories.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // state is the metadata that the system reports for an entry without opening it. Fields that a
@@ -73,7 +73,7 @@ func addContents(sum *maphash.Hash, f *os.File, buffer []byte) error {
 	if err != nil {
 		return err
 	}
-	if info.Size() >= largeBytes && tree.HasHoles(info) {
+	if info.Size() >= largeBytes && filetree.HasHoles(info) {
 		return errors.New("reading its holes may take hours")
 	}
 

@@ -1,8 +1,5 @@
 // Package filelock locks open files against other processes.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // There are two kinds of locks. Both belong to the open file, so they end with the process at the
 // latest.
 //

@@ -1,8 +1,5 @@
 // Package fulldisk lets a test simulate a full disk for a directory, without creating a separate
 // file system. The journal and the blob store call Check before they write. Only tests call Fill.
-//
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
 package fulldisk
 
 import (

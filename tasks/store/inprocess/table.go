@@ -1,9 +1,6 @@
 // Package inprocess tracks the results of function calls that are kept in the memory of the process
 // that computed them.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // In a task graph, a value that only one other call needs stays in its Python process. Masters and
 // callers see it as a temporary file with an unhashed name (see package blob). If that call runs in
 // the same process, it takes the value, and no file is ever written. The value is written to the

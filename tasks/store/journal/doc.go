@@ -1,9 +1,6 @@
 // Package journal stores records that must survive a crash. A record is identified by its kind and
 // a tasks.ID. The package does not know what a record contains, or when it can be deleted.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // # Storage
 //
 // The records are in a go.etcd.io/bbolt database, which is a B+ tree of pages in one file. A single

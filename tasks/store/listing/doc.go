@@ -1,9 +1,6 @@
 // Package listing describes the files of a packed directory by their hashes, so that a host can
 // download only the files that it lacks.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // A listing is a tree (see package tree) in which each file's data is replaced by its SHA-256. So
 // it gives a directory's names, modes and times in about 45 bytes per file, after compression. A
 // host that has the listing asks only for the contents that it lacks, whatever names they had

@@ -7,7 +7,7 @@ import (
 	"path"
 	"sync"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // Index lists the files of a local blob, so that Match can search them. It takes less memory than a

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 // Sum is the SHA-256 of a content.
@@ -111,7 +111,7 @@ func (l *Listing) readTree(r *bufio.Reader, readFile func(*File) error) error {
 	var at int64
 
 	for len(l.Files) < maxFiles && len(l.frame) < maxFrameBytes {
-		encoded, err := tree.ReadHead(r, buf)
+		encoded, err := filetree.ReadHead(r, buf)
 		if err == io.EOF && at+1 == l.Size {
 			l.frame = append(l.frame, 0)
 			return nil
@@ -120,7 +120,7 @@ func (l *Listing) readTree(r *bufio.Reader, readFile func(*File) error) error {
 			return fmt.Errorf("%w: %v", ErrBad, err)
 		}
 
-		head, err := tree.ParseHead(encoded)
+		head, err := filetree.ParseHead(encoded)
 		if err != nil {
 			return fmt.Errorf("%w: %v", ErrBad, err)
 		}

@@ -10,19 +10,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 func sampleTree() []byte {
 	var packed bytes.Buffer
-	w := tree.NewWriter(&packed)
+	w := filetree.NewWriter(&packed)
 	at := time.Unix(1e9, 0)
 
-	w.Former(&tree.Former{Name: "gone", Removed: true})
-	w.Add(&tree.Entry{Name: "d", Mode: fs.ModeDir | 0o755, ModTime: at})
-	w.Bytes(&tree.Entry{Name: "d/short", Mode: 0o644, ModTime: at}, []byte("inline"))
-	w.Bytes(&tree.Entry{Name: "d/long", Mode: 0o644, ModTime: at}, bytes.Repeat([]byte("text"), 20))
+	w.Former(&filetree.Former{Name: "gone", Removed: true})
+	w.Add(&filetree.Entry{Name: "d", Mode: fs.ModeDir | 0o755, ModTime: at})
+	w.Bytes(&filetree.Entry{Name: "d/short", Mode: 0o644, ModTime: at}, []byte("inline"))
+	w.Bytes(&filetree.Entry{Name: "d/long", Mode: 0o644, ModTime: at}, bytes.Repeat([]byte("text"), 20))
 	w.Note("left out")
 	w.Close()
 	return packed.Bytes()

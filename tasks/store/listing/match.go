@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/internal/chunk"
 )
 
 const (

@@ -1,9 +1,6 @@
 // Package squeeze compresses the bodies of HTTP messages between nodes, but only while that saves
 // time.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // A client calls Links.Accept on its request and Links.Unpack on the response. A server writes its
 // response inside Serve. Both sides work with nodes that lack this package, which get and send
 // uncompressed (plain) bodies. To compress a request body, the client calls Pack and the server

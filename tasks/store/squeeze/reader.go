@@ -22,7 +22,8 @@ var ErrInvalid = errors.New("invalid compressed data")
 //
 // HTTP ranges refer to the plain bytes.
 //
-// A compressed block of more than 64 KiB is called large. Large blocks are only sent in response to a request with the header "Scagent-Blocks: large". They use zstd's
+// A compressed block of more than 64 KiB is called large. Large blocks are only sent in response to
+// a request with the header "Scagent-Blocks: large". They use zstd's
 // default level and a window of 1 MiB. Small blocks use its fastest level.
 type Reader struct {
 	r     io.Reader

@@ -1,8 +1,5 @@
 // Package stream stores the standard input of a task that starts before its input is complete.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // The writer chooses a stream's name. The whole stream is kept, in memory and in a file, until no
 // task needs it, so that each attempt can read it from the beginning. The writer blocks while it is
 // far ahead of all readers.

@@ -1,8 +1,5 @@
 // Package uptime provides a clock for measuring the age of stored records.
 //
-// It is one of scagent's building blocks, and isn't meant for direct use, though its exported names
-// stay compatible.
-//
 // A record that is kept for a day must not expire because NTP moves the wall clock, or because the
 // host boots in 1970. So its age counts only the time during which an agent was running on its
 // state directory. Each agent measures that time with the monotonic clock, and adds it to the total

@@ -1,6 +1,5 @@
 // Package calendar parses the times at which jobs start: a single time, an interval, or a
-// five-field cron schedule. It is one of scagent's building blocks, and isn't meant for direct use,
-// though its exported names stay compatible.
+// five-field cron schedule.
 package calendar
 
 import (

@@ -1,6 +1,5 @@
 // Package filename implements each operating system's rules for file names and paths. The system is
-// passed as a GOOS value, because a path is often meant for another host. It is one of scagent's
-// building blocks, and isn't meant for direct use, though its exported names stay compatible.
+// passed as a GOOS value, because a path is often meant for another host.
 package filename
 
 import (

@@ -1,6 +1,4 @@
-// Package keys multiplexes a terminal's keystrokes and size changes into one stream. It is one of
-// scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package keys multiplexes a terminal's keystrokes and size changes into one stream.
 package keys
 
 import (

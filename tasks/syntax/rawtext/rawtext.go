@@ -1,6 +1,5 @@
 // Package rawtext encodes paths and arguments that are not valid UTF-8, so that they survive in
-// JSON strings. It is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// JSON strings.
 //
 // The escaped string takes the place of the original one, so agents store and return it unchanged.
 package rawtext

@@ -1,6 +1,5 @@
 // Package replacement finds replacement strings, such as {} and {1/.}, in the words of a command,
-// and fills in the values of an input of scagent map. It is one of scagent's building blocks, and
-// isn't meant for direct use, though its exported names stay compatible.
+// and fills in the values of an input of scagent map.
 package replacement
 
 import (

@@ -1,5 +1,4 @@
-// Package text reads and matches what users type. It is one of scagent's building blocks, and isn't
-// meant for direct use, though its exported names stay compatible.
+// Package text reads and matches what users type.
 //
 // # Files
 //

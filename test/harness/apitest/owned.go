@@ -3,8 +3,8 @@ package apitest
 import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // OwnedBy returns the master's lists for one owner.

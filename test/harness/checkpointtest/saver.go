@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Saver is a tasks.CheckpointSaver that keeps the last copy in memory.
@@ -104,7 +104,7 @@ func (s *Saver) Files() string {
 	defer s.mu.Unlock()
 
 	var files []string
-	for r := tree.NewReader(bytes.NewReader(s.last)); ; {
+	for r := filetree.NewReader(bytes.NewReader(s.last)); ; {
 		e, _, err := r.Next()
 		if err != nil {
 			return strings.Join(files, " ")

@@ -21,7 +21,7 @@ const CALL_MODULE = require.resolve('./call.cjs');
 // this package.
 const CALL_INPUT = `${CALL_MODULE}:call.cjs`;
 
-// Lets a call return a file, as `scagent calls -results` does. See tasks/opaque.
+// Lets a call return a file, as `scagent calls -results` does. See tasks/aspect/opaque.
 const RESULT_FILE_METADATA = { 'scagent-result-file': 'return' };
 
 const MAX_INLINE_BYTES = 32 << 10;

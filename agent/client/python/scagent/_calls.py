@@ -90,7 +90,7 @@ class Call(Future[Any]):
 class Group(Call):
     """Several calls of one map that share a task.
 
-    The agent runs them one after another; see tasks/opaque/group.go.
+    The agent runs them one after another; see tasks/aspect/opaque/group.go.
     """
 
     def __init__(self, dispatcher: Sender, sweep: Sweep) -> None:

@@ -21,7 +21,7 @@ from typing import Any, BinaryIO, NamedTuple
 from ._files import Chunk, result_chunks
 
 # The agent sets this variable if the call may keep its value in the process;
-# see KeepVariable in tasks/opaque/graph.go.
+# see KeepVariable in tasks/aspect/opaque/graph.go.
 KEEP = "SCAGENT_RESULT_KEEP"
 
 PIPE_BYTES = 1 << 20

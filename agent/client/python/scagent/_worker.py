@@ -48,7 +48,7 @@ from ._sink import MIN_BUFFER_BYTES, Sink
 MODULES = ".scagent-modules"
 SETTINGS = ".scagent-settings"
 
-# tasks/opaque/answer.go recognizes an answer by these words.
+# tasks/aspect/opaque/answer.go recognizes an answer by these words.
 RETURNED = "scagent-returned"
 RAISED = "scagent-raised"
 BROKEN = "scagent-broken"  # the initializer raised
@@ -60,7 +60,7 @@ RESULT_FILE = "SCAGENT_RESULT_FILE"
 MAX_RESULT_BYTES = 190 << 20
 
 # This line precedes a traceback on standard error. It must match
-# tasks/opaque/call.go.
+# tasks/aspect/opaque/call.go.
 TRACEBACK_HEAD = "scagent: the call has raised an exception\n"
 
 # In a detached job, each result includes copies of the classes that it uses,

@@ -1,6 +1,5 @@
 // Package decide chooses what happens to a local file when a task's result is delivered to its
-// path. It is one of scagent's building blocks, and isn't meant for direct use, though its exported
-// names stay compatible.
+// path.
 //
 // The package does no I/O. The caller supplies a Facts function, and each kind of result has a
 // table of rules. The first rule whose facts are all true decides.

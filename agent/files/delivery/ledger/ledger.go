@@ -1,7 +1,6 @@
 // Package ledger records which results a user's commands have delivered. The agent can't know that,
 // because small files are sent inside a result, and a command may be killed before it has written
-// them. The package is one of scagent's building blocks, and isn't meant for direct use, though its
-// exported names stay compatible.
+// them.
 //
 // A delivery is recorded only after its files have been synced to disk (queue.go). A power cut can
 // therefore lose a record, which merely means that the files are compared again, but it can't leave

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // maxAdditionBytes limits how much a task can append to a file. The data is written in a single
@@ -16,7 +16,7 @@ const maxAdditionBytes = 256 << 20
 
 // extends reports whether f consists of the sent file's contents followed by more bytes, at most
 // maxAdditionBytes.
-func (f *File) extends(sent *tree.Former) bool {
+func (f *File) extends(sent *filetree.Former) bool {
 	if sent == nil || sent.Sum == "" || !sent.Mode.IsRegular() || !f.Mode().IsRegular() {
 		return false
 	}

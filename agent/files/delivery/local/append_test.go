@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 func writeFile(t *testing.T, path, text string) *File {
@@ -29,7 +29,7 @@ func TestAppendThatWasCutShortContinues(t *testing.T) {
 		"<a>":                       "<a>" + added,
 	} {
 		dir := t.TempDir()
-		c := &Comparison{Path: filepath.Join(dir, "log"), Sent: &tree.Former{Size: 4}, Ledger: ledger.InMemory(), Delivery: &ledger.Delivery{}}
+		c := &Comparison{Path: filepath.Join(dir, "log"), Sent: &filetree.Former{Size: 4}, Ledger: ledger.InMemory(), Delivery: &ledger.Delivery{}}
 		c.Present = writeFile(t, c.Path, "sent"+left)
 		c.Arriving = writeFile(t, filepath.Join(dir, "staged"), "sent"+added)
 		c.Ledger.RecordAddition(c.Delivery.Task, c.Path, ledger.Addition{Offset: 4})

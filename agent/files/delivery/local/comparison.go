@@ -5,8 +5,8 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // CacheTag is the name of the file that marks a directory as a cache (see decide.InCache).
@@ -15,7 +15,7 @@ const CacheTag = "CACHEDIR.TAG"
 // Comparison holds three versions of one file: the one that was sent to the task, the local one,
 // and the task's result. Any of them may be nil.
 type Comparison struct {
-	Sent              *tree.Former
+	Sent              *filetree.Former
 	Present, Arriving *File
 	Path              string // the absolute path of the local file
 

@@ -1,6 +1,4 @@
-// Package local inspects, compares and moves the files on this host that results may replace. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package local inspects, compares and moves the files on this host that results may replace.
 package local
 
 import (
@@ -15,8 +13,8 @@ import (
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Disk finds files by name. Both os.Root and Paths implement it.
@@ -72,7 +70,7 @@ func (f *File) open(flag int) (*os.File, error) {
 // IsLink reports whether f is a symbolic link.
 func (f *File) IsLink() bool { return f.Mode().Type() == fs.ModeSymlink }
 
-// Sum returns the SHA-256 of a regular file in hex, or the target of a link, as in tree.Former.Sum.
+// Sum returns the SHA-256 of a regular file in hex, or the target of a link, as in filetree.Former.Sum.
 // It returns "" if the file cannot be read.
 func (f *File) Sum() string {
 	switch {
@@ -93,7 +91,7 @@ func (f *File) sumOfFirst(bytes int64) string {
 	}
 	defer content.Close()
 
-	sum, err := tree.SumOf(io.LimitReader(content, bytes))
+	sum, err := filetree.SumOf(io.LimitReader(content, bytes))
 	if err != nil {
 		return ""
 	}
@@ -101,7 +99,7 @@ func (f *File) sumOfFirst(bytes int64) string {
 }
 
 // Is reports whether f has the contents of a sent file. Both may be nil.
-func (f *File) Is(sent *tree.Former) bool {
+func (f *File) Is(sent *filetree.Former) bool {
 	if f == nil || sent == nil || sent.Sum == "" || f.Mode().Type() != sent.Mode.Type() {
 		return false
 	}

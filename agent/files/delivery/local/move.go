@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // Move renames a file, link or directory. Between two disks it copies, and removes the original when the copy is durable.
@@ -19,11 +19,11 @@ func Move(from, to string) error {
 		return err
 	}
 
-	temporary := filepath.Join(filepath.Dir(to), tree.TemporaryPrefix+rand.Text())
+	temporary := filepath.Join(filepath.Dir(to), filetree.TemporaryPrefix+rand.Text())
 	defer os.RemoveAll(temporary)
 
 	if err := copyEntry(from, temporary); err != nil {
-		return tree.WithoutTemporary(err)
+		return filetree.WithoutTemporary(err)
 	}
 	if err := os.Rename(temporary, to); err != nil {
 		return err
@@ -65,7 +65,7 @@ func copyEntry(from, to string) error {
 	}
 	defer target.Close()
 
-	if _, err := tree.CopySparse(target, source); err != nil {
+	if _, err := filetree.CopySparse(target, source); err != nil {
 		return err
 	}
 	if err := errors.Join(target.Chmod(info.Mode().Perm()), target.Sync(), target.Close()); err != nil {

@@ -10,8 +10,8 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Rights gives staged files the group and the ACL that they should have at their destinations. The
@@ -108,7 +108,7 @@ func (r *Rights) rightsOfNew(dir string, mode fs.FileMode) (rights, error) {
 		return found, nil
 	}
 
-	probe := filepath.Join(dir, tree.TemporaryPrefix+rand.Text())
+	probe := filepath.Join(dir, filetree.TemporaryPrefix+rand.Text())
 	f, err := os.OpenFile(probe, os.O_WRONLY|os.O_CREATE|os.O_EXCL, requestedMode(mode))
 	if err != nil {
 		return rights{}, err
@@ -157,7 +157,7 @@ func giveGroup(staged, to string, group int, place heritage) bool {
 		return false
 	}
 
-	made := filepath.Join(filepath.Dir(to), tree.TemporaryPrefix+rand.Text())
+	made := filepath.Join(filepath.Dir(to), filetree.TemporaryPrefix+rand.Text())
 	defer os.Remove(made) // fails harmlessly once the rename has succeeded
 	return copyEntry(staged, made) == nil && os.Rename(made, staged) == nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/delivery/decide"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // SameFileHint is the hint for tasks that write the same file.
@@ -40,7 +40,7 @@ func (s sentence) decision() decide.Decision {
 // Decided collects the files of a task by decision, for the decisions that the user must be told
 // about. The zero value is ready to use.
 type Decided struct {
-	names map[decide.Decision]*tree.NameList
+	names map[decide.Decision]*filetree.NameList
 }
 
 // Add records the decision for the named file. It returns false, and records nothing, if there is
@@ -51,10 +51,10 @@ func (d *Decided) Add(decision decide.Decision, name string) bool {
 	}
 
 	if d.names == nil {
-		d.names = map[decide.Decision]*tree.NameList{}
+		d.names = map[decide.Decision]*filetree.NameList{}
 	}
 	if d.names[decision] == nil {
-		d.names[decision] = &tree.NameList{}
+		d.names[decision] = &filetree.NameList{}
 	}
 	d.names[decision].Add(name)
 	return true

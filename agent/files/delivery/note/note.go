@@ -1,6 +1,4 @@
-// Package note defines the warnings and notes that delivering a task's files can produce. It is one
-// of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package note defines the warnings and notes that delivering a task's files can produce.
 package note
 
 import "fmt"

@@ -1,6 +1,4 @@
-// Package saved keeps backups of the local files that deliveries have removed or replaced. It is
-// one of scagent's building blocks, and isn't meant for direct use, though its exported names stay
-// compatible.
+// Package saved keeps backups of the local files that deliveries have removed or replaced.
 //
 // The backups are in scagent/projects/removed in the user's cache directory, with one subdirectory,
 // called a bin, for each submitted job. The sibling directory removed-results has a list for each
@@ -23,8 +21,8 @@ import (
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/projectdir"
 	"github.com/scagent/scagent/tasks/store/changes"
+	"github.com/scagent/scagent/tasks/store/filetree"
 	"github.com/scagent/scagent/tasks/store/fsutil"
-	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Bin holds the backups of the files that one job has removed or replaced. Each file keeps its
@@ -35,8 +33,8 @@ type Bin struct {
 	dir    string // computed by Dir on first use
 	isUsed bool
 
-	deletedBins tree.NameList // bins deleted early, which TakeNotes hasn't reported yet
-	uncounted   int64         // bytes added since the last prune
+	deletedBins filetree.NameList // bins deleted early, which TakeNotes hasn't reported yet
+	uncounted   int64             // bytes added since the last prune
 }
 
 // NewBin returns the bin for the job that was submitted at sentAt and writes its results to the

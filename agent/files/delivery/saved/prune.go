@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/agent/files/delivery/note"
-	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/shirou/gopsutil/v4/disk"
+
+	"github.com/scagent/scagent/agent/files/delivery/note"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // retention is how long a bin is kept after a file was last added to it, size limits permitting.
@@ -131,7 +132,7 @@ func (b *Bin) deleteResults(bytes int64) (freed int64) {
 // TakeNotes returns a note if backups of the user's files were deleted early since the last call.
 func (b *Bin) TakeNotes() []note.Note {
 	deleted := b.deletedBins
-	b.deletedBins = tree.NameList{}
+	b.deletedBins = filetree.NameList{}
 
 	if deleted.Count == 0 {
 		return nil

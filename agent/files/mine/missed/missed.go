@@ -1,6 +1,5 @@
 // Package missed takes the paths that tasks looked for but didn't find in -image mine, and reports
-// which of them exist on this host. It is one of scagent's building blocks, and isn't meant for
-// direct use, though its exported names stay compatible.
+// which of them exist on this host.
 //
 // The paths come from a worker, so this package never opens them, and its findings are shown only
 // to the user and never sent back. Caches, history files and -image-exclude paths are never

@@ -2,8 +2,8 @@ package archive
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/ownership"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/ownership"
 )
 
 // OwnerFilter restricts a listing to the jobs of one user.

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
 // File is a file of an earlier job. Its Name is its path in the work directory of a later task.
@@ -132,7 +132,7 @@ func (j *Set) matching(pattern string) []*File {
 	}
 
 	for _, f := range j.withName(pattern) {
-		if !tree.Matches(pattern, f.givenName()) {
+		if !filetree.Matches(pattern, f.givenName()) {
 			files = append(files, f)
 		}
 	}
@@ -171,7 +171,7 @@ func matchSorted[E any](list []E, name func(E) string, pattern string) (position
 	first, _ := slices.BinarySearchFunc(list, prefix, func(e E, s string) int { return strings.Compare(name(e), s) })
 
 	for i := first; i < len(list) && strings.HasPrefix(name(list[i]), prefix); i++ {
-		if tree.Matches(pattern, name(list[i])) {
+		if filetree.Matches(pattern, name(list[i])) {
 			positions = append(positions, i)
 		}
 	}
@@ -184,8 +184,8 @@ func (j *Set) noMatch(pattern string) error {
 		return fmt.Errorf("job %s produced no files, so nothing matches %q; note: a job keeps only the files that match its -out", j.Job.Short(), pattern)
 	}
 
-	var names tree.NameList
-	for i := range j.Files[:min(len(j.Files), tree.MaxListedNames)] {
+	var names filetree.NameList
+	for i := range j.Files[:min(len(j.Files), filetree.MaxListedNames)] {
 		names.Add(j.Files[i].Name)
 	}
 	names.Count = len(j.Files)
@@ -200,7 +200,7 @@ func (j *Set) noMatch(pattern string) error {
 // inputNames finds files that would get the same name in the work directory of a task.
 type inputNames struct {
 	owners  map[string]nameOwner
-	clashes tree.NameList
+	clashes filetree.NameList
 	between string // describes the two files of the first clash
 }
 

@@ -3,7 +3,7 @@ package life
 import (
 	"time"
 
-	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/membership/backoff"
 )
 
 const (

@@ -92,7 +92,8 @@ type Lost struct {
 	Node string
 }
 
-// Past is the form in which a tasks.PastAttempt is kept in memory and on disk. StartFailed marks an attempt whose worker couldn't start the task.
+// Past is the form in which a tasks.PastAttempt is kept in memory and on disk. StartFailed marks an
+// attempt whose worker couldn't start the task.
 type Past struct {
 	N              uint32
 	Worker, Name   string // id and name

@@ -20,7 +20,8 @@ import (
 // Blocks lets the agent tell which run an unreadable block belongs to. If Unfetched isn't set, a
 // detached batch's files are protected after a restart only if a later task produces files too.
 //
-// Results and past attempts have an optional Cause, as a Run does. For old records without it, the cause is derived from the text.
+// Results and past attempts have an optional Cause, as a Run does. For old records without it, the
+// cause is derived from the text.
 type Run struct {
 	Spec     []byte
 	Target   tasks.Target

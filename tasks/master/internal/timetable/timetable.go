@@ -19,8 +19,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/store/taskerr"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
-	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // ClockInterval is how often a waiting schedule rereads the clock, in case the clock was changed.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/agent/files/mine/internal/survey"
-	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/exec/errno"
 	"github.com/scagent/scagent/tasks/store/catalog"
 	"github.com/scagent/scagent/tasks/store/changes"
 	"github.com/scagent/scagent/tasks/store/listing"
