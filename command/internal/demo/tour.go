@@ -60,7 +60,7 @@ func tour(goos string) []section {
 // printNextSteps ends the tour. It doesn't suggest -keep to a user who has already given it.
 func (d *demo) printNextSteps(keeping bool) {
 	d.heading(context.Background(), "Next steps")
-	d.say("  scagent agent            run this on each machine to form a real pool (on a LAN you trust)")
+	d.say("  scagent agent            start a real pool, and see how to add other machines to it")
 	if !keeping {
 		d.say("  scagent demo -keep       keep the demo's pool running, and try your own commands")
 	}
