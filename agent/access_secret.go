@@ -63,13 +63,18 @@ func (a *Agent) findSecret(stateDir string) (err error) {
 // poolEnv returns the variables that let scagent join this pool from within a task, whose HOME isn't
 // the user's. Only a task that may read the secret anyway gets its path.
 func (a *Agent) poolEnv() map[string]string {
-	if a.cfg.SecretFile == "" {
-		return map[string]string{secret.OpenVariable: "true"}
+	env := map[string]string{}
+	if a.cfg.Cluster != DefaultConfig().Cluster {
+		env["SCAGENT_CLUSTER"] = a.cfg.Cluster
 	}
-	if a.runAs != nil && int(a.runAs.UID) != os.Geteuid() {
-		return nil
+
+	switch {
+	case a.cfg.SecretFile == "":
+		env[secret.OpenVariable] = "true"
+	case a.runAs == nil || int(a.runAs.UID) == os.Geteuid():
+		env[secret.PoolVariable] = secret.Absolute(a.cfg.SecretFile)
 	}
-	return map[string]string{secret.FileVariable: secret.Absolute(a.cfg.SecretFile)}
+	return env
 }
 
 // joinInviter tries the seeds at once after the agent has adopted another secret. They then include

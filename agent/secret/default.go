@@ -21,6 +21,10 @@ import (
 const (
 	OpenVariable = "SCAGENT_OPEN"        // asks for a pool without a secret
 	FileVariable = "SCAGENT_SECRET_FILE" // names the secret file
+
+	// PoolVariable names the secret file of the worker that runs this process as a task. It takes the
+	// place of the default secret, except for commands that create or replace one.
+	PoolVariable = "SCAGENT_POOL_SECRET_FILE"
 )
 
 // ErrNoPlace means that the default secret is missing, and can't be created in any of its places.
@@ -141,6 +145,11 @@ func (s *Source) Find() string {
 // Choose decides between a secret and an open pool, and creates nothing. If it returns neither a
 // file nor isOpen, Ensure would create the default secret.
 func (s *Source) Choose() (file string, isOpen bool, err error) {
+	hasNoPreference := s.Named() == "" && s.NewFile == "" && s.Open == Closed
+	if ofPool := s.Env.Getenv(PoolVariable); ofPool != "" && hasNoPreference {
+		return ofPool, false, nil
+	}
+
 	file = s.Find()
 	isIgnorable := file == "" || s.IsDefault(file) && IsReplaceable(file)
 

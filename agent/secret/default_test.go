@@ -178,3 +178,23 @@ func TestSharingAndReplacingExcludeEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretOfTasksPoolYieldsToAnyChoice(t *testing.T) {
+	variables := map[string]string{"HOME": t.TempDir(), PoolVariable: "/of/pool"}
+	env := &home.Env{UID: 1000, Root: t.TempDir(), Getenv: func(name string) string { return variables[name] }}
+
+	for name, c := range map[string]struct {
+		s    Source
+		want string
+	}{
+		"no choice":    {Source{}, "/of/pool"},
+		"a named file": {Source{File: "/named"}, "/named"},
+		"SCAGENT_OPEN": {Source{Open: PreferOpen}, ""},
+		"-open":        {Source{Open: InsistOnOpen}, ""},
+	} {
+		c.s.Env = env
+		if got, err := c.s.Ensure(); got != c.want || err != nil {
+			t.Errorf("%s: Ensure = %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}

@@ -470,10 +470,10 @@ func TestTaskSubmitsToItsOwnPool(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := newLab(t).strangers(1)[0]
-			a := h.agent(append(flags, "-name", "solo", "-slots", "2")...)
+			a := h.agent(append(flags, "-name", "solo", "-slots", "2", "-cluster", "lab")...)
 
-			inner := `echo "$SCAGENT_SECRET_FILE$SCAGENT_OPEN"`
-			want := map[string]string{"private": "/etc/scagent/secret\n", "open": "true\n"}[name]
+			inner := `echo "$SCAGENT_POOL_SECRET_FILE$SCAGENT_OPEN $SCAGENT_CLUSTER"`
+			want := map[string]string{"private": "/etc/scagent/secret lab\n", "open": "true lab\n"}[name]
 			a.call("submit", "-shell", inner).want(t, 0, want)
 			a.call("submit", "--", binary(t), "submit", "echo", "nested").want(t, 0, "nested\n")
 		})
