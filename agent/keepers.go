@@ -225,6 +225,9 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 		case slices.ContainsFunc(hosts, func(h keeper.Host) bool { return h.Node == found[0].ID }):
 			return nil, fmt.Errorf("%s is listed twice; hint: choose one host or three different hosts", name)
 		}
+		if err := checkRelease(&found[0]); err != nil {
+			return nil, err
+		}
 		hosts = append(hosts, keeper.Host{Node: found[0].ID, Name: found[0].Name})
 	}
 	return hosts, nil

@@ -19,7 +19,12 @@ func checkRelease(m *membership.Member) error {
 	if !m.DocumentKnown {
 		return nil
 	}
-	return release.Check(m.Name, release.Number(m.Document.Release))
+
+	name := m.Name
+	if m.Traits.Has(membership.Replicated) {
+		name = "the keepers' leader"
+	}
+	return release.Check(name, release.Number(m.Document.Release))
 }
 
 // checkReleaseOf is checkRelease for a node's id.

@@ -16,7 +16,6 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/internal/agentlab"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -199,24 +198,6 @@ func TestAnnouncedWorkerDialsIfMasterCannot(t *testing.T) {
 		runNoop(t, c, tasks.On("n2"))
 		if took := time.Since(start); took >= 200*time.Millisecond {
 			t.Errorf("the run took %v, want less than the 200ms after which the master calls the worker", took)
-		}
-	})
-}
-
-func TestWorkerDialsAtOnceForMasterOfRelease7(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c, _ := capturedCluster(t, 2)
-		master, err := secret.Base32.DecodeString(c.Agent(1).Self().ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		var run tasks.ID
-		c.Agent(2).OnMessage(slices.Concat([]byte{agent.MessageAnnounce}, run[:], master[:16]))
-		time.Sleep(10 * time.Millisecond)
-		if n := c.Agent(1).Info().Counters["links_accepted"]; n != 1 {
-			t.Errorf("%d links were accepted, want 1", n)
 		}
 	})
 }

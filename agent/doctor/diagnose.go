@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 const (
@@ -200,6 +201,7 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 				peers[i].Member = true
 				peers[i].Heard = 0
 				peers[i].Reason = p.Reason
+				peers[i].TooOld = p.TooOld
 				peers[i].ofCommand = p.ofCommand
 			}
 			peers[i].Failed = peers[i].Failed || p.Failed
@@ -277,6 +279,7 @@ func suspectOf(m *membership.Member) Peer {
 		At:     m.AddrPort,
 		Name:   m.Name,
 		Reason: m.Reason,
+		TooOld: m.Status.Present() && m.DocumentKnown && release.Check(m.Name, release.Number(m.Document.Release)) != nil,
 		Member: m.Status.Present(),
 		Failed: m.Status == membership.Failed,
 		Pool:   m.Traits.Has(membership.Replicated),

@@ -63,6 +63,7 @@ type Peer struct {
 	Failed bool   // a failed member
 	Pool   bool   // the member "pool", which the keepers' leader runs
 	Reason string // why it gets no tasks, as in membership.Member
+	TooOld bool   // its release is too old for this pool
 
 	ofCommand bool // a temporary agent that only submits tasks
 
@@ -273,6 +274,8 @@ func (h *Here) blocked(p *Peer) api.Finding {
 	isUnheardNode := !p.Member && p.Answer.What == Node && p.Heard == 0
 
 	switch {
+	case p.TooOld:
+		return finding(api.CauseVersion, h.sameVersion(), "%s is too old for this pool, so it gets no tasks, and its own are refused", p)
 	case p.MTU > 0 && p.MTU < GossipBytes:
 		f := finding(api.CauseMTU, "lower the MTU on both hosts to the largest size that gets through", "packets over %d bytes don't reach %s, but gossip sends up to %d bytes", p.MTU, p, GossipBytes)
 		if p.NIC != "" {

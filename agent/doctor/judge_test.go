@@ -26,6 +26,7 @@ func TestJudgeFindsCause(t *testing.T) {
 		{"no multicast", Here{Multicast: true}, Peer{Answer: node}, api.CauseMulticast},
 		{"packets unanswered", Here{Others: 1}, Peer{Member: true, Answer: node, UDP: errors.New("timeout")}, api.CauseUDP},
 		{"large packets lost", Here{Others: 1}, Peer{Member: true, Answer: node, UDP: errors.New("timeout"), MTU: 1280}, api.CauseMTU},
+		{"too old", Here{}, Peer{Answer: node, Member: true, TooOld: true}, api.CauseVersion},
 		{"a host that answers, and its port not", Here{}, Peer{MTU: GossipBytes, Answer: Answer{What: NoAnswer}}, api.CauseTCP},
 		{"a node that announces itself behind a closed port", Here{}, Peer{Heard: beacon.Stranger, Answer: Answer{What: NoAnswer}}, api.CauseTCP},
 		{"a host that does not answer", Here{}, Peer{Answer: Answer{What: NoAnswer}}, api.CauseNoHost},

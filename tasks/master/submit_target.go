@@ -180,8 +180,11 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 // errMismatch returns the error for a named worker that cannot run the task.
 func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
 	remedy := ""
-	if why.Code == tasks.MismatchUnavailable {
+	switch why.Code {
+	case tasks.MismatchUnavailable:
 		remedy = "; hint: to make it accept tasks again, run there: scagent available on; hint: or, unless it is draining, add -force"
+	case tasks.MismatchTooOld:
+		remedy = "; hint: upgrade scagent there"
 	}
 	return wording.NoMatch("worker %q %s%s", w.Info.Name, wording.Predicate(why, 1), remedy)
 }

@@ -28,7 +28,7 @@ func TestTrackerIsReachedByItsName(t *testing.T) {
 
 	l.run(t, "without the secret, the cure is named", func(t *testing.T) {
 		stranger := far.agent("-join", "tracker.host")
-		stranger.err.await(t, "membership: can't join", "scagent join -code CODE -join tracker.host")
+		stranger.err.await(t, "can't join tracker.host", "scagent join -code CODE -join tracker.host")
 
 		if r := stranger.call("members"); !containsAll(r.stderr, []string{"can't join tracker.host: ", "\nscagent: hint: get a code with"}) {
 			t.Errorf("%s\nwant the cure", r)

@@ -42,7 +42,7 @@ func (h *host) agent(args ...string) *agent {
 
 var (
 	upLine     = regexp.MustCompile(`^scagent: agent "([^"]*)" is up at (\S+) as `)
-	socketLine = regexp.MustCompile(`^scagent: local API at unix://(\S+)$`)
+	socketLine = regexp.MustCompile(` API at unix://(\S+)$`)
 )
 
 // up waits for the lines that an agent prints when it is up.

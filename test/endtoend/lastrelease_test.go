@@ -53,6 +53,9 @@ func TestAgentThatIsTooOldIsRefused(t *testing.T) {
 		return strings.Contains(current.err.String(), refusal), current.err
 	})
 	current.run("submit", "-all", "-shell", "echo $SCAGENT_NODE").want(t, 0, "current: current\n")
+	if r := current.run("doctor"); r.status == 0 || !strings.Contains(r.stdout, "too old for this pool") {
+		t.Errorf("%v\nwant a finding about the old agent", r)
+	}
 
 	for want, results := range map[string][]*result{
 		"too old for this pool": {current.run("submit", "-on", "old", "true")},

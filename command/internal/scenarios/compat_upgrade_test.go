@@ -30,7 +30,7 @@ func TestAgentBeforeLastReleaseIsRefused(t *testing.T) {
 	for _, line := range []string{"submit true", "map true ::: a"} {
 		l.Self.Release = 10
 		_, said := l.RunLine(line, cmdutil.ExitOwn)
-		cmdtest.WantMessage(t, said, "needs release 11 or later\nscagent: hint: upgrade and restart the agent")
+		cmdtest.WantMessage(t, said, "only with release 11 or later\nscagent: hint: upgrade it, and restart its agent")
 
 		l.Self.Release = 11
 		l.RunLine(line, cmdutil.ExitOK)

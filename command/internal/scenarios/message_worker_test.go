@@ -88,9 +88,9 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 	check(`-where name=="w1"`, "")
 	check("", "")
 
-	add("b", tasks.Worker{})
-	add("c", tasks.Worker{})
-	check("-all -setup make", "a runs tasks only in images (add -image), and b, c are too old for -setup")
+	add("b", tasks.Worker{TooOld: true})
+	add("c", tasks.Worker{TooOld: true})
+	check("-all -setup make", "a runs tasks only in images (add -image), and b, c are too old for this pool")
 }
 
 func TestEarlierStartsOmitWorkerThatCouldNotStartTheTask(t *testing.T) {

@@ -54,7 +54,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Bool(&one, "one", "run on only one of the selected workers")
 	f.Add(cmdflag.FuncValue(o.setCount), "n", "`N|N%`: run on only this number or percentage of the selected workers")
 	o.ChooseFlags(f)
-	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match. With all, fail if a worker that would otherwise match is listed as failed, has left in the last 10 minutes, or runs a version too old for the task")
+	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match. With all, fail if a worker that would otherwise match is listed as failed, has left in the last 10 minutes, or runs a version too old for the pool")
 	f.WarnIfRepeated("n", "expect")
 	f.Bool(&o.DryRun, "dry-run", "show which workers would get the task and why the others would not, without running anything")
 
