@@ -38,8 +38,9 @@ type KnownHost struct {
 	Addr     string `json:"addr"` // ip:port
 	Present  bool   `json:"present"`
 	LastSeen Time   `json:"last_seen"`
-	Token    bool   `json:"token,omitempty"`   // it authenticated with a worker token, so it gets only a new token
-	Updated  bool   `json:"updated,omitempty"` // it has confirmed that it has the new secret
+	Token    bool   `json:"token,omitempty"`    // it authenticated with a worker token, so it gets only a new token
+	Outdated bool   `json:"outdated,omitempty"` // its release is too old for this pool
+	Updated  bool   `json:"updated,omitempty"`  // it has confirmed that it has the new secret
 
 	RemovedBefore bool   `json:"removed_before,omitempty"` // an earlier removal has shut it out
 	KnownTo       string `json:"known_to,omitempty"`       // in Removal.LeftOut: the name of a member that knows it

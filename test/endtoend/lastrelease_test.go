@@ -71,6 +71,10 @@ func TestAgentThatIsTooOldIsRefused(t *testing.T) {
 			}
 		}
 	}
+
+	if removal := decode[api.Removal](t, current.run("remove", "-yes", "-json", "old").ok(t)); !removal.Removed[0].Outdated {
+		t.Errorf("the removed host is %+v, want it outdated", removal.Removed[0])
+	}
 }
 
 // buildCommit builds the program of an earlier commit, and returns its path.

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/release"
 )
 
 // Remove locks hosts out of the pool. It is the agent's side of client.Client.Remove.
@@ -106,6 +107,7 @@ func (r *Remover) knownHosts(ctx context.Context) []api.KnownHost {
 		listed, _ := r.conns.Pool.Member(id)
 		h := m.host(id)
 		h.Present = listed.Status.Present()
+		h.Outdated = listed.DocumentKnown && release.Check(m.Name, release.Number(listed.Document.Release)) != nil
 		hosts = append(hosts, h)
 	}
 
