@@ -26,8 +26,6 @@ func (b *cluster) upgrade(name string) {
 	b.m.Update(info)
 }
 
-func needsMemory(o *tasks.Options) { o.Need = "memory=1048576" }
-
 func TestWorkersThatAreTooOldAreNamed(t *testing.T) {
 	const tooOld = "w2 is too old for this pool"
 
