@@ -13,7 +13,7 @@
 // on each ([Guest.Find]), and then continues as with the long code, which pins the inviting node's
 // key. So a host that answers in that node's place learns nothing.
 //
-// The short code is also the guest's only proof of the inviting node: whoever knows it can seal an
+// The short code is also the guest's only proof of the inviting node: anyone who knows it can seal an
 // envelope that leads to another pool. Invitations for workers therefore have no short code, because
 // several hosts that aren't trusted share them.
 //

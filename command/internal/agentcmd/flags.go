@@ -141,7 +141,7 @@ func (o *Options) Check() error {
 			return fmt.Errorf("-code: %w", err)
 		}
 		if typed.Long == nil && strings.HasPrefix(o.from["code"], "file ") {
-			return errors.New("-code: a short code can't be stored, because whoever learns it later could pose as the inviting host" +
+			return errors.New("-code: a short code can't be stored, because anyone who reads it later could impersonate the inviting host" +
 				"; hint: use it once with: scagent join -code CODE")
 		}
 	}

@@ -26,7 +26,7 @@ import (
 
 const (
 	// InviteTime is how long an invitation is valid by default. It is also how long an agent tries a
-	// short code, since whoever learns an old code could pose as its inviter.
+	// short code, since anyone who knows an old code could impersonate its inviter.
 	InviteTime = 10 * time.Minute
 
 	// joinedPatience is how long a host that has got the secret waits to meet the inviting host.
