@@ -30,6 +30,9 @@ type Attempt struct {
 	// that it needs is missing (see Cause.MissingProgram). The master then assigns the task again.
 	MayDecline bool
 
+	// SideBySide is true if other tasks of the same list may run on this worker at the same time.
+	SideBySide bool
+
 	Node             string // the worker's name
 	Caller, CallerID string // the name and ID of the task's master, which is usually its submitter
 	Logger           *slog.Logger

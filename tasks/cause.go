@@ -91,8 +91,8 @@ type Cause struct {
 	ProjectPathReason string `json:"project_path_reason,omitempty"`
 	// ProjectPathFile is a file of the project that contains the path at which it wasn't mounted.
 	ProjectPathFile string `json:"project_path_file,omitempty"`
-	// ProjectPathExposed says that a task that follows the path in ProjectPathFile can change the
-	// user's real files.
+	// ProjectPathExposed says that a task that follows the path in ProjectPathFile could change
+	// the user's real files. Workers now refuse such a task, so only stored results have this field.
 	ProjectPathExposed bool `json:"project_path_exposed,omitempty"`
 
 	// NoMemoryLimit says why the memory in Options.Need was only reserved, and not enforced as a

@@ -8,10 +8,11 @@ type NotKept string
 
 // The values of Cause.NotKept.
 const (
-	NotKeptForbidden NotKept = "forbidden" // the worker's policy forbids exec
-	NotKeptDiskFull  NotKept = "disk_full" // the task failed on a full disk
-	NotKeptTooLarge  NotKept = "too_large" // the directory is larger than the worker's cache limit
-	NotKeptTooMany   NotKept = "too_many"  // the worker already keeps enough directories of this job
+	NotKeptForbidden  NotKept = "forbidden"   // the worker's policy forbids exec
+	NotKeptDiskFull   NotKept = "disk_full"   // the task failed on a full disk
+	NotKeptTooLarge   NotKept = "too_large"   // the directory is larger than the worker's cache limit
+	NotKeptTooMany    NotKept = "too_many"    // the worker already keeps enough directories of this job
+	NotKeptPathNeeded NotKept = "path_needed" // another task of the project needs the directory's path
 )
 
 // CheckKeepFailed is part of Submission.Validate. It returns an error that wraps ErrBadOptions if

@@ -3,9 +3,7 @@ package master
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
@@ -51,10 +49,7 @@ func describeUseOfPath(what *tasks.Task) (where, remedy string) {
 	}
 
 	file := project.PathStoredIn(what)
-	if dir := strings.TrimSuffix(path.Dir(file), "/bin"); dir != "." { // a virtualenv has bin/activate
-		return fmt.Sprintf("%q", file), fmt.Sprintf("add -exclude %s, and create that directory in the same command", tasks.QuoteWord(dir))
-	}
-	return fmt.Sprintf("%q", file), "delete the file, and let the task create it"
+	return fmt.Sprintf("%q", file), project.AdviceOnStoredPath(file)
 }
 
 // noticeKeptHereLocked sends the followers the notice that noteKeptHere stored, if any. The notice

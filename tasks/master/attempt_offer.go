@@ -286,5 +286,7 @@ func (t *task) terms() wire.Terms {
 		Batch:    t.run.FromInputs(),
 		GiveUp:   t.run.Options.GiveUp,
 		Lease:    t.offeredLease(),
+
+		OneAtATime: t.run.FromInputs() && t.run.atOnceLocked() == 1,
 	}
 }

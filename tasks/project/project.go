@@ -34,6 +34,9 @@ const partPrefix = ".scagent-project-"
 // downloaded.
 const BytecodeCache = "__pycache__"
 
+// CacheTag is the file by which programs mark a directory whose files they can make again.
+const CacheTag = "CACHEDIR.TAG"
+
 // Environment is the directory, in a setup's HOME, that contains the caller's Python and its
 // packages. It may take up gigabytes, so a worker's processes share it.
 const Environment = ".scagent-venv"

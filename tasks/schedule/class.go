@@ -75,7 +75,7 @@ type key struct {
 	lone       bool   // a command submitted by itself; the next three fields are set only then
 	from       string // the submitter's node, if it handed the job to the keepers
 	hasProject bool
-	usesPath   bool // the command or a build file contains the project's path
+	usesPath   bool // the command or a file contains the project's path
 
 	setup       bool          // the tasks have a setup
 	platforms   string        // the platforms of the tasks' image; empty without an image

@@ -16,15 +16,17 @@ type Terms struct {
 	Lease    time.Duration // how long an at-most-once attempt runs without a link; 0 means the worker's own lease
 
 	MayDecline bool // the worker may return the command unstarted if a program is missing
+	OneAtATime bool // the run is a batch whose tasks never overlap
 }
 
 // The flags of terms. A receiver ignores others.
 const (
-	flagForced   = 1 << 0
-	flagDetached = 1 << 1
-	flagBatch    = 1 << 2
-	flagLease    = 1 << 3
-	flagDecline  = 1 << 4
+	flagForced     = 1 << 0
+	flagDetached   = 1 << 1
+	flagBatch      = 1 << 2
+	flagLease      = 1 << 3
+	flagDecline    = 1 << 4
+	flagOneAtATime = 1 << 5
 )
 
 // appendChangedTermsLocked appends a terms frame if t differs from the terms last sent. The caller
@@ -41,7 +43,7 @@ func (l *Link) appendChangedTermsLocked(b []byte, t Terms) []byte {
 func appendTerms(b []byte, t Terms) []byte {
 	b, at := begin(b, typeTerms)
 	flags := flagIf(t.Forced, flagForced) | flagIf(t.Detached, flagDetached) | flagIf(t.Batch, flagBatch)
-	flags |= flagIf(t.Lease > 0, flagLease) | flagIf(t.MayDecline, flagDecline)
+	flags |= flagIf(t.Lease > 0, flagLease) | flagIf(t.MayDecline, flagDecline) | flagIf(t.OneAtATime, flagOneAtATime)
 
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint64(b, uint64(max(t.GiveUp, 0)))
@@ -62,6 +64,7 @@ func decodeTerms(b []byte, t *Terms) bool {
 	t.Detached = flags&flagDetached != 0
 	t.Batch = flags&flagBatch != 0
 	t.MayDecline = flags&flagDecline != 0
+	t.OneAtATime = flags&flagOneAtATime != 0
 	t.GiveUp = time.Duration(d.u64())
 
 	t.Lease = 0

@@ -31,22 +31,23 @@ type attempt struct {
 	durable            bool // the master has the task on disk
 	whole              bool // it takes all slots
 
-	phase       wire.AttemptPhase
-	isAbandoned bool // Close doesn't wait for it; see AbandonFunctions
-	loans       int  // the number of calls that its function is waiting for; see Lend
-	stop        stop
-	suspicion   suspicion              // whether it caused the agent to stop; see BeginStop
-	wantsInputs bool                   // it is registered with the prefetcher, Worker.inputs
-	discards    bool                   // its output is discarded
-	keys        keysState              // the state of its terminal's input stream
-	fellSilent  bool                   // its last link ended because the master went silent
-	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
-	sawFullDisk atomic.Bool            // its standard error has reported a full disk
-	wasDetached atomic.Bool            // its job was detached after the offer
-	wasOrphaned atomic.Bool            // the link on which it was offered has ended
-	link        *wire.Link             // nil while the master is not connected
-	sentOn      *wire.Link             // the last link on which the outcome was sent
-	out         atomic.Pointer[output] // nil until it writes output, which most functions never do
+	phase        wire.AttemptPhase
+	isAbandoned  bool // Close doesn't wait for it; see AbandonFunctions
+	isSideBySide bool // see tasks.Attempt.SideBySide; constant once it has started
+	loans        int  // the number of calls that its function is waiting for; see Lend
+	stop         stop
+	suspicion    suspicion              // whether it caused the agent to stop; see BeginStop
+	wantsInputs  bool                   // it is registered with the prefetcher, Worker.inputs
+	discards     bool                   // its output is discarded
+	keys         keysState              // the state of its terminal's input stream
+	fellSilent   bool                   // its last link ended because the master went silent
+	inputCutOff  atomic.Bool            // the download of an input failed while the link was broken
+	sawFullDisk  atomic.Bool            // its standard error has reported a full disk
+	wasDetached  atomic.Bool            // its job was detached after the offer
+	wasOrphaned  atomic.Bool            // the link on which it was offered has ended
+	link         *wire.Link             // nil while the master is not connected
+	sentOn       *wire.Link             // the last link on which the outcome was sent
+	out          atomic.Pointer[output] // nil until it writes output, which most functions never do
 
 	hasGoroutine atomic.Bool                     // Worker.run has begun
 	missingTemp  atomic.Pointer[tasks.TempError] // set if a temporary input couldn't be fetched from its holder

@@ -32,6 +32,7 @@ const (
 // readyLocked prepares the start of an attempt that has its slots.
 func (w *Worker) readyLocked(a *attempt) {
 	a.phase = wire.Running
+	a.isSideBySide = a.terms.Batch && !a.terms.OneAtATime && 2*a.slots <= w.cfg.Slots
 	if a.link == nil {
 		w.expireLocked(a)
 	}
@@ -210,6 +211,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, view *runnerView, t
 		Timeout:  timeout,
 	}
 	at.MayDecline = a.terms.MayDecline && !a.hasLiveInput()
+	at.SideBySide = a.isSideBySide
 
 	if p := a.preparation; p != nil {
 		at.Waiting = p.wait

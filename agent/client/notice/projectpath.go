@@ -2,6 +2,8 @@ package notice
 
 import (
 	"fmt"
+
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // readProjectPath reports that a worker ran the project at a different path, and what that may have done to the result.
@@ -23,11 +25,8 @@ func (r *reading) readProjectPath() {
 		return
 	}
 
-	risk := "may fail or use old results"
-	if cause.ProjectPathExposed {
-		risk = "may change your real files even if it fails, or succeed with old results"
-	}
-	r.addAbout(cause.ProjectPathFile, StoredPath, "%.200q contains the project's absolute path; note: a task on %s %s; hint: leave the file out with -exclude", cause.ProjectPathFile, t.Worker, risk)
+	r.addAbout(cause.ProjectPathFile, StoredPath, "%.200q contains the project's absolute path; note: a task on %s may fail or use old results; hint: %s",
+		cause.ProjectPathFile, t.Worker, project.AdviceOnStoredPath(cause.ProjectPathFile))
 }
 
 func (r *reading) projectPath() string {

@@ -2,50 +2,145 @@ package projectdir
 
 import (
 	"bytes"
-	"io"
+	"encoding/binary"
+	"hash/fnv"
+	"io/fs"
 	"os"
-	"path"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/scagent/scagent/agent/files/sums"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/project/pathuse"
 )
 
-// maxSearchedBytes is how much of a build file is searched. Tools record the path near the beginning.
-const maxSearchedBytes = 1 << 20
-
-// FindStoredPath returns the name of an uploaded build file that contains the project's absolute path, such as
-// build/CMakeCache.txt, or "" if there is none. It skips files that it can't read.
+// FindStoredPath returns the name of an uploaded file or link in which the project's absolute path
+// is in use (see package pathuse), or "" if there is none. It prefers a build file, such as
+// build/CMakeCache.txt, because that tells the user most. It skips files that it can't read.
 func (l *Listing) FindStoredPath() string {
-	for i := range l.entries {
-		e := &l.entries[i]
-		if !e.mode.IsRegular() || !project.IsBuildFile(path.Base(e.name)) {
-			continue
-		}
+	s := l.newPathSearch()
+	defer s.save()
 
-		if strings.Count(e.name, "/") <= project.MaxBuildDepth && l.containsPath(e) {
-			return e.name
+	for _, wantsBuildFile := range []bool{true, false} {
+		for i := range l.entries {
+			e := &l.entries[i]
+			if pathuse.IsBuildFile(e.name) == wantsBuildFile && s.usesPath(e) {
+				return e.name
+			}
 		}
 	}
 	return ""
 }
 
-func (l *Listing) containsPath(e *entry) bool {
-	f, err := os.OpenFile(l.sourceOf(e), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
+// pathSearch is the state of FindStoredPath. So that each version of a file is read only once, it
+// keeps a record of the versions that don't use the path.
+type pathSearch struct {
+	listing *Listing
+	paths   [][]byte
+	caches  pathuse.Caches
+	buffer  []byte // nil until the first file is read
+
+	record         string
+	earlier, added []uint64 // see versionOf; earlier is sorted
+}
+
+func (l *Listing) newPathSearch() *pathSearch {
+	s := &pathSearch{listing: l, caches: pathuse.Caches{}, record: filepath.Join(RecordDir(l.top), "without-path")}
+	for _, top := range l.Project.Paths() {
+		native := filepath.FromSlash(top)
+		for _, spelling := range slices.Compact([]string{top, native, strings.ReplaceAll(native, `\`, `\\`)}) {
+			s.paths = append(s.paths, []byte(spelling))
+		}
+	}
+
+	for i := range l.entries {
+		s.caches.Note(l.entries[i].name)
+	}
+
+	var packed []byte
+	sums.Load(s.record, &packed)
+	s.earlier = make([]uint64, len(packed)/8)
+	binary.Decode(packed, binary.LittleEndian, s.earlier) // the length fits
+	return s
+}
+
+func (s *pathSearch) usesPath(e *entry) bool {
+	if e.mode&fs.ModeSymlink != 0 {
+		return project.RepositoryOf(e.name) == "" && s.isIn([]byte(e.target))
+	}
+
+	file := s.fileOf(e)
+	if !e.mode.IsRegular() || s.wasSearched(e) || !file.Matters() {
+		return false
+	}
+
+	f, err := os.OpenFile(s.listing.sourceOf(e), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
 	if err != nil {
 		return false
 	}
 	defer f.Close()
 
-	text := make([]byte, min(e.stamp.Size, maxSearchedBytes))
-	n, _ := io.ReadFull(f, text)
+	if s.buffer == nil {
+		s.buffer = make([]byte, pathuse.MaxTextBytes)
+	}
+	if s.isIn(file.UsedText(f, s.buffer)) {
+		return true
+	}
 
-	for _, top := range l.Project.Paths() {
-		if hasWholePath(text[:n], []byte(top)) {
-			return true
-		}
+	if !s.listing.mayHideWrite(*e) {
+		s.added = append(s.added, s.versionOf(e))
 	}
 	return false
+}
+
+func (s *pathSearch) fileOf(e *entry) pathuse.File {
+	return pathuse.File{Name: e.name, Mode: e.mode, Size: e.stamp.Size, InCache: s.caches.Contain(e.name)}
+}
+
+func (s *pathSearch) isIn(text []byte) bool {
+	return slices.ContainsFunc(s.paths, func(top []byte) bool { return hasWholePath(text, top) })
+}
+
+func (s *pathSearch) wasSearched(e *entry) bool {
+	_, found := slices.BinarySearch(s.earlier, s.versionOf(e))
+	return found
+}
+
+// versionOf returns a hash of everything on which the result for a file depends.
+func (s *pathSearch) versionOf(e *entry) uint64 {
+	var space [256]byte
+	record := append(space[:0], e.name...)
+	record = append(record, s.listing.Project.Alias...)
+	for _, n := range []int64{int64(e.mode), e.stamp.Size, e.stamp.Modified, e.stamp.Changed, int64(e.stamp.Inode)} {
+		record = binary.LittleEndian.AppendUint64(record, uint64(n))
+	}
+	if s.caches.Contain(e.name) {
+		record = append(record, 1)
+	}
+
+	sum := fnv.New64a()
+	sum.Write(record)
+	return sum.Sum64()
+}
+
+// save adds the files that were read to the record, and drops the versions that no longer exist.
+func (s *pathSearch) save() {
+	if len(s.added) == 0 {
+		return
+	}
+
+	versions := s.added
+	for i := range s.listing.entries {
+		if e := &s.listing.entries[i]; s.wasSearched(e) {
+			versions = append(versions, s.versionOf(e))
+		}
+	}
+	slices.Sort(versions)
+
+	packed, _ := binary.Append(nil, binary.LittleEndian, versions) // it accepts any slice of integers
+	sums.Store(s.record, packed)
 }
 
 // hasWholePath reports whether text contains dir or a path below it. For the project /app, neither

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
@@ -21,6 +22,7 @@ func TestFindStoredPath(t *testing.T) {
 		{"Makefile", "OTHER = TOP-old/include", false},
 		{"Makefile", "OTHER = /mnt/backupTOP", false},
 		{"build/CMakeCache.txt", "CMAKE_HOME_DIRECTORY:INTERNAL=/var/lib/scagent/project-0123-1/task/project", false},
+		{"count.py", "glob('TOP/*.csv')", true},
 		{"test.log", "TOP/a.c:1: warning", false},
 	} {
 		t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -40,6 +42,31 @@ func TestFindStoredPath(t *testing.T) {
 		}
 		if found := l.FindStoredPath(); (found == c.name) != c.isFound && filepath.Separator == '/' {
 			t.Errorf("FindStoredPath = %q for %s with %q", found, c.name, c.text)
+		}
+	}
+}
+
+func TestEditedFileIsSearchedAgain(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	top := filepath.ToSlash(t.TempDir())
+
+	for _, text := range []string{"cd .", "cd " + top, "cd .."} {
+		if err := os.WriteFile(filepath.Join(top, "run.sh"), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+
+		l, err := Scan(tasks.Project{Path: top}, Options{Filter: &omit.Filter{}, Note: func(string) {}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.Project.SentAt = l.Project.SentAt.Add(time.Hour) // so that the file counts as settled
+
+		want := strings.Contains(text, top)
+		if found := l.FindStoredPath(); (found != "") != want {
+			t.Errorf("FindStoredPath = %q for %q", found, text)
+		}
+		if isRecorded := l.newPathSearch().wasSearched(&l.entries[0]); isRecorded == want && !l.mayHideWrite(l.entries[0]) {
+			t.Errorf("for %q, the file is recorded as free of the path: %v", text, isRecorded)
 		}
 	}
 }

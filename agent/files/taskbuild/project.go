@@ -61,19 +61,10 @@ func (b *Builder) readProject() (err error) {
 		project.KeepChanges(&b.Task)
 	}
 
-	if b.Task.Callee == nil { // the scheduler ignores this for function calls
-		b.noteStoredPath()
-	}
+	project.SetPathStoredIn(&b.Task, b.Listing.FindStoredPath())
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err
-}
-
-// noteStoredPath tells the scheduler if a build file contains the project's path.
-func (b *Builder) noteStoredPath() {
-	if file := b.Listing.FindStoredPath(); file != "" {
-		project.SetPathStoredIn(&b.Task, file)
-	}
 }
 
 func (b *Builder) scanProject(ctx context.Context) (*projectdir.Listing, error) {
@@ -120,6 +111,7 @@ func (b *Builder) RenewProject(ctx context.Context) (hashes []string, _ error) {
 
 	b.Listing = listing
 	b.Task.Project = listing.Project
+	project.SetPathStoredIn(&b.Task, listing.FindStoredPath())
 	b.Task.Inputs = append(others, parts...)
 	return p.Uploaded, nil
 }

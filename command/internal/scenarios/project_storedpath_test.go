@@ -28,16 +28,15 @@ func TestTasksTakeTurnsOnlyAtAStoredPath(t *testing.T) {
 			t.Errorf("two tasks without a stored path took %v", took)
 		}
 
-		// Together they wait for more than a minute, but the path keeps changing hands.
 		p.run(0, "submit -on n2 -project edit storepath,CMakeCache.txt")
-		if took := p.took("map -on n2 -project edit checkpath,CMakeCache.txt sleep,40s ::: list list list list"); took < 160*time.Second {
+		if took := p.took("map -on n2 -project edit checkpath,CMakeCache.txt sleep,100s ::: list list list list"); took < 400*time.Second {
 			t.Errorf("four tasks at one path took only %v", took)
 		}
 	})
 }
 
-func TestOnlyBuildFilesMakeTasksTakeTurns(t *testing.T) {
-	for file, takeTurns := range map[string]bool{"old.log": false, "app": false, "Makefile": true, "pyvenv.cfg": true} {
+func TestOnlyPathsInUseMakeTasksTakeTurns(t *testing.T) {
+	for file, takeTurns := range map[string]bool{"old.log": false, "README.md": false, "run.sh": true, "Makefile": true} {
 		t.Run(file, func(t *testing.T) {
 			inProjectPool(t, func(t *testing.T, p *projectPool) {
 				p.run(0, "submit -on n2 -project edit storepath,%s", file)
@@ -54,10 +53,10 @@ func TestTaskTakesFreePathThatAnyFileContains(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.detach("sleep,10s")
 		time.Sleep(time.Second)
-		p.run(0, "submit -on n2 -project edit storepath,notes") // at the second path
+		p.run(0, "submit -on n2 -project edit storepath,notes.log") // at the second path
 
 		time.Sleep(time.Minute)
-		p.run(0, "submit -on n2 -project edit checkpath,notes")
+		p.run(0, "submit -on n2 -project edit checkpath,notes.log")
 	})
 }
 
@@ -86,22 +85,48 @@ func TestTaskThatWaitsForItsPathLeavesItsSlotToOthers(t *testing.T) {
 	})
 }
 
-func TestClientDoesNotWaitForEverForThePathOfItsServer(t *testing.T) {
+func TestTaskWaitsForItsPathAsLongAsNecessary(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
-		p.run(0, "submit -on n2 -project edit storepath,CMakeCache.txt")
-		server := p.detach("hang")
+		p.run(0, "submit -on n2 -project edit storepath,run.sh")
+		p.detach("sleep,10m")
 		time.Sleep(time.Second)
 
-		if took := p.took("submit -on n2 -project -slots 0 edit list"); took > 10*time.Second {
-			t.Errorf("a task with -slots 0 waited for %v", took)
-		}
+		p.run(0, "submit -on n2 -project edit checkpath,run.sh")
+	})
+}
 
-		began := time.Now()
-		p.says(0, "submit -on n2 -project edit list", "CMakeCache.txt")
-		if took := time.Since(began); took < 40*time.Second || took > 70*time.Second {
-			t.Errorf("the client waited for %v, want about a minute", took)
+func TestKeptDirectoryYieldsItsPath(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(0, "submit -on n2 -project edit storepath,run.sh")
+		p.run(1, "submit -on n2 -project -keep-failed 24h edit fail")
+
+		if took := p.took("submit -on n2 -project edit checkpath,run.sh"); took > time.Hour {
+			t.Errorf("the task waited for %v", took)
 		}
-		p.run(0, "cancel %s", server)
+	})
+}
+
+func TestResultsOfAListDoNotAffectTheNextList(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(0, "map -on n2 -project edit sleep,1s ::: storepath,a.json storepath,b.json")
+
+		if took := p.took("map -on n2 -project edit sleep,10s ::: list list"); took >= 20*time.Second {
+			t.Errorf("two tasks of 10s took %v", took)
+		}
+		if got := p.line("map -on n2 -project edit sleep,1s ::: checkpath,a.json checkpath,a.json"); !strings.Contains(got.stderr, "2 of 2") {
+			t.Errorf("a task got the path of an earlier task: %s", got.stderr)
+		}
+	})
+}
+
+func TestOnlyASerialListGetsTheUsualPath(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.run(0, "submit -on n2 -project edit storepath,old.log")
+
+		p.run(0, "map -on n2 -project -j 1 edit ::: checkpath,old.log checkpath,old.log")
+		if got := p.line("map -on n2 -project edit ::: checkpath,old.log checkpath,old.log"); !strings.Contains(got.stderr, "2 of 2") {
+			t.Errorf("a task that runs side by side got the usual path: %s", got.stderr)
+		}
 	})
 }
 

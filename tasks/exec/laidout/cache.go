@@ -61,7 +61,7 @@ type Config struct {
 // Job identifies the tasks that may reuse a directory.
 type Job struct {
 	Master, Owner string
-	Setup         string // path of a setup or project, which differs for each slot; may be empty
+	Setup         string // path of a setup, which differs for each slot; may be empty
 	Run           tasks.ID
 	KeepsBytecode bool // keep Python's compiled modules; the task must not return any __pycache__
 }

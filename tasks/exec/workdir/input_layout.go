@@ -48,7 +48,9 @@ func (c *Config) takeLayout(ctx context.Context, a *tasks.Attempt, v *View) (*la
 	}
 
 	job := laidout.Job{Master: a.CallerID, Owner: cmp.Or(a.Task.Owner, a.Task.By), Run: a.Run}
-	job.Setup = view.Path
+	if !view.isStable {
+		job.Setup = view.Path
+	}
 	job.KeepsBytecode = a.Task.Project != nil
 
 	l := &layout{sub: view.Sub, tree: &laidout.List{}}

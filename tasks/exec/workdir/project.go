@@ -90,7 +90,7 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 		s.Box = &sandbox.Box{Dir: d.view.Shown}
 		s.Box.Project = &sandbox.Project{Copy: d.base, Sub: d.view.Sub, Paths: p.Paths(), Umask: p.Umask, Private: d.cfg.Projects.private}
 	}
-	s.Protection = d.guardOriginal(ctx)
+	s.Protection = protectionOf(ctx)
 
 	if d.isOfSetup() {
 		return nil

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // original describes what is at a project's path on a worker that can't mount the project there:
@@ -19,18 +18,6 @@ type original struct {
 	paths      []string            // the project's paths on the submitter's host
 	protection *sandbox.Protection // blocks writes to the real directory; nil if unneeded or unsupported
 	isExposed  bool                // the task can write to the real directory
-	search     *pathSearch
-}
-
-// pathSearch looks for a file that contains the path of its project. The tasks of a job share it.
-type pathSearch struct {
-	once  sync.Once
-	found atomic.Value // the name of the file, or ""
-}
-
-type searchKey struct {
-	path   string
-	sentAt int64
 }
 
 type originalKey struct{}
@@ -42,7 +29,7 @@ func (ps *Projects) originalOf(t *tasks.Task) *original {
 		return nil
 	}
 
-	o := &original{paths: t.Project.Paths(), search: ps.searchOf(t.Project)}
+	o := &original{paths: t.Project.Paths()}
 	switch dirs := ps.reachableDirs(o.paths); {
 	case len(dirs) == 0:
 	case ps.canProtect():
@@ -73,65 +60,44 @@ func (ps *Projects) reachableDirs(paths []string) (dirs []string) {
 	return dirs
 }
 
-func (ps *Projects) searchOf(p *tasks.Project) *pathSearch {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-
-	key := searchKey{path: p.Path, sentAt: p.SentAt.UnixNano()}
-	if ps.searches[key] == nil {
-		if len(ps.searches) >= maxProbes {
-			clear(ps.searches)
-		}
-		ps.searches[key] = &pathSearch{}
-	}
-	return ps.searches[key]
-}
-
 // withOriginal returns a context that carries o, which may be nil, to the attempt and its setup.
 // They can't get it from their tasks, in which the project's path has been cleared.
 func withOriginal(ctx context.Context, o *original) context.Context {
 	return context.WithValue(ctx, originalKey{}, o)
 }
 
-// guardOriginal returns the protection that keeps d's programs from writing to the submitter's real
-// directory, or nil. It also searches the project for files that contain that directory's path.
-func (d *Dir) guardOriginal(ctx context.Context) *sandbox.Protection {
-	o, _ := ctx.Value(originalKey{}).(*original)
-	if o == nil {
+// protectionOf returns the protection that keeps an attempt's programs from writing to the
+// submitter's real directory, or nil.
+func protectionOf(ctx context.Context) *sandbox.Protection {
+	if o, _ := ctx.Value(originalKey{}).(*original); o != nil {
+		return o.protection
+	}
+	return nil
+}
+
+// checkExposure returns an error if t could change the submitter's real directory by following a
+// path that is stored in its files. o may be nil.
+func (o *original) checkExposure(t *tasks.Task) error {
+	file := project.PathStoredIn(t)
+	if o == nil || !o.isExposed || file == "" {
 		return nil
 	}
 
-	find := findInBuildFiles
-	if o.isExposed { // the user's real files are at stake, so any file counts
-		find = findStoredPath
-	}
-	if !d.isOfSetup() {
-		o.search.once.Do(func() { o.search.found.Store(find(d.root, ".", spellings(o.paths))) })
-	}
-	return o.protection
+	return fmt.Errorf("%q contains the project's absolute path, through which the task could change your real files "+
+		"instead of its copy; hint: %s", file, project.AdviceOnStoredPath(file))
 }
 
-// explain records in c that the project isn't mounted because of lack, and what follows from that.
-// o may be nil. The wording of c.NoProjectPath must stay, because some commands parse it.
-func (o *original) explain(c *tasks.Cause, lack error) {
+// explain records in c that the project of t isn't mounted because of lack, and what follows from
+// that. o may be nil. The wording of c.NoProjectPath must stay, because some commands parse it.
+func (o *original) explain(c *tasks.Cause, t *tasks.Task, lack error) {
 	c.ProjectPathReason = lack.Error()
 	if o != nil && o.protection != nil {
 		c.ProjectPathReason += fmt.Sprintf("; the task may not write to %.200s itself or directly above it, so tools that have stored this path fail", o.paths[0])
 	}
 
 	c.NoProjectPath = c.ProjectPathReason
-	if o == nil {
-		return
-	}
-
-	c.ProjectPathFile, _ = o.search.found.Load().(string)
-	if c.ProjectPathFile == "" {
-		return
-	}
-
-	c.NoProjectPath += fmt.Sprintf("; %.200q contains the path %.200s", c.ProjectPathFile, o.paths[0])
-	if o.isExposed {
-		c.ProjectPathExposed = true
-		c.NoProjectPath += ", which this worker cannot protect: the task can change your real files even if it fails, and can succeed with old results"
+	c.ProjectPathFile = project.PathStoredIn(t)
+	if c.ProjectPathFile != "" {
+		c.NoProjectPath += fmt.Sprintf("; %.200q contains the path %.200s", c.ProjectPathFile, t.Project.Path)
 	}
 }

@@ -1,62 +1,71 @@
 package workdir
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/project"
 )
 
-func TestStoredPathIsNamedWhereWorkerCannotProtect(t *testing.T) {
+// runUnmounted runs an attempt of a project at the given path, on a worker that can neither mount nor protect it.
+func runUnmounted(t *testing.T, a *tasks.Attempt, do func(*Dir)) tasks.Outcome {
+	cfg := &Config{Root: filepath.Join(t.TempDir(), "root")}
+	cfg.Projects = NewProjects(cfg.Root, nil, []string{a.Task.Project.Path}) // no project covers a private path
+	cfg.Projects.canProtect = func() bool { return false }
+
+	a.Keep = func(string) (tasks.Content, error) { return tasks.Content{}, nil }
+	return Run(t.Context(), cfg, a, func(d *Dir, _ *process.Spec) tasks.Outcome {
+		do(d)
+		return tasks.Outcome{Code: tasks.OK}
+	})
+}
+
+func TestTaskThatCouldChangeRealFilesIsRefused(t *testing.T) {
 	at := t.TempDir()
-	acrossBorder := strings.Repeat("x", 2*searchBytes-3) + at
 
 	for _, c := range []struct {
-		name, path, text string
-		wantsWarning     bool
+		name, path, file string
+		isRefused        bool
 	}{
-		{"stored path", at, "DIR=" + at, true},
-		{"in a large file", at, acrossBorder, true},
-		{"no stored path", at, "DIR=.", false},
-		{"another disk", filepath.Join(at, "missing"), filepath.Join(at, "missing"), false},
+		{"stored path", at, "run.sh", true},
+		{"no stored path", at, "", false},
+		{"another disk", filepath.Join(at, "missing"), "run.sh", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cfg := &Config{Root: t.TempDir()}
-			cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
-			cfg.Projects.canProtect = func() bool { return false }
-
 			task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: c.path}}, Shell: "make"}
-			task.Inputs = []tasks.Input{{Name: "build/cache", Content: tasks.Content{Inline: []byte(c.text)}}}
-			a := &tasks.Attempt{Task: task, Keep: func(string) (tasks.Content, error) { return tasks.Content{}, nil }}
+			project.SetPathStoredIn(task, c.file)
 
-			out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
+			hasRun := false
+			out := runUnmounted(t, &tasks.Attempt{Task: task}, func(*Dir) { hasRun = true })
 
-			why := out.Cause.OrZero().NoProjectPath
-			warns := out.Cause.OrZero().ProjectPathFile == "build/cache" && out.Cause.ProjectPathExposed && strings.Contains(why, "can change your real files")
-			if out.Code != tasks.OK || why == "" || warns != c.wantsWarning {
-				t.Errorf("the outcome is %v %q with the reason %q; want a warning: %v", out.Code, out.Text, why, c.wantsWarning)
+			switch {
+			case hasRun == c.isRefused:
+				t.Errorf("the task has run: %v, with the outcome %v %q", hasRun, out.Code, out.Text)
+			case c.isRefused && !strings.Contains(out.Text, "-exclude run.sh"):
+				t.Errorf("the refusal %q lacks the remedy", out.Text)
+			case !c.isRefused && out.Cause.OrZero().ProjectPathFile != c.file:
+				t.Errorf("the worker reports %+v, want the file %q", out.Cause, c.file)
 			}
 		})
 	}
 }
 
-func TestBuildDirectoryIsReportedWhereNoRealFilesAreAtStake(t *testing.T) {
-	at := filepath.ToSlash(filepath.Join(t.TempDir(), "absent"))
+func TestTaskOfAListCannotRecreateTheUsualPath(t *testing.T) {
+	task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: filepath.Join(t.TempDir(), "p")}}, Shell: "make"}
 
-	for name, want := range map[string]string{"out/debug/CMakeCache.txt": "out/debug/CMakeCache.txt", "main.o": ""} {
-		cfg := &Config{Root: t.TempDir()}
-		cfg.Projects = NewProjects(cfg.Root, nil, []string{at}) // no project covers a private path
-
-		task := &tasks.Task{Added: tasks.Added{Project: &tasks.Project{Path: at}}, Shell: "make"}
-		task.Inputs = []tasks.Input{{Name: name, Content: tasks.Content{Inline: []byte(at + "/src")}}}
-		a := &tasks.Attempt{Task: task, Keep: func(string) (tasks.Content, error) { return tasks.Content{}, nil }}
-
-		out := Run(t.Context(), cfg, a, func(*Dir, *process.Spec) tasks.Outcome { return tasks.Outcome{Code: tasks.OK} })
-
-		if got := out.Cause.OrZero(); got.ProjectPathFile != want || got.ProjectPathExposed {
-			t.Errorf("with the path in %s, the worker reports %+v; want the file %q", name, got, want)
+	var usual string
+	out := runUnmounted(t, &tasks.Attempt{Task: task, SideBySide: true}, func(d *Dir) {
+		usual = strings.Replace(d.Path(), sideSuffix+"-1", "-1", 1)
+		if err := os.MkdirAll(usual, 0o700); err == nil {
+			t.Errorf("a task at %s could create %s", d.Path(), usual)
 		}
+	})
+
+	if err := os.MkdirAll(usual, 0o700); out.Code != tasks.OK || err != nil {
+		t.Errorf("after the outcome %v %q, the usual path is still blocked: %v", out.Code, out.Text, err)
 	}
 }

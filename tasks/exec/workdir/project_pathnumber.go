@@ -4,17 +4,25 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"path"
+	"maps"
 	"strings"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/project"
+	"github.com/scagent/scagent/tasks/project/pathuse"
 	"github.com/scagent/scagent/tasks/store/filetree"
 )
 
-// maxSearchedParts limits how many search results pathNumbers remembers.
-const maxSearchedParts = 4096
+const (
+	// maxSearchedParts limits how many search results pathNumbers remembers.
+	maxSearchedParts = 4096
+
+	// searchBytes is how much of a file is searched at a time.
+	searchBytes = 256 << 10
+
+	maxNumberDigits = 9
+)
 
 // pathNumbers finds out which stable path (project-KEY-N) is stored in a project's files. It
 // searches the packed parts, because the files can't be unpacked until the path has been chosen,
@@ -24,70 +32,121 @@ type pathNumbers struct {
 	parts map[[2]string]*partSearch // keyed by the part's hash and the name "project-KEY"
 }
 
+// partSearch is the result of searching one part.
 type partSearch struct {
-	once  sync.Once
-	found storedPath
+	once      sync.Once
+	uses      []pathUse
+	mentioned int            // the lowest usual number anywhere in the part, or 0
+	caches    pathuse.Caches // they may extend into other parts
 }
 
-// storedPath is a stable path that a file of the project contains. The zero value means none.
-type storedPath struct {
-	number    int    // the N in project-KEY-N
-	buildFile string // the name of that file if it is a build file, see project.IsBuildFile
+// pathUse is a file or link in which stable paths are in use, unless it turns out to lie in a cache.
+type pathUse struct {
+	name        string
+	usual, side int  // the lowest usual number and the highest side number, or 0
+	isFirm      bool // it counts even in a cache
 }
 
-// or returns the more important of two paths. A path in a build file wins, and then the lower number.
-func (p storedPath) or(other storedPath) storedPath {
-	switch {
-	case other.number == 0:
-		return p
-	case p.number == 0:
-		return other
-	case p.buildFile == "" && other.buildFile != "":
-		return other
-	case p.buildFile != "" && other.buildFile == "":
-		return p
-	case other.number < p.number:
-		return other
-	}
-	return p
+// storedPaths describes the stable paths that a project's files contain. 0 means none.
+type storedPaths struct {
+	used        int    // the usual path that is in use; a build file's wins, and then the lowest
+	file        string // where it is in use
+	mentioned   int    // the lowest usual path in any file, such as a log or a program
+	highestSide int    // the highest side path that is in use
 }
 
-// find returns the directory name-N that the project of an attempt refers to.
-func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) (found storedPath) {
+// find returns the directories name-N and name-side-N that the project of an attempt refers to.
+func (ps *pathNumbers) find(ctx context.Context, a *tasks.Attempt, name string) (found storedPaths) {
+	var uses []pathUse
+	caches := pathuse.Caches{}
+
 	for _, part := range partsOf(a.Task) {
 		search := ps.searchOf(part, name)
 		search.once.Do(func() {
 			// Ignore errors. The attempt holds the part, and will report them when it unpacks it.
 			if r, err := openContent(context.WithoutCancel(ctx), a, part, projectContents); err == nil {
 				defer r.Close()
-				search.found = searchPart(filetree.NewReaderOfSize(r, part.Len()), []byte(name+"-"))
+				search.read(r, part, name)
 			}
 		})
-		found = found.or(search.found)
+
+		uses = append(uses, search.uses...)
+		maps.Copy(caches, search.caches)
+		found.mentioned = lowerNumber(found.mentioned, search.mentioned)
+	}
+
+	for _, use := range uses {
+		if use.isFirm || !caches.Contain(use.name) {
+			found.add(use)
+		}
 	}
 	return found
 }
 
-// searchPart looks for a prefix followed by a number in the files and link targets of a part.
-func searchPart(r *filetree.Reader, prefix []byte) (found storedPath) {
-	buffer := make([]byte, searchBytes)
-	for {
+func (p *storedPaths) add(use pathUse) {
+	p.highestSide = max(p.highestSide, use.side)
+	if use.usual == 0 {
+		return
+	}
+
+	isBetter := p.used == 0 || use.usual < p.used
+	if isBuildFile := pathuse.IsBuildFile(use.name); p.used > 0 && isBuildFile != pathuse.IsBuildFile(p.file) {
+		isBetter = isBuildFile
+	}
+	if isBetter {
+		p.used = use.usual
+		p.file = use.name
+	}
+}
+
+// read searches the files and link targets of a part. It first streams through each file, and looks
+// closer only at the few that contain name.
+func (s *partSearch) read(from io.Reader, part *tasks.Content, name string) {
+	whole, isFile := from.(io.ReaderAt)
+	if !isFile {
+		whole = bytes.NewReader(part.Inline)
+	}
+
+	s.caches = pathuse.Caches{}
+	buffer := make([]byte, pathuse.MaxTextBytes)
+
+	for r := filetree.NewReaderOfSize(from, part.Len()); ; {
 		e, _, err := r.Next()
 		if err != nil {
-			return found
+			return
+		}
+		s.caches.Note(e.Name)
+
+		anywhere := numbersIn(io.MultiReader(strings.NewReader(e.Target), r), name, buffer[:searchBytes])
+		s.mentioned = lowerNumber(s.mentioned, anywhere.usual)
+		if anywhere == (pathUse{}) || project.RepositoryOf(e.Name) != "" {
+			continue
 		}
 
-		var content io.Reader = r
-		if e.Target != "" {
-			content = strings.NewReader(e.Target)
+		use := anywhere
+		use.isFirm = true
+		if e.Mode.IsRegular() && r.DataRanges() == nil {
+			contents := io.NewSectionReader(whole, r.Extent().End-e.Size, e.Size)
+			use = useIn(pathuse.File{Name: e.Name, Mode: e.Mode, Size: e.Size}, contents, name, buffer)
 		}
 
-		stored := storedPath{number: lowestNumberAfter(content, prefix, buffer)}
-		if project.IsBuildFile(path.Base(e.Name)) {
-			stored.buildFile = e.Name
+		use.name = e.Name
+		if use.usual+use.side > 0 {
+			s.uses = append(s.uses, use)
 		}
-		found = found.or(stored)
 	}
+}
+
+// useIn returns the stable paths that are in use in a file.
+func useIn(f pathuse.File, contents io.ReaderAt, name string, buffer []byte) pathUse {
+	f.InCache = true
+	if use := numbersInText(f.UsedText(contents, buffer), name); use != (pathUse{}) {
+		use.isFirm = true
+		return use
+	}
+
+	f.InCache = false
+	return numbersInText(f.UsedText(contents, buffer), name)
 }
 
 func (ps *pathNumbers) searchOf(part *tasks.Content, name string) *partSearch {
@@ -116,34 +175,52 @@ func lowerNumber(a, b int) int {
 	return a
 }
 
-// lowestNumberAfter returns the lowest number that follows a prefix anywhere in a stream, or 0.
-func lowestNumberAfter(r io.Reader, prefix, buffer []byte) (lowest int) {
-	const maxDigits = 5
-
+// numbersIn returns the numbers of the stable paths anywhere in a stream.
+func numbersIn(r io.Reader, name string, buffer []byte) (found pathUse) {
 	// Search the end of each piece again with the next piece, because a path may span the boundary.
-	overlap := len(prefix) + maxDigits
+	overlap := len(name) + len(sideSuffix) + len("-") + maxNumberDigits
 
 	for kept := 0; ; kept = copy(buffer, buffer[len(buffer)-overlap:]) {
 		n, err := io.ReadFull(r, buffer[kept:])
-		piece := buffer[:kept+n]
 
-		for {
-			_, after, found := bytes.Cut(piece, prefix)
-			if !found || len(after) < maxDigits && err == nil {
-				break
-			}
-			lowest = lowerNumber(lowest, leadingNumber(after[:min(len(after), maxDigits)]))
-			piece = after
+		piece := buffer[:kept+n]
+		if err == nil { // the next piece has the rest of a final number
+			piece = bytes.TrimRight(piece, "0123456789")
 		}
 
+		inPiece := numbersInText(piece, name)
+		found.usual = lowerNumber(found.usual, inPiece.usual)
+		found.side = max(found.side, inPiece.side)
 		if err != nil {
-			return lowest
+			return found
 		}
 	}
 }
 
-func leadingNumber(text []byte) (n int) {
-	for _, c := range text {
+// numbersInText returns the numbers of the stable paths in text.
+func numbersInText(text []byte, name string) (found pathUse) {
+	for prefix := []byte(name); ; {
+		var hasName bool
+		if _, text, hasName = bytes.Cut(text, prefix); !hasName {
+			return found
+		}
+
+		if afterSide, isSide := bytes.CutPrefix(text, []byte(sideSuffix)); isSide {
+			found.side = max(found.side, numberAfterHyphen(afterSide))
+		} else {
+			found.usual = lowerNumber(found.usual, numberAfterHyphen(text))
+		}
+	}
+}
+
+// numberAfterHyphen returns N if text begins with "-N", and otherwise 0.
+func numberAfterHyphen(text []byte) (n int) {
+	digits, hasHyphen := bytes.CutPrefix(text, []byte("-"))
+	if !hasHyphen {
+		return 0
+	}
+
+	for _, c := range digits[:min(len(digits), maxNumberDigits)] {
 		if c < '0' || c > '9' {
 			break
 		}

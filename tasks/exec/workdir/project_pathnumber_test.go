@@ -8,7 +8,7 @@ import (
 func TestStoredNumberIsFoundAcrossPieces(t *testing.T) {
 	for before := searchBytes - 20; before < searchBytes+3; before++ {
 		text := strings.Repeat("x", before) + "/name-12/ name-x name-30"
-		if got := lowestNumberAfter(strings.NewReader(text), []byte("name-"), make([]byte, searchBytes)); got != 12 {
+		if got := numbersIn(strings.NewReader(text), "name", make([]byte, searchBytes)).usual; got != 12 {
 			t.Errorf("after %d bytes, the number is %d, want 12", before, got)
 		}
 	}

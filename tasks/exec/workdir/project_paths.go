@@ -34,10 +34,9 @@ type Projects struct {
 	timesShowWrites func() bool
 	canProtect      func() bool
 
-	mu       sync.Mutex
-	searches map[searchKey]*pathSearch
-	probes   map[[2]string]pathProbe // by Path and Alias
-	used     map[string]projectUse   // by Config.keyOfCaches
+	mu     sync.Mutex
+	probes map[[2]string]pathProbe // by Path and Alias
+	used   map[string]projectUse   // by Config.keyOfCaches
 }
 
 type pathProbe struct {
@@ -54,14 +53,13 @@ func NewProjects(root string, u *process.User, private []string) *Projects {
 		private:         append([]string{root, shortcutPath(root)}, private...),
 		timesShowWrites: sync.OnceValue(func() bool { return changes.TimesShowWrites(root) }),
 		canProtect:      sync.OnceValue(func() bool { return sandbox.ProbeProtection() == nil }),
-		searches:        map[searchKey]*pathSearch{},
 		probes:          map[[2]string]pathProbe{},
 		used:            map[string]projectUse{},
 	}
 }
 
 // CheckPath calls run, telling it whether the project can be mounted at the submitter's path. If it
-// can't and the task needs that path, CheckPath returns a failure instead of calling run. Whenever
+// can't, and the task needs that path or could change real files through it, CheckPath returns a failure instead of calling run. Whenever
 // the project isn't mounted, the outcome says why, and what that means for any directory that the
 // worker has at that path.
 func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx context.Context, isShown bool) tasks.Outcome) tasks.Outcome {
@@ -77,6 +75,9 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 	if lack != nil {
 		unmounted = ps.originalOf(t)
 	}
+	if err := unmounted.checkExposure(t); err != nil {
+		return unsuited(err)
+	}
 
 	out := run(withOriginal(ctx, unmounted), lack == nil)
 	if out.Cause.Is(tasks.CauseNoMount) {
@@ -85,10 +86,16 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 
 	if lack != nil {
 		cause := out.Cause.OrZero()
-		unmounted.explain(&cause, lack)
+		unmounted.explain(&cause, t, lack)
 		out.Cause = &cause
 	}
 	return out
+}
+
+// unsuited returns the outcome of an attempt for which this worker can't provide what the task would
+// see on the submitter's host. The worker then gets no more tasks of the job.
+func unsuited(why error) tasks.Outcome {
+	return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: why.Error(), Cause: &tasks.Cause{Code: tasks.CauseNoMount}}
 }
 
 // WhyNotShown returns the reason why a project can't be mounted at the submitter's path, or nil if

@@ -9,9 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -26,11 +26,18 @@ import (
 //	project-KEY-N/ROOT   an empty file with the name of the root, for FreeStablePaths
 //	project-KEY-N/task/  HOME, with the copy of the project
 //
-// N is the number found in the project's files, or else the lowest free number.
+// These are the project's usual paths. A task waits for the one that is in use in its files (see
+// package pathuse). Otherwise it prefers one that its files mention, and then the lowest free number.
+//
+// Tasks of a list that run side by side can't share a path, so they get project-KEY-side-N instead,
+// with a number above all that are in use in their files. Their results therefore never make a later
+// task wait, or lead it into another task's copy. While they run, an empty file stands at the usual
+// path unless a task holds it, so that following that path fails rather than recreates it.
 
 const (
 	stablePrefix   = "project-"
 	stableKeyChars = 12
+	sideSuffix     = "-side"
 )
 
 // These are shared by all workers in the process.
@@ -47,31 +54,41 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 		name += "-calls"
 	}
 
-	prefix := filepath.Join(filepath.Dir(cfg.Root), name)
-	var stored storedPath
+	var stored storedPaths
 	if a.Task.Callee == nil {
 		stored = storedNumbers.find(ctx, a, name)
 	}
 
-	wanted := ""
-	if stored.number > 0 {
-		wanted = fmt.Sprintf("%s-%d", prefix, stored.number)
-	}
+	prefix := filepath.Join(filepath.Dir(cfg.Root), name)
+	usual := pathKey{cfg.Root, numbered(prefix, cmp.Or(stored.used, stored.mentioned, 1))}
 
-	hasWanted, postponement := requestPath(cfg.Root, a, wanted, stored.buildFile)
-	if postponement != nil && a.Postpone != nil {
-		a.Postpone(postponement)
-		return tasks.Outcome{}
-	}
-	if postponement != nil { // the attempt can't be postponed, so it waits in its slot
-		defer postponement.End()
-		if err := awaitInSlot(ctx, a, postponement); err != nil {
+	var dir string
+	var err error
+	switch {
+	case stored.used > 0:
+		if postponed, err := awaitPath(ctx, a, usual, stored.file); postponed {
+			return tasks.Outcome{}
+		} else if err != nil {
 			return unready(ctx, err)
 		}
-		hasWanted, _ = requestPath(cfg.Root, a, wanted, stored.buildFile)
+		if dir, err = makeStablePath(usual.root, usual.dir); err != nil {
+			text := fmt.Sprintf("work directory, whose path %.200q contains", stored.file)
+			return unready(ctx, internal(text, err))
+		}
+
+	case a.SideBySide && a.Task.Callee == nil:
+		defer holders.block(usual)()
+		dir, err = claimStablePath(cfg.Root, prefix+sideSuffix, stored.highestSide+1)
+
+	default:
+		if holders.take(usual) {
+			dir, _ = makeStablePath(usual.root, usual.dir)
+		}
+		if dir == "" {
+			dir, err = claimStablePath(cfg.Root, prefix, 1)
+		}
 	}
 
-	dir, err := claimStablePath(cfg.Root, prefix, wanted, hasWanted)
 	if err != nil {
 		// Windows refuses a name that is still being removed. Any path is better than none, and
 		// RunIn reports the error if it persists.
@@ -79,38 +96,41 @@ func runAtStablePath(ctx context.Context, cfg *Config, a *tasks.Attempt, do func
 	}
 	defer endStablePath(kept.Of(ctx, a), pathKey{cfg.Root, dir}, &out)
 
-	view := View{Path: filepath.Join(dir, upperName), Sub: ProjectName}
-	return RunIn(ctx, cfg, forProject(a, false), view, func(d *Dir, s *process.Spec) tasks.Outcome {
-		if dir != cmp.Or(wanted, prefix+"-1") && a.Task.Callee == nil {
-			d.warnOfOtherCopy(name, a.Task.Project.SentAt)
-		}
-		return d.WithWarnings(do(d, s))
-	})
+	view := View{Path: filepath.Join(dir, upperName), Sub: ProjectName, isStable: true}
+	return RunIn(ctx, cfg, forProject(a, false), view, do)
 }
+
+func numbered(prefix string, number int) string { return prefix + "-" + strconv.Itoa(number) }
 
 // waitsForPath is the status of an attempt that is waiting for a stable path, as in "n2 is waiting
 // for ...".
 const waitsForPath = "is waiting for another task of this project, because %.200q contains that task's path"
 
-// requestPath takes the stable path wanted, which is stored in the attempt's files, if it is free.
-// Otherwise, if the path is stored in a build file, it returns a Postponement for waiting for it.
-// wanted and buildFile may be empty.
-func requestPath(root string, a *tasks.Attempt, wanted, buildFile string) (isTaken bool, _ *tasks.Postponement) {
-	if wanted == "" {
+// awaitPath takes the stable path that is in use in file, one of the attempt's files. If another
+// attempt holds the path, awaitPath waits for it, or else postpones the attempt and returns true.
+func awaitPath(ctx context.Context, a *tasks.Attempt, path pathKey, file string) (isPostponed bool, _ error) {
+	key := attemptKey{a.ID, a.N}
+	ready := holders.request(path, key)
+	if ready == nil {
 		return false, nil
 	}
 
-	key := attemptKey{a.ID, a.N}
-	isTaken, ready := holders.request(pathKey{root, wanted}, key, a.Slots > 0 && buildFile != "")
-	if ready == nil {
-		return isTaken, nil
+	wait := &tasks.Postponement{
+		Step:  fmt.Sprintf(waitsForPath, file),
+		Ready: ready,
+		End:   func() { holders.withdraw(path, key) },
+	}
+	if a.Postpone != nil {
+		a.Postpone(wait)
+		return true, nil
 	}
 
-	return false, &tasks.Postponement{
-		Step:  fmt.Sprintf(waitsForPath, buildFile),
-		Ready: ready,
-		End:   func() { holders.withdraw(pathKey{root, wanted}, key) },
+	if err := awaitInSlot(ctx, a, wait); err != nil {
+		wait.End()
+		return false, err
 	}
+	holders.request(path, key)
+	return false, nil
 }
 
 func awaitInSlot(ctx context.Context, a *tasks.Attempt, p *tasks.Postponement) error {
@@ -128,7 +148,8 @@ func awaitInSlot(ctx context.Context, a *tasks.Attempt, p *tasks.Postponement) e
 }
 
 // endStablePath removes the directory of an attempt that has ended, unless remains keeps it because
-// the task failed. The path becomes free once the directory is gone.
+// the task failed. The path becomes free once the directory is gone. A kept directory is given up
+// when another task needs its path.
 func endStablePath(remains *kept.Remains, held pathKey, out *tasks.Outcome) {
 	// The remains may be removed at any time, and the path must not be marked as kept after that.
 	var mu sync.Mutex
@@ -145,42 +166,24 @@ func endStablePath(remains *kept.Remains, held pathKey, out *tasks.Outcome) {
 	}, out)
 
 	mu.Lock()
-	defer mu.Unlock()
-	if !isReleased && remains != nil && kept.IsFailure(out.Code) {
-		holders.noteKept(held)
+	isKept := !isReleased && remains != nil && kept.IsFailure(out.Code)
+	isWanted := isKept && holders.noteKept(held, remains.GiveUp)
+	mu.Unlock()
+
+	if isWanted {
+		remains.GiveUp()
 	}
 }
 
-// warnOfOtherCopy adds a warning if a file of the project contains a stable path, which then
-// belongs to another task. It searches only once for each job.
-func (d *Dir) warnOfOtherCopy(name string, sentAt time.Time) {
-	search := &pathSearch{}
-	if d.cfg.Projects != nil {
-		search = d.cfg.Projects.searchOf(&tasks.Project{Path: name, SentAt: sentAt})
-	}
-	search.once.Do(func() { search.found.Store(findStoredPath(d.root, ".", [][]byte{[]byte(name + "-")})) })
-
-	if file := search.found.Load().(string); file != "" {
-		d.Warn(fmt.Sprintf("%.200q contains the path of a task that is still running or was kept by -keep-failed, "+
-			"so the result may use that task's files; hint: run one task at a time, or -exclude the file", file))
-	}
-}
-
-// claimStablePath creates an attempt's directory. It uses wanted if the attempt has taken that
-// path, and otherwise the first free path of the form prefix-N. The caller must release the path.
-func claimStablePath(root, prefix, wanted string, hasWanted bool) (string, error) {
-	if hasWanted {
-		if dir, err := makeStablePath(root, wanted); !errors.Is(err, fs.ErrExist) {
-			return dir, err
-		}
-	}
-
-	for number := 1; ; number++ {
-		numbered := fmt.Sprintf("%s-%d", prefix, number)
-		if !holders.take(pathKey{root, numbered}) {
+// claimStablePath creates an attempt's directory at the first free path of the form prefix-N, where
+// N is at least first. The caller must release the path.
+func claimStablePath(root, prefix string, first int) (string, error) {
+	for number := first; ; number++ {
+		path := pathKey{root, numbered(prefix, number)}
+		if !holders.take(path) {
 			continue
 		}
-		if dir, err := makeStablePath(root, numbered); !errors.Is(err, fs.ErrExist) {
+		if dir, err := makeStablePath(root, path.dir); !errors.Is(err, fs.ErrExist) {
 			return dir, err
 		}
 	}
@@ -217,13 +220,22 @@ func makeStablePath(root, dir string) (_ string, err error) {
 // isOfOtherRoot reports whether a stable path is marked as belonging to another root that still
 // exists. It is also true for an empty directory, which another agent may be about to mark.
 func isOfOtherRoot(dir, root string) bool {
-	entries, _ := os.ReadDir(dir)
+	entries, err := os.ReadDir(dir)
+	if err != nil && isPlaceholder(dir) {
+		return false
+	}
 
 	return len(entries) == 0 || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		other := filepath.Join(filepath.Dir(root), e.Name())
 		_, err := os.Lstat(other)
 		return e.Type().IsRegular() && other != root && err == nil
 	})
+}
+
+// isPlaceholder reports whether a stable path is occupied by the empty file that blocks it.
+func isPlaceholder(dir string) bool {
+	info, err := os.Lstat(dir)
+	return err == nil && info.Mode().IsRegular()
 }
 
 // markStablePath marks a new directory as belonging to root, and lets the task's user pass through
@@ -250,7 +262,7 @@ func FreeStablePaths(root string) {
 		}
 
 		dir := filepath.Join(parent, e.Name())
-		if _, err := os.Lstat(markOfRoot(dir, root)); err == nil {
+		if _, err := os.Lstat(markOfRoot(dir, root)); err == nil || e.Type().IsRegular() {
 			os.Rename(dir, filepath.Join(root, e.Name()))
 		}
 	}

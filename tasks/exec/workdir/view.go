@@ -80,7 +80,8 @@ type View struct {
 	// built. RunIn writes it if Keep is set, and otherwise reads it.
 	InputList string
 
-	isAhead bool // the directory is only being filled ahead of its attempt, so don't wait for disk space
+	isStable bool // Path is a stable path, on which the directory's contents don't depend
+	isAhead  bool // the directory is only being filled ahead of its attempt, so don't wait for disk space
 }
 
 // The names in the scratch directory of a view.

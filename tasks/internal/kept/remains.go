@@ -2,6 +2,7 @@ package kept
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -15,6 +16,9 @@ type Remains struct {
 	spec     *process.Spec // nil unless a directory is ready to be kept
 	paths    []string
 	cleanUps []func()
+
+	store     *Store // constant
+	isGivenUp atomic.Bool
 }
 
 type remainsKey struct{}
@@ -63,6 +67,13 @@ func (r *Remains) CleanUp(step func()) {
 		return
 	}
 	r.cleanUps = append(r.cleanUps, step)
+}
+
+// GiveUp removes the directory early, as soon as it is kept and nobody is using it. Unlike the other
+// methods, it may be called from any goroutine.
+func (r *Remains) GiveUp() {
+	r.isGivenUp.Store(true)
+	r.store.expire(func(d *dir) bool { return d.remains == r })
 }
 
 func (r *Remains) remove() {

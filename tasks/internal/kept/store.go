@@ -63,7 +63,7 @@ func NewStore(b *budget.Budget) *Store {
 func (s *Store) Run(ctx context.Context, id, run tasks.ID, t *tasks.Task, runner func(context.Context) tasks.Outcome) tasks.Outcome {
 	s.expire(func(d *dir) bool { return d.task == id }) // drop the directories of earlier attempts
 
-	r := &Remains{}
+	r := &Remains{store: s}
 	out := runner(context.WithValue(ctx, remainsKey{}, r))
 	if r.spec == nil || !IsFailure(out.Code) {
 		r.remove()
@@ -110,6 +110,11 @@ func (s *Store) keep(d *dir, period time.Duration) tasks.NotKept {
 	if limit := s.budget.Limit(); bytes > limit { // the limit depends on the entries, so d is added first
 		s.expire(d.is)
 		return tasks.NotKeptTooLarge
+	}
+
+	if d.remains.isGivenUp.Load() {
+		s.expire(d.is)
+		return tasks.NotKeptPathNeeded
 	}
 
 	s.removeIf(func(old *dir) bool { return len(s.dirs) > maxDirs && old.visitors == 0 })

@@ -24,6 +24,14 @@ func (n Notes) WithDefault(key Key, value string) Notes {
 	return n.With(key, value)
 }
 
+// WithOrWithout is like With, but removes the note if value is empty.
+func (n Notes) WithOrWithout(key Key, value string) Notes {
+	if value == "" {
+		return n.Without(key)
+	}
+	return n.With(key, value)
+}
+
 // Without returns n without some notes.
 func (n Notes) Without(keys ...Key) Notes {
 	changed := maps.Clone(n)
