@@ -159,6 +159,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Images:       m.Document.Images,
 		NoImages:     m.Document.NoImages,
 		OnlyImages:   m.Document.OnlyImages,
+		Release:      int(m.Document.Release),
 		TooOld:       checkRelease(m) != nil,
 		Roles:        words[string](m.Roles),
 		Kinds:        words[tasks.Kind](m.Document.Kinds),

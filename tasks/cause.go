@@ -22,6 +22,9 @@ const (
 	CauseResultsLost   CauseCode = "results_lost"   // the program succeeded, but its checkpoint lost files of earlier attempts
 	CauseUnreadFile    CauseCode = "unread_file"    // the attempt was lost because a file of an -image mine snapshot didn't arrive
 
+	CauseUnsuited      CauseCode = "unsuited"       // on this worker, the task wouldn't see a file outside its Project, or could change the real directory
+	CauseNoEnvironment CauseCode = "no_environment" // the worker lacks the submitter's activated virtualenv or conda environment
+
 	CauseTempLost        CauseCode = "temp_lost"        // the worker that kept a temporary input file no longer has it
 	CauseTempUnreachable CauseCode = "temp_unreachable" // the worker that keeps a temporary input file doesn't answer
 )

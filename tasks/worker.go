@@ -33,5 +33,6 @@ type Worker struct {
 	NoImages   string // a short reason why Images is empty
 	OnlyImages bool   // its policy allows programs to run only in images
 
-	TooOld bool // its release is too old for this pool, so it gets no tasks
+	Release int  // the number of its release
+	TooOld  bool // its release is too old for this pool, so it gets no tasks
 }

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/project"
+)
 
 // RetryRequest is the optional body of POST /v1/tasks/{id}/retry. Each field that is set overrides
 // the job's original setting, except the options that OptionsSpec.Apply leaves unchanged.
@@ -74,12 +77,15 @@ func RetryFilesOf(t *tasks.Task) *RetryFiles {
 type RetryProject struct {
 	Project *tasks.Project `json:"project"`
 	Parts   []InputSpec    `json:"parts"` // the contents, as packed by package tasks/project
+
+	// Findings says what the submitter has found in the files, see project.FindingsOf.
+	Findings map[string]string `json:"findings,omitempty"`
 }
 
 // RetryProjectOf returns t's project as a RetryProject. The project's parts must be t's only
 // inputs.
 func RetryProjectOf(t *tasks.Task) *RetryProject {
-	return &RetryProject{Project: t.Project, Parts: bodyOf(t).Inputs}
+	return &RetryProject{Project: t.Project, Parts: bodyOf(t).Inputs, Findings: project.FindingsOf(t)}
 }
 
 // RetryPreview answers GET /v1/tasks/{id}/retry. It describes the tasks that a retry would run.

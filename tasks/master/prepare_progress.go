@@ -46,6 +46,8 @@ type runEnvironment struct {
 	// These identify the outputs of failed setups by their last lines.
 	shownOutputs  map[string]bool // outputs that followers have received
 	storedOutputs map[string]bool // outputs that are stored in a task's result
+
+	awaited *setupFailure // set while a detached run waits to ask its workers for its environment again
 }
 
 // preparation tracks a worker's progress in preparing one attempt.

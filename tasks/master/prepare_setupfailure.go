@@ -101,6 +101,11 @@ func (a *attempt) handleSetupFailure(o *tasks.Outcome) {
 	failure := a.noteSetupFailure(o)
 	m.sched.Bar(a.seat)
 
+	if r.awaitEnvironmentLocked(failure) {
+		a.noticeSetupFailure(failure)
+		a.finish(requeue)
+		return
+	}
 	if r.mayRetrySetupLocked() {
 		m.sched.ReportIfBarred(&r.Group)
 		a.noticeSetupFailure(failure)
@@ -201,7 +206,7 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	}
 
 	cause := tasks.Cause{Code: tasks.CauseNoWorkerLeft, MissedPaths: failure.cause.OrZero().MissedPaths}
-	if failure.cause.Is(tasks.CauseNoMount) {
+	if failure.cause.Is(tasks.CauseNoMount) || failure.isUnsuited() {
 		cause = *failure.cause
 	}
 	cause.PrepareError = failure.text

@@ -56,6 +56,11 @@ func (env *runEnvironment) preparesOn(w *worker) bool {
 // noticeSetupFailure tells the followers why the worker of a gets no more tasks. If another attempt on that
 // worker may still bring the output, the notice waits for it.
 func (a *attempt) noticeSetupFailure(failure *setupFailure) {
+	if failure.isUnsuited() {
+		a.t.noticeOnlyOwnHost(failure)
+		return
+	}
+
 	r := a.t.run
 	w := a.worker()
 	send := func() {

@@ -94,6 +94,8 @@ func (t *task) queuedReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return m.quarantine.reason(t)
 	case t.Bound != nil:
 		return t.boundReason()
+	case t.environmentReason() != nil:
+		return t.environmentReason()
 	}
 	return m.sched.Wait(&t.Task, known)
 }

@@ -185,6 +185,17 @@ func (s *Scheduler) OnlyBarredLeft(t *Task) bool {
 	return !mayReturn && len(s.Barred(t)) > 0
 }
 
+// OnlySubmitterLeft reports whether the host from which t was submitted is the only matching worker
+// that its run isn't barred from.
+func (s *Scheduler) OnlySubmitterLeft(t *Task) bool {
+	for _, w := range s.workers {
+		if w != nil && t.Class.fits[w.index].idle && w.isHost(t.Group.Options.From) {
+			return !s.isBarred(t, w) && !s.HasWorker(t, Refused, w)
+		}
+	}
+	return false
+}
+
 // givesUp reports whether the queued task t must end because only barred workers are left and
 // GiveUpIfBarred was called.
 func (s *Scheduler) givesUp(t *Task) bool {

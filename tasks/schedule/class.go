@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/project"
 	"github.com/scagent/scagent/tasks/query"
 )
@@ -70,6 +71,7 @@ type key struct {
 	slots                                 int  // as in tasks.Options
 	depth                                 int  // as in tasks.Task
 	prefersMounts                         bool // prefers workers that can mount the project at its own path
+	release                               int  // the oldest release that can run the tasks, or 0 for any
 	need, ship                            string
 
 	lone       bool   // a command submitted by itself; the next three fields are set only then
@@ -109,6 +111,9 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		k.returnsFiles = sub.Task.ReturnsFiles()
 	}
 	k.prefersMounts = prefersMounts(&sub.Task)
+	if outside.Restricts(&sub.Task) {
+		k.release = outside.FirstRelease
+	}
 	if isLone(sub, group) {
 		k.lone = true
 		k.from = sub.Options.From

@@ -23,9 +23,12 @@ func isLone(sub *tasks.Submission, group tasks.ID) bool {
 
 // isSubmitter reports whether w is the host from which the tasks of c were submitted. With keepers,
 // that isn't the master's own node.
-func (c *Class) isSubmitter(w *Worker) bool {
-	if c.key.from != "" {
-		return w.ID == c.key.from
+func (c *Class) isSubmitter(w *Worker) bool { return w.isHost(c.key.from) }
+
+// isHost reports whether w is the node in tasks.Options.From, which is empty for the master's own.
+func (w *Worker) isHost(from string) bool {
+	if from != "" {
+		return w.ID == from
 	}
 	return w.IsLocal
 }

@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/files/delivery"
+	"github.com/scagent/scagent/agent/files/dependencies"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 )
 
 // Item holds the parts of a task that differ from the job's other tasks.
@@ -100,6 +102,9 @@ func (b *Builder) begin(item *Item) {
 	addDefaults(t, item.Defaults)
 	b.rebaseResults(t)
 	b.addPlaces(item)
+	if b.Project != nil && t.Project != nil {
+		outside.SetArguments(t, dependencies.OfCommand(t))
+	}
 
 	if len(item.Env) > 0 {
 		t.Env = withVariables(t.Env, item.Env)

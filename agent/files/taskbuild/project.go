@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/agent/files/delivery/saved"
+	"github.com/scagent/scagent/agent/files/dependencies"
 	"github.com/scagent/scagent/agent/files/inplace"
 	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/agent/files/projectdir"
@@ -21,6 +22,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/aspect/opaque"
 	"github.com/scagent/scagent/tasks/aspect/outputs"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/project"
 )
 
@@ -62,6 +64,9 @@ func (b *Builder) readProject() (err error) {
 	}
 
 	project.SetPathStoredIn(&b.Task, b.Listing.FindStoredPath())
+	if b.Task.Callee == nil {
+		outside.SetDependencies(&b.Task, dependencies.OfManifests(b.Listing))
+	}
 	b.Task.Project = b.Listing.Project
 	b.parts, err = b.packer.PackProject(b.Listing)
 	return err

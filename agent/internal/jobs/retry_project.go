@@ -10,7 +10,7 @@ import (
 )
 
 // newProject checks and stores the new copy of the project that came with a retry. It returns a
-// task in which only Project and Inputs (the project's parts) are set, or nil if sent is nil.
+// task in which only the project, its parts and its findings are set, or nil if sent is nil.
 func newProject(ctx context.Context, b Backend, sent *api.RetryProject) (*tasks.Task, error) {
 	if sent == nil {
 		return nil, nil
@@ -25,6 +25,7 @@ func newProject(ctx context.Context, b Backend, sent *api.RetryProject) (*tasks.
 	}
 
 	t.Project = sent.Project
+	project.SetFindings(&t, sent.Findings)
 	return &t, (&converter{ctx: ctx, b: b}).settle(&t)
 }
 
@@ -45,5 +46,6 @@ func (c *retryChanges) changeProject(t *tasks.Task) error {
 
 	*inputs = append(slices.DeleteFunc(slices.Clone(*inputs), project.IsPart), c.project.Inputs...)
 	t.Project = c.project.Project
+	project.SetFindings(t, project.FindingsOf(c.project))
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/aspect/outside"
 	"github.com/scagent/scagent/tasks/aspect/programs"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/shebang"
@@ -20,19 +22,34 @@ import (
 
 // activatedEnvironment is a set of programs that the user has put first in the shell's PATH.
 type activatedEnvironment struct {
-	dir   string
+	outside.Environment
 	title string // for messages, such as: conda environment "ml"
+
+	goesWithProject bool // with -project, it is part of the command
 
 	// onlyPython limits the environment to Python and its scripts. conda activates "base" in every
 	// shell, where it also hides common tools such as curl and xz that the user never chose.
 	onlyPython bool
 }
 
-// WarnOfActivatedEnvironment warns if the user's shell would take a program of t from a virtualenv,
-// conda or nvm, while the task looks for it in the worker's PATH. line is t.Shell without its inputs.
-func (o *Job) WarnOfActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line string) {
+// UseActivatedEnvironment makes a virtualenv or conda environment that is active in the user's shell
+// part of t, if t has a project. For other tasks and environments, it warns if the shell would take a
+// program of t from there, while the task looks for it in the worker's PATH. line is t.Shell without
+// its inputs.
+func (o *Job) UseActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line string) {
 	environments := activatedEnvironments(e.Getenv)
 	if len(environments) == 0 || o.choosesPrograms(t) {
+		return
+	}
+
+	if t.Project != nil && runtime.GOOS != "windows" { // environments have another layout there
+		o.requireEnvironments(t, line, environments)
+		environments = slices.DeleteFunc(environments, func(env activatedEnvironment) bool { return env.goesWithProject })
+	}
+
+	inheritsPath := o.Local.Private
+	inspectsHosts := !o.IsList && o.Target.Several() // as in: submit -all python3 --version
+	if inheritsPath || inspectsHosts {
 		return
 	}
 
@@ -54,27 +71,25 @@ func (o *Job) WarnOfActivatedEnvironment(e *cmdutil.Env, t *tasks.Task, line str
 // choosesPrograms reports whether the flags already say where the programs of t come from.
 func (o *Job) choosesPrograms(t *tasks.Task) bool {
 	_, hasPath := t.Env["PATH"] // it may come from the file of -task
-	inheritsPath := o.Local.Private
-	buildsEnvironment := t.Image != nil || t.Setup != nil
-	inspectsHosts := !o.IsList && o.Target.Several() // as in: submit -all python3 --version
-
-	return hasPath || o.SetsVariable("PATH") || inheritsPath || buildsEnvironment || inspectsHosts
+	return hasPath || o.SetsVariable("PATH") || t.Image != nil || t.Setup != nil
 }
 
 // activatedEnvironments returns the virtualenv, conda and nvm environments that are active in the
 // user's shell, according to its variables.
 func activatedEnvironments(getenv func(string) string) (list []activatedEnvironment) {
 	if dir := getenv("VIRTUAL_ENV"); dir != "" {
-		list = append(list, activatedEnvironment{dir: dir, title: "virtualenv " + tasks.QuoteWord(dir)})
+		env := outside.Environment{Dir: dir}
+		list = append(list, activatedEnvironment{Environment: env, title: env.Title(), goesWithProject: true})
 	}
 
 	if dir := getenv("CONDA_PREFIX"); dir != "" {
-		name := filepath.Base(cmp.Or(getenv("CONDA_DEFAULT_ENV"), dir))
-		list = append(list, activatedEnvironment{dir: dir, title: fmt.Sprintf("conda environment %q", name), onlyPython: name == "base"})
+		env := outside.Environment{Dir: dir, CondaName: cmp.Or(getenv("CONDA_DEFAULT_ENV"), dir)}
+		isBase := filepath.Base(env.CondaName) == "base"
+		list = append(list, activatedEnvironment{Environment: env, title: env.Title(), goesWithProject: !isBase, onlyPython: isBase})
 	}
 
 	if dir := getenv("NVM_BIN"); dir != "" { // such as ~/.nvm/versions/node/v22.1.0/bin
-		list = append(list, activatedEnvironment{dir: dir, title: "nvm installation " + filepath.Base(filepath.Dir(dir))})
+		list = append(list, activatedEnvironment{Environment: outside.Environment{Dir: dir}, title: "nvm installation " + filepath.Base(filepath.Dir(dir))})
 	}
 	return list
 }
@@ -82,7 +97,7 @@ func activatedEnvironments(getenv func(string) string) (list []activatedEnvironm
 // provides reports whether a program belongs to the environment. It doesn't follow links, because a
 // virtualenv's python is a link to the system's.
 func (env activatedEnvironment) provides(file string) bool {
-	if !filename.WithinOnHost(file, env.dir) {
+	if !filename.WithinOnHost(file, env.Dir) {
 		return false
 	}
 	if !env.onlyPython {

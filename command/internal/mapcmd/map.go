@@ -54,7 +54,8 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		e.NoteOf(unappendedText)
 	}
 	if _, inputSetsPath := o.each.env["PATH"]; !inputSetsPath {
-		o.WarnOfActivatedEnvironment(e, common, template.lineWithoutInputs())
+		o.UseActivatedEnvironment(e, common, template.lineWithoutInputs())
+		template.common.Notes = common.Notes
 	}
 	if o.DryRun && o.reuser == nil {
 		if err := o.ListPrograms(e); err != nil {

@@ -153,6 +153,8 @@ func TargetText(t *api.TaskStatus) string {
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
 	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved), t.Cause.Is(tasks.CauseNoMount):
 		return errorText(t)
+	case t.Cause.Is(tasks.CauseUnsuited), t.Cause.Is(tasks.CauseNoEnvironment):
+		return errorText(t)
 	case t.Reason == tasks.Exit && t.Cause.Is(tasks.CauseOverlay):
 		return printable.Text(errorWithoutWarning(t))
 	case t.Reason == tasks.Internal && lackedSpace(t):

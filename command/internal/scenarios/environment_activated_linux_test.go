@@ -50,13 +50,13 @@ func TestActivatedEnvironmentWarning(t *testing.T) {
 		p.must(os.WriteFile("f.py", []byte("def f(): pass\n"), 0o644))
 
 		for line, want := range map[string]string{
-			"submit -project python3":           python,
+			"submit -project python3":           "",
 			"submit python3":                    python,
-			"submit -project ./run":             python,
+			"submit -in run ./run":              python,
 			"submit -shell true&&python3":       python,
 			"submit -file f.py":                 python,
 			"submit -py f.py:f":                 python,
-			"map -project python3 ::: a":        python,
+			"map python3 ::: a":                 python,
 			"map -shell python3 ::: a":          python,
 			"submit sh":                         "",
 			"submit -file fixed.py":             "",
@@ -88,7 +88,7 @@ func TestKindsOfActivatedEnvironment(t *testing.T) {
 			variables     []string
 			program, want string
 		}{
-			{dir, []string{"VIRTUAL_ENV", dir}, "pytest", "pytest from your virtualenv " + tasks.QuoteWord(dir)},
+			{dir, []string{"VIRTUAL_ENV", dir}, "pytest", ""},
 			{dir, []string{"NVM_BIN", dir + "/bin"}, "node", "node from your nvm installation v22"},
 			{dir, base, "python3", `python3 from your conda environment "base"`},
 			{dir, base, "pytest", `pytest from your conda environment "base"`},

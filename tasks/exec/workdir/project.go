@@ -20,6 +20,11 @@ import (
 // the submitter's path, later steps get a copy of the task in which Project.Path is empty.
 func runInProject(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	return cfg.Projects.CheckPath(ctx, a.Task, func(ctx context.Context, isShown bool) tasks.Outcome {
+		ctx, err := cfg.checkOutside(ctx, a.Task, isShown)
+		if err != nil {
+			return process.Failure(ctx, err)
+		}
+
 		release, err := cfg.holdProject(ctx, a, isShown)
 		if err != nil {
 			return unready(ctx, err)
@@ -83,6 +88,7 @@ func (d *Dir) enterProject(ctx context.Context, t *tasks.Task, s *process.Spec) 
 		s.Env = append(s.Env, "PWD="+filepath.Join(top, p.Start))
 	}
 	if _, hasOwn := t.Env["PATH"]; !hasOwn {
+		activate(ctx, t, s)
 		prependToPath(s.Env, top, p.Programs)
 	}
 

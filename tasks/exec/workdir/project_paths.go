@@ -76,7 +76,7 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 		unmounted = ps.originalOf(t)
 	}
 	if err := unmounted.checkExposure(t); err != nil {
-		return unsuited(err)
+		return process.Failure(ctx, unsuited(tasks.CauseUnsuited, err))
 	}
 
 	out := run(withOriginal(ctx, unmounted), lack == nil)
@@ -90,12 +90,6 @@ func (ps *Projects) CheckPath(ctx context.Context, t *tasks.Task, run func(ctx c
 		out.Cause = &cause
 	}
 	return out
-}
-
-// unsuited returns the outcome of an attempt for which this worker can't provide what the task would
-// see on the submitter's host. The worker then gets no more tasks of the job.
-func unsuited(why error) tasks.Outcome {
-	return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: why.Error(), Cause: &tasks.Cause{Code: tasks.CauseNoMount}}
 }
 
 // WhyNotShown returns the reason why a project can't be mounted at the submitter's path, or nil if

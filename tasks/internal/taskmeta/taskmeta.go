@@ -34,6 +34,13 @@ const (
 	KeepsChanges Key = "scagent-keep-changes"
 )
 
+// These belong to package outside. Each is a list in JSON.
+const (
+	OutsideArguments    Key = "scagent-outside-arguments"
+	OutsideDependencies Key = "scagent-outside-dependencies"
+	Activated           Key = "scagent-activated"
+)
+
 // These belong to package opaque.
 const (
 	Function    Key = "scagent-function" // the name that task lists display for a call
