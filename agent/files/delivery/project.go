@@ -185,17 +185,21 @@ func (r *Receiver) openAside(dir string, sent *tasks.Project) *inplace.Directory
 	return r.asides[dir]
 }
 
-// noteChangedMeanwhile returns a warning about local files that changed while the job was running,
-// and so look newer than its results. It checks only the last project version that was opened.
-func (r *Receiver) noteChangedMeanwhile() []note.Note {
+// settleChangedMeanwhile deals with local files that changed while the job was running, and returns a
+// warning about them. It checks only the last project version that was opened.
+func (r *Receiver) settleChangedMeanwhile() []note.Note {
 	if len(r.states) == 0 {
 		return nil
 	}
 
-	changed := r.states[len(r.states)-1].dir.ChangedMeanwhile()
-	if changed.Count == 0 {
+	meanwhile := r.states[len(r.states)-1].dir.SettleChangedMeanwhile()
+	if meanwhile.Changed.Count == 0 {
 		return nil
 	}
-	return []note.Note{note.New(note.ChangedMeanwhile, "the job's results don't reflect later local changes to %s; "+
-		"hint: if you use a tool like make, touch the changed sources and delete the changed build products", changed)}
+
+	hint := "if you use a tool like make, touch the changed sources and delete the changed build products"
+	if meanwhile.AreTouched {
+		hint = "if any of them are build products, delete them"
+	}
+	return []note.Note{note.New(note.ChangedMeanwhile, "the job's results don't reflect later local changes to %s; hint: %s", meanwhile.Changed, hint)}
 }

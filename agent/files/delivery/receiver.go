@@ -191,7 +191,7 @@ func (r *Receiver) Finish(ctx context.Context, received *api.RunSummary) ([]note
 	if received != nil {
 		r.sendRunReceipt(ctx, received)
 	}
-	return slices.Concat(r.repeats.summary(), r.noteChangedMeanwhile(), r.takeKeptNote()), nil
+	return slices.Concat(r.repeats.summary(), r.settleChangedMeanwhile(), r.takeKeptNote()), nil
 }
 
 // shownID returns the ID by which the user knows the job of t. A job with a single task goes by

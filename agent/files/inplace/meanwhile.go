@@ -6,7 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/tasks/store/changes"
@@ -14,55 +14,87 @@ import (
 )
 
 // Results are backdated to the time of submission, so that make notices a source file that was
-// edited while the job ran. But then a target that was built in the meantime, from an older version
-// of a result, looks up to date. No single time is right for both cases, so ChangedMeanwhile finds
-// such files for a warning.
+// edited while the job ran. That leaves two cases:
+//
+//   - A target that was built here in the meantime, from an older version of a result, looks up to
+//     date. It can't be told from a source, so the user gets a warning.
+//   - Ninja also compares a source with the time in its log, which isn't backdated. So the source is
+//     touched.
 
-// maxSearchedEntries limits how many entries ChangedMeanwhile examines, since it also searches
-// directories that weren't uploaded.
-const maxSearchedEntries = 400_000
-
-// ChangedMeanwhile returns the files that this user or another job has written between the submission and the last result.
-func (d *Directory) ChangedMeanwhile() (changed filetree.NameList) {
-	top, err := os.Stat(d.top)
-	if err != nil || d.lastArrival.IsZero() || d.isAside {
-		return changed
-	}
-
-	searched := 0
-	for dirs := []string{"."}; len(dirs) > 0 && searched < maxSearchedEntries; dirs = dirs[1:] {
-		entries := d.visibleEntries(dirs[0])
-		searched += len(entries)
-
-		for _, e := range entries {
-			switch name := path.Join(dirs[0], e.Name()); {
-			case e.IsDir() && changes.StampOf(e).Device == changes.StampOf(top).Device:
-				dirs = append(dirs, name)
-			case d.wasWrittenMeanwhile(name, e):
-				changed.Add(name)
-			}
-		}
-	}
-	return changed
+// Meanwhile describes the files that this user or another job has written between the submission
+// and the last result.
+type Meanwhile struct {
+	Changed    filetree.NameList
+	AreTouched bool // all that may be sources were touched, so Ninja will notice them
 }
 
-// visibleEntries returns the sorted entries of a directory, except for hidden files and
-// __pycache__, which programs write for their own use.
-func (d *Directory) visibleEntries(dir string) []fs.FileInfo {
-	f, err := os.Open(filepath.Join(d.top, dir))
-	if err != nil {
-		return nil
+// SettleChangedMeanwhile finds the files that were written during the job. If the job has returned
+// a Ninja log, it touches those that may be sources. Call it once, after the last delivery.
+func (d *Directory) SettleChangedMeanwhile() (m Meanwhile) {
+	if d.lastArrival.IsZero() || d.isAside {
+		return m
 	}
-	defer f.Close()
 
-	entries, _ := f.Readdir(-1) // after an error, use the entries that were read
-	entries = slices.DeleteFunc(entries, func(e fs.FileInfo) bool { return strings.HasPrefix(e.Name(), ".") || e.Name() == "__pycache__" })
-	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
-	return entries
+	var returnedLogs, otherLogs []string
+	for name, isWritten := range d.written {
+		if isWritten && path.Base(name) == ninjaLogName {
+			returnedLogs = append(returnedLogs, name)
+		}
+	}
+
+	changed := map[string]*local.File{}
+	local.Search(d.top, func(name string, info fs.FileInfo) {
+		switch {
+		case info.Name() == ninjaLogName && !d.written[name]:
+			otherLogs = append(otherLogs, name)
+		case !local.IsHidden(info) && d.wasWrittenMeanwhile(name, info):
+			m.Changed.Add(name)
+			changed[name] = local.With(local.Paths{}, filepath.Join(d.top, name), info)
+		}
+	})
+
+	if len(changed) > 0 && len(returnedLogs) > 0 {
+		m.AreTouched = d.touchSources(changed, append(returnedLogs, otherLogs...))
+	}
+	return m
+}
+
+// touchSources makes the changed files that no Ninja log lists as outputs newer than every step in
+// the logs. They keep their order, and stay older than anything written after the last result. It
+// returns false if it had to skip a file that may be a source.
+func (d *Directory) touchSources(changed map[string]*local.File, logs []string) (isComplete bool) {
+	builds, err := d.readNinjaLogs(logs)
+	if err != nil {
+		return false
+	}
+	isComplete = true
+
+	var sources []string
+	for name, f := range changed {
+		switch {
+		case builds.outputs[name]:
+		case f.Maker(d.ledger) != nil: // another job's result must stay older than the edits that it lacks
+			isComplete = false
+		default:
+			sources = append(sources, name)
+		}
+	}
+	slices.SortFunc(sources, func(a, b string) int { return changed[a].ModTime().Compare(changed[b].ModTime()) })
+
+	touched := builds.last
+	for i, name := range sources {
+		if i == 0 || changed[name].ModTime().After(changed[sources[i-1]].ModTime()) {
+			touched = touched.Add(local.TimeStep)
+		}
+		if err := os.Chtimes(filepath.Join(d.top, name), time.Time{}, touched); err != nil {
+			isComplete = false
+		}
+	}
+	return isComplete
 }
 
 func (d *Directory) wasWrittenMeanwhile(name string, info fs.FileInfo) bool {
-	if !changes.StampOf(info).LastChange().After(d.project.SentAt) || !info.Mode().IsRegular() || !local.IsMine(info) {
+	if !changes.StampOf(info).LastChange().After(d.project.SentAt) || !local.IsMine(info) {
 		return false
 	}
 	if d.written[name] || slices.Contains(d.project.Logs, name) {

@@ -3,7 +3,10 @@
 package scenarios
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -49,4 +52,80 @@ func TestOlderJobReplacesNoResultOfNewerOneInCache(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (p *projectPool) timeOf(name string) time.Time {
+	p.t.Helper()
+	info, err := os.Stat(name)
+	p.must(err)
+	return info.ModTime()
+}
+
+// wantOrder checks that each of the named files is newer than the one before it.
+func (p *projectPool) wantOrder(names ...string) {
+	p.t.Helper()
+	for i, name := range names[1:] {
+		if before, got := p.timeOf(names[i]), p.timeOf(name); !got.After(before) {
+			p.t.Errorf("%s has the time %v, want one after %v, the time of %s", name, got, before, names[i])
+		}
+	}
+}
+
+// ninjaLog returns a log in which the outputs were built at the given time.
+func ninjaLog(built time.Time, outputs ...string) []byte {
+	log := []byte("# ninja log v5\n")
+	for _, output := range outputs {
+		log = fmt.Appendf(log, "0\t1\t%d\t%s\tabc\n", built.UnixNano(), output)
+	}
+	return log
+}
+
+func TestSourcesEditedDuringNinjaBuildAreTouched(t *testing.T) {
+	for name, lead := range map[string]time.Duration{"same clock": 0, "worker's clock is ahead": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			inProjectPool(t, func(t *testing.T, p *projectPool) {
+				p.edit("write,build/build.ninja write,schema write,unchanged write,release/build.ninja")
+				p.must(os.WriteFile("release/.ninja_log", ninjaLog(time.Unix(1e9, 0), "app"), 0o644))
+				log := filepath.Join(p.dir, "log")
+
+				var built time.Time
+				untouched := map[string]time.Time{}
+				p.meanwhile = func() {
+					p.edit("write,schema,new write,build/schema write,generated write,absolute write,release/app")
+					p.edit("write,later")
+					for _, name := range []string{"unchanged", "build/schema", "generated", "absolute", "release/app"} {
+						untouched[name] = p.timeOf(name)
+					}
+
+					p.edit("write,../clock")
+					built = p.timeOf("../clock").Add(lead)
+					p.must(os.WriteFile(log, ninjaLog(built, "schema", "../generated", p.top+"/absolute"), 0o644))
+				}
+				said := p.says(0, "submit -q -project edit pause copy,build/.ninja_log,"+log, "if any of them are build products")
+
+				if strings.Contains(said, "touch") {
+					t.Errorf("the user is still asked to touch files: %s", said)
+				}
+				if got := p.timeOf("schema"); !got.After(built) {
+					t.Errorf("the edited source has the time %v, want one after %v", got, built)
+				}
+				p.wantOrder("schema", "later")
+				for name, want := range untouched {
+					if got := p.timeOf(name); !got.Equal(want) {
+						t.Errorf("%s was touched", name)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestNothingIsTouchedUnlessJobReturnsNinjaLog(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,.ninja_log write,source")
+		p.meanwhile = func() { p.edit("write,source,new"); p.edit("write,.mark") }
+
+		p.says(0, "submit -q -project edit pause write,result", "touch the changed sources")
+		p.wantOrder("source", ".mark")
+	})
 }

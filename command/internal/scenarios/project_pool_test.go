@@ -123,6 +123,12 @@ func applyStep(dir, step string) error {
 	switch words[0] {
 	case "write":
 		return applyWrite(name, []byte(value))
+	case "copy": // from an absolute path
+		content, err := os.ReadFile(value)
+		if err != nil {
+			return err
+		}
+		return applyWrite(name, content)
 	case "large":
 		return os.WriteFile(name, bytes.Repeat([]byte(value), 1<<20), 0o644)
 	case "noise": // it depends on the name, and does not compress

@@ -185,6 +185,9 @@ func (f *File) asResult() ledger.Result {
 // LastChange returns when the contents, the name or the mode of f last changed.
 func (f *File) LastChange() time.Time { return changes.StampOf(f.FileInfo).LastChange() }
 
+// TimeStep separates two modification times that must differ. Common file systems store finer times.
+const TimeStep = time.Microsecond
+
 // maxWriteDelay is the most by which a file's modification time and change time differ after an
 // ordinary write.
 const maxWriteDelay = 5 * time.Millisecond
