@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -23,6 +24,7 @@ func (d *outputs) commit() {
 
 	d.each(d.stageHardLink, isHardLink)
 	d.each(d.makeDirectory, func(f *arrival) bool { return f.Mode.IsDir() && !isParent[f.Name] })
+	d.dateResults()
 	d.syncChangedInputs()
 	d.each(d.move, func(f *arrival) bool { return f.Mode.IsRegular() })
 
@@ -98,6 +100,7 @@ func (d *outputs) finishDirectory(f *arrival) {
 		os.Chmod(at, mode)
 	}
 	if isNew || d.committed && f.isWanted && !d.task.Reused {
-		os.Chtimes(at, f.ModTime, f.ModTime)
+		modTime := earlierOf(f.ModTime, cmp.Or(d.latest, f.ModTime))
+		os.Chtimes(at, modTime, modTime)
 	}
 }

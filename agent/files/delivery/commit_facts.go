@@ -73,6 +73,10 @@ func (s *subject) holds(fact decide.Fact) bool {
 		return s.d.r.isClaimed(s.to.path)
 	case decide.InCache:
 		return isInCache(s.Path)
+	case decide.AsArriving:
+		if s.compared != nil && s.compared.IsCurrent() {
+			return s.isAsCompared
+		}
 	case decide.WasSent:
 		return s.wasSent()
 	case decide.AsSent:
@@ -140,7 +144,7 @@ func (s *subject) mayBeEdited() bool {
 	case isSource && (!in.isGuessed || here.ModTime().After(s.ModTime)):
 		return true
 	}
-	return here.HasTimeOfWrite() && here.ModTime().After(in.At)
+	return here.HasTimeOfWrite() && here.ModTime().After(in.At) && !s.Holds(decide.AsDelivered)
 }
 
 // differs reports whether the local file's contents differ from the result, or its mode differs and

@@ -153,11 +153,6 @@ func (d *outputs) save(s *subject, decision decide.Decision) error {
 }
 
 func (d *outputs) write(s *subject) error {
-	if d.task.Reused && s.Mode.IsRegular() { // with the result's old time, make would miss the change
-		os.Chtimes(s.staged, time.Now(), time.Now()) // if the file is missing, the rename reports it
-		s.Arriving = local.At(local.Paths{}, s.staged)
-	}
-
 	if isSymbolicLink(s.arrival) && s.Present != nil && s.Present.IsDir() {
 		os.Remove(s.to.path) // a link may replace an empty directory
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/files/delivery/ledger"
@@ -26,7 +27,8 @@ type outputs struct {
 	inputs   sentInputs
 	paths    *pathFinder
 
-	committed bool // commit has run, so the download was complete
+	committed bool      // commit has run, so the download was complete
+	latest    time.Time // no result may be newer; zero unless dateResults found files
 	done      ledger.Delivery
 	rights    local.Rights
 	placed    local.Placed

@@ -87,12 +87,13 @@ type Receiver struct {
 	repeats    repeats
 	currentDir string // the real path of ".", cached by absolute
 
-	swept        map[string]bool // directories already cleared of killed commands' temporary files
-	states       []projectState
-	asides       map[string]*inplace.Directory // directories outside the project that receive its files, by path
-	returnedDirs map[string]bool               // directories that noteOldFiles has checked
-	saidOldFiles bool
-	names        localNames // the local names given to results so far
+	swept         map[string]bool // directories already cleared of killed commands' temporary files
+	states        []projectState
+	asides        map[string]*inplace.Directory // directories outside the project that receive its files, by path
+	returnedDirs  map[string]bool               // directories that noteOldFiles has checked
+	inputSearches map[string]*inputSearch       // the last search of each uploaded directory, by path
+	saidOldFiles  bool
+	names         localNames // the local names given to results so far
 }
 
 // Tally counts what a Receiver has done.
@@ -112,11 +113,12 @@ type Tally struct {
 // New returns a Receiver with the given configuration.
 func New(c Config) *Receiver {
 	r := &Receiver{
-		cfg:          c,
-		ledger:       ledger.Open(),
-		swept:        map[string]bool{},
-		asides:       map[string]*inplace.Directory{},
-		returnedDirs: map[string]bool{},
+		cfg:           c,
+		ledger:        ledger.Open(),
+		swept:         map[string]bool{},
+		asides:        map[string]*inplace.Directory{},
+		returnedDirs:  map[string]bool{},
+		inputSearches: map[string]*inputSearch{},
 	}
 
 	if _, err := os.Lstat(filepath.Join(c.Dir, projectdir.OwnCacheName)); err == nil { // an earlier command saved files in Dir

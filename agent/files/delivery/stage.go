@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/delivery/local"
 	"github.com/scagent/scagent/agent/files/delivery/note"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/reuse/digest"
@@ -55,6 +56,10 @@ type arrival struct {
 	// The remaining fields aren't used for projects.
 	to        destination
 	isPartial bool // its path has filetree.FailedSuffix
+
+	// dateResults compares the file with the one at its destination, and stores the answer here.
+	compared     *local.File
+	isAsCompared bool
 }
 
 func newStage(r *Receiver, t *api.TaskStatus, s site) *stage {

@@ -54,19 +54,21 @@ func TestOlderJobReplacesNoResultOfNewerOneInCache(t *testing.T) {
 	}
 }
 
-func (p *projectPool) timeOf(name string) time.Time {
-	p.t.Helper()
+func modTimeOf(t *testing.T, name string) time.Time {
+	t.Helper()
 	info, err := os.Stat(name)
-	p.must(err)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return info.ModTime()
 }
 
-// wantOrder checks that each of the named files is newer than the one before it.
-func (p *projectPool) wantOrder(names ...string) {
-	p.t.Helper()
+// wantTimesInOrder checks that each of the named files is newer than the one before it.
+func wantTimesInOrder(t *testing.T, names ...string) {
+	t.Helper()
 	for i, name := range names[1:] {
-		if before, got := p.timeOf(names[i]), p.timeOf(name); !got.After(before) {
-			p.t.Errorf("%s has the time %v, want one after %v, the time of %s", name, got, before, names[i])
+		if before, got := modTimeOf(t, names[i]), modTimeOf(t, name); !got.After(before) {
+			t.Errorf("%s has the time %v, want one after %v, the time of %s", name, got, before, names[i])
 		}
 	}
 }
@@ -94,11 +96,11 @@ func TestSourcesEditedDuringNinjaBuildAreTouched(t *testing.T) {
 					p.edit("write,schema,new write,build/schema write,generated write,absolute write,release/app")
 					p.edit("write,later")
 					for _, name := range []string{"unchanged", "build/schema", "generated", "absolute", "release/app"} {
-						untouched[name] = p.timeOf(name)
+						untouched[name] = modTimeOf(t, name)
 					}
 
 					p.edit("write,../clock")
-					built = p.timeOf("../clock").Add(lead)
+					built = modTimeOf(t, "../clock").Add(lead)
 					p.must(os.WriteFile(log, ninjaLog(built, "schema", "../generated", p.top+"/absolute"), 0o644))
 				}
 				said := p.says(0, "submit -q -project edit pause copy,build/.ninja_log,"+log, "if any of them are build products")
@@ -106,12 +108,12 @@ func TestSourcesEditedDuringNinjaBuildAreTouched(t *testing.T) {
 				if strings.Contains(said, "touch") {
 					t.Errorf("the user is still asked to touch files: %s", said)
 				}
-				if got := p.timeOf("schema"); !got.After(built) {
+				if got := modTimeOf(t, "schema"); !got.After(built) {
 					t.Errorf("the edited source has the time %v, want one after %v", got, built)
 				}
-				p.wantOrder("schema", "later")
+				wantTimesInOrder(t, "schema", "later")
 				for name, want := range untouched {
-					if got := p.timeOf(name); !got.Equal(want) {
+					if got := modTimeOf(t, name); !got.Equal(want) {
 						t.Errorf("%s was touched", name)
 					}
 				}
@@ -126,6 +128,6 @@ func TestNothingIsTouchedUnlessJobReturnsNinjaLog(t *testing.T) {
 		p.meanwhile = func() { p.edit("write,source,new"); p.edit("write,.mark") }
 
 		p.says(0, "submit -q -project edit pause write,result", "touch the changed sources")
-		p.wantOrder("source", ".mark")
+		wantTimesInOrder(t, "source", ".mark")
 	})
 }
