@@ -99,8 +99,8 @@ func TestSourcesEditedDuringNinjaBuildAreTouched(t *testing.T) {
 						untouched[name] = modTimeOf(t, name)
 					}
 
-					p.edit("write,../clock")
-					built = modTimeOf(t, "../clock").Add(lead)
+					p.edit("")
+					built = p.timeOnDisk().Add(lead)
 					p.must(os.WriteFile(log, ninjaLog(built, "schema", "../generated", p.top+"/absolute"), 0o644))
 				}
 				said := p.says(0, "submit -q -project edit pause copy,build/.ninja_log,"+log, "if any of them are build products")

@@ -218,15 +218,17 @@ func filesBelow(dir string) string {
 // conflictDir also matches the entry of that directory, which is private.
 var conflictDir = regexp.MustCompile(`(\.scagent-conflicts/\w+\(700\)/ )?\.scagent-conflicts/\w+/`)
 
+// timeOnDisk returns the time that a file gets if it is written now.
+func (p *projectPool) timeOnDisk() time.Time {
+	probe := filepath.Join(p.dir, "clock")
+	os.WriteFile(probe, []byte("x"), 0o644) // the next call fails too
+	info, _ := os.Stat(probe)
+	return info.ModTime()
+}
+
 // edit applies steps to the project, in a later tick of the disk's clock than all before.
 func (p *projectPool) edit(steps string) {
-	probe := filepath.Join(p.dir, "clock")
-	now := func() time.Time {
-		os.WriteFile(probe, []byte("x"), 0o644) // the next call fails too
-		info, _ := os.Stat(probe)
-		return info.ModTime()
-	}
-	for began := now(); now().Sub(began) < 10*time.Millisecond; {
+	for began := p.timeOnDisk(); p.timeOnDisk().Sub(began) < 10*time.Millisecond; {
 		suite.PauseInRealTime()
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/internal/filetimes"
 	"github.com/scagent/scagent/tasks/store/changes"
 )
 
@@ -40,10 +41,12 @@ func (d *Dir) recordProject(ctx context.Context, p *tasks.Project) (*projectBase
 	mayHaveFuture := !d.layout.isKept() || d.layout.dir.HasTimesAfter(now)
 	if now.Before(p.SentAt) && mayHaveFuture {
 		recent := now.Add(-time.Second) // leaves time for a million steps of rankStep
-		if times.hasPlan() {            // planned times must not become older than the last task's build products
+		latest := now
+		if times.hasPlan() { // planned times must not become older than the last task's build products
 			recent = now
+			latest = now.Add(filetimes.MaxLead)
 		}
-		if hasNewTimes, err = moveIntoPast(d.root, recent, now); err != nil {
+		if hasNewTimes, err = moveIntoPast(d.root, recent, latest); err != nil {
 			return nil, err
 		}
 	}

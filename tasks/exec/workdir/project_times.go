@@ -44,10 +44,10 @@ func (r ranking) of(t time.Time) time.Time {
 	return r.after.Add(time.Duration(rank+1) * rankStep)
 }
 
-// moveIntoPast makes sure that no file or directory below root is newer than now. If any is, it
+// moveIntoPast makes sure that no file or directory below root is newer than latest. If any is, it
 // gives all entries that are newer than recent a time just after recent, in the same order, and
 // returns true.
-func moveIntoPast(root *os.Root, recent, now time.Time) (hasMoved bool, _ error) {
+func moveIntoPast(root *os.Root, recent, latest time.Time) (hasMoved bool, _ error) {
 	times := map[string]time.Time{}
 	hasFuture := false
 
@@ -55,7 +55,7 @@ func moveIntoPast(root *os.Root, recent, now time.Time) (hasMoved bool, _ error)
 		info, err := e.Info()
 		if err == nil && e.Type() != fs.ModeSymlink && info.ModTime().After(recent) {
 			times[name] = info.ModTime()
-			hasFuture = hasFuture || info.ModTime().After(now)
+			hasFuture = hasFuture || info.ModTime().After(latest)
 		}
 	})
 	if err != nil || !hasFuture {

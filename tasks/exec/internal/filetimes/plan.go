@@ -14,6 +14,8 @@ const (
 	// step separates two times that must differ. Common file systems store finer times.
 	step = int64(time.Microsecond)
 
+	second = int64(time.Second)
+
 	// maxRounding is how much the submitter's file system may round a time down, as FAT does.
 	maxRounding = int64(2 * time.Second)
 
@@ -24,6 +26,10 @@ const (
 	// resultLifetime is how long a result is remembered if it hasn't become part of the project.
 	resultLifetime = int64(30 * 24 * time.Hour)
 )
+
+// MaxLead is the most by which Plan dates an edit into the worker's future. That happens if the last
+// task ended in the same second, and the margin is for the steps that keep the files in order.
+const MaxLead = 2 * time.Second
 
 // File is a file or directory in an upload.
 type File struct {
@@ -90,18 +96,20 @@ func (r *Record) NoteEnd(began, end int64, results map[string]Result) {
 
 // Plan chooses File.Shown for every file of a job, and then records that job as the latest one.
 func (r *Record) Plan(job Job) {
-	earlier := map[string]File{}
+	earlier := map[string]*File{}
 	for _, part := range r.Parts {
 		for _, f := range part.Files {
-			earlier[f.Name] = f
+			earlier[f.Name] = &f
 		}
 	}
 
 	// A task may still be running, or the worker's clock may have been set back.
 	if r.LastEnd == 0 {
-		r.LastEnd = job.Began - int64(time.Second)
+		r.LastEnd = job.Began - second
 	}
 	r.LastEnd = min(r.LastEnd, job.Began)
+
+	editTime := r.editTime(earlier)
 
 	var all, changed []*File
 	names := map[string]bool{}
@@ -110,11 +118,11 @@ func (r *Record) Plan(job Job) {
 			f := &part.Files[i]
 			names[f.Name] = true
 
-			before, isKnown := earlier[f.Name]
-			if isKnown && f.isSameAs(&before) {
-				r.planUnchanged(f, &before)
+			before := earlier[f.Name]
+			if before != nil && f.isSameAs(before) {
+				r.planUnchanged(f, before)
 			} else {
-				r.planChanged(f, &job, isKnown && f.hasOtherContents(&before))
+				r.planChanged(f, before, &job, editTime)
 				changed = append(changed, f)
 			}
 			all = append(all, f)
@@ -122,7 +130,7 @@ func (r *Record) Plan(job Job) {
 	}
 
 	r.followRestored(changed, &job)
-	keepOrder(slices.DeleteFunc(all, func(f *File) bool { return f.Unordered }))
+	keepOrder(slices.DeleteFunc(all, func(f *File) bool { return f.Unordered }), job.Began)
 
 	isCrowded := len(r.Results) > 2*project.MaxFiles
 	maps.DeleteFunc(r.Results, func(name string, result Result) bool {
@@ -131,6 +139,24 @@ func (r *Record) Plan(job Job) {
 	r.SentAt = job.SentAt
 	r.Parts = job.Parts
 	r.Ends = nil
+}
+
+// nextSecond returns the first time that looks later than t to tools that compare whole seconds,
+// such as Apple's make.
+func nextSecond(t int64) int64 { return t - t%second + second }
+
+// editTime returns the earliest time that makes a file look edited since the last task.
+func (r *Record) editTime(earlier map[string]*File) int64 {
+	first := nextSecond(r.LastEnd)
+
+	// The last job's edits may have that time already, and Ninja remembers the times that it saw.
+	t := first
+	for _, f := range earlier {
+		if f.Shown >= t && f.Shown < first+second {
+			t = f.Shown + step
+		}
+	}
+	return t
 }
 
 func (f *File) isSameAs(o *File) bool { return f.Sent == o.Sent && !f.hasOtherContents(o) }
@@ -144,14 +170,14 @@ func (r *Record) planUnchanged(f, before *File) {
 	// A job from before the edit may have kept running, and built the old version since.
 	for began, end := range r.Ends {
 		if began < f.EditedAt {
-			f.Shown = max(f.Shown, min(end, r.LastEnd)+step)
+			f.Shown = max(f.Shown, nextSecond(min(end, r.LastEnd)))
 		}
 	}
 }
 
 // planChanged plans a file that is new, or whose time or contents differ from the last job's.
-// isReplaced is true if the last job had a file of that name with different contents.
-func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
+// before is the last job's file of that name, or nil.
+func (r *Record) planChanged(f, before *File, job *Job, editTime int64) {
 	f.Shown = f.Sent
 	f.EditedAt = 0
 	f.Unordered = false
@@ -159,6 +185,8 @@ func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 	result, wasBuilt := r.Results[f.Name]
 	isFirstJob := r.SentAt == 0
 	isBackdated := r.isBackdated(f)
+	isReplaced := before != nil && f.hasOtherContents(before)
+	isLatestJob := job.SentAt >= r.SentAt // false if an older job is repeated, or the user's clock was set back
 
 	switch {
 	case f.Sent > job.SentAt+maxScanTime:
@@ -169,13 +197,14 @@ func (r *Record) planChanged(f *File, job *Job, isReplaced bool) {
 		f.Shown = r.LastEnd + step
 	case isFirstJob, isBackdated && !isReplaced: // nothing can have been built from another version
 	case isBackdated && wasBuilt: // an old build product, which must not look newer than its sources
+	case isBackdated && isReplaced && isLatestJob && f.Sent < before.Sent: // the user chose an older date, and make would heed it locally
 	default:
-		r.planEdit(f, job)
+		r.planEdit(f, job, editTime)
 
-		// An older version that was restored with its old time, as by mv or cp -p, must not make
-		// every file that was saved after it look edited too. If this job is a repeat of an older
-		// one, however, those files may be the sources from which f was built.
-		f.Unordered = isBackdated && job.SentAt >= r.SentAt
+		// A newer version that came with an old time, as from tar or cp -p, must not make every
+		// file that was saved after it look edited too. If this job is a repeat of an older one,
+		// however, those files may be the sources from which f was built.
+		f.Unordered = isBackdated && isLatestJob
 	}
 }
 
@@ -197,19 +226,22 @@ func (r *Record) followRestored(changed []*File, job *Job) {
 	for _, f := range later {
 		f.Unordered = r.isBackdated(f)
 	}
-	keepOrder(later)
+	keepOrder(later, job.Began)
 }
 
 // isBackdated reports whether a changed file's time is earlier than the last job, which means that
 // the user can't have just saved it.
 func (r *Record) isBackdated(f *File) bool { return f.Sent < r.SentAt-maxRounding }
 
-func (r *Record) planEdit(f *File, job *Job) {
-	if f.Sent <= r.LastEnd || f.Sent > job.Began {
-		f.Shown = r.LastEnd + step
-	}
-	if !f.IsDir { // a directory's time changes whenever a result is downloaded into it
+func (r *Record) planEdit(f *File, job *Job, editTime int64) {
+	if f.IsDir { // a directory's time changes whenever a result is downloaded into it
+		editTime = r.LastEnd + step
+	} else {
 		f.EditedAt = job.Began
+	}
+
+	if f.Sent < editTime || f.Sent > job.Began {
+		f.Shown = editTime
 	}
 }
 
@@ -220,8 +252,9 @@ func (result Result) isDeliveredAs(f *File) bool {
 }
 
 // keepOrder raises the files' Shown times until each file is newer than all files with an earlier
-// Sent time. It sorts files by Sent.
-func keepOrder(files []*File) {
+// Sent time. A raised file that was sent with a later second gets a later second too, unless that
+// is after now. It sorts files by Sent.
+func keepOrder(files []*File, now int64) {
 	slices.SortFunc(files, func(a, b *File) int { return cmp.Compare(a.Sent, b.Sent) })
 
 	var ofEarlier, ofAll *File // the newest file so far: among those with an earlier Sent, and among all
@@ -231,6 +264,9 @@ func keepOrder(files []*File) {
 		}
 		if ofEarlier != nil && f.Shown <= ofEarlier.Shown {
 			f.Shown = ofEarlier.Shown + step
+			if next := nextSecond(ofEarlier.Shown); f.Sent >= nextSecond(ofEarlier.Sent) && next <= now {
+				f.Shown = next
+			}
 		}
 		if ofAll == nil || f.Shown > ofAll.Shown {
 			ofAll = f

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-const second = int64(time.Second)
-
 // desk simulates a user's directory and one worker, whose clock is ahead by skew.
 type desk struct {
 	t     *testing.T
 	store Store
 	now   int64 // by the user's clock
 	skew  int64
+	pace  int64 // how long each action takes
+	unit  int64 // what make rounds times down to
 	files map[string]File
 
 	products map[string]product // kept on the worker, by the name of their source
@@ -33,7 +33,7 @@ type task struct {
 func withClocks(t *testing.T, test func(*desk)) {
 	for _, skew := range []time.Duration{0, time.Hour, -time.Hour, 3 * time.Second, -3 * time.Second} {
 		t.Run(skew.String(), func(t *testing.T) {
-			d := &desk{t: t, store: Store(t.TempDir()), now: 1e9 * second, skew: int64(skew)}
+			d := &desk{t: t, store: Store(t.TempDir()), now: 1e9 * second, skew: int64(skew), pace: second, unit: 1}
 			d.files = map[string]File{}
 			d.products = map[string]product{}
 			d.save("a")
@@ -44,7 +44,7 @@ func withClocks(t *testing.T, test func(*desk)) {
 }
 
 func (d *desk) tick() (onWorker int64) {
-	d.now += second
+	d.now += d.pace
 	return d.now + d.skew
 }
 
@@ -88,7 +88,7 @@ func (d *desk) start() *task {
 // make builds the sources that are newer than their products, and returns their names.
 func (d *desk) make(k *task) (built string) {
 	for _, name := range []string{"a", "b"} {
-		if p, exists := d.products[name]; !exists || k.files[name].Shown > p.written {
+		if p, exists := d.products[name]; !exists || k.files[name].Shown/d.unit > p.written/d.unit {
 			d.products[name] = product{k.files[name].Sum, d.tick()}
 			built += name
 		}
@@ -160,6 +160,7 @@ func TestEditIsBuiltAfterOlderJobHasEnded(t *testing.T) {
 
 func TestRestoredFileIsBuiltAlone(t *testing.T) {
 	withClocks(t, func(d *desk) {
+		d.backdate("a", 48*time.Hour)
 		d.wantBuilt("ab")
 		d.save("a")
 		d.backdate("a", 24*time.Hour)
@@ -205,7 +206,7 @@ func TestProductInProjectKeepsItsPlaceAmongSources(t *testing.T) {
 }
 
 func TestTimesStayIfNothingRequiresOthers(t *testing.T) {
-	d := &desk{t: t, store: Store(t.TempDir()), now: 1e9 * second, files: map[string]File{}}
+	d := &desk{t: t, store: Store(t.TempDir()), now: 1e9 * second, pace: second, files: map[string]File{}}
 	d.save("a")
 	d.end(d.start())
 
@@ -233,6 +234,7 @@ func TestDamagedRecordIsIgnored(t *testing.T) {
 
 func TestRestoredFilesKeepTheirOrder(t *testing.T) {
 	withClocks(t, func(d *desk) {
+		d.backdate("a", 72*time.Hour)
 		d.wantBuilt("ab")
 
 		// b is generated from a. It gets a later time, but the same contents.
@@ -246,6 +248,89 @@ func TestRestoredFilesKeepTheirOrder(t *testing.T) {
 				d.t.Errorf("the times are %+v, want b to be newer", k.files)
 			}
 			d.end(k)
+		}
+	})
+}
+
+func TestFileWithOlderDateKeepsIt(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.wantBuilt("ab")
+		d.save("a")
+		d.backdate("a", 24*time.Hour)
+
+		if f := d.start().files["a"]; f.Shown != f.Sent {
+			d.t.Errorf("a has moved by %v", time.Duration(f.Shown-f.Sent))
+		}
+	})
+}
+
+func TestEditOfFileFromTheFutureIsBuilt(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.backdate("a", -24*time.Hour)
+		k := d.start()
+		d.save("a")
+		d.make(k)
+		d.end(k)
+		d.wantBuilt("a")
+	})
+}
+
+func TestEditIsBuiltByMakeThatComparesWholeSeconds(t *testing.T) {
+	for _, isDuringJob := range []bool{true, false} {
+		withClocks(t, func(d *desk) {
+			d.pace = second / 100
+			d.unit = second
+
+			k := d.start()
+			if isDuringJob {
+				d.save("a")
+			}
+			d.make(k)
+			d.end(k)
+			if !isDuringJob {
+				d.save("a")
+			}
+
+			k = d.start()
+			if built := d.make(k); built != "a" {
+				d.t.Errorf("the job builds %q, want a", built)
+			}
+			if lead := time.Duration(k.files["a"].Shown - k.job.Began); lead > time.Second {
+				d.t.Errorf("the edit is %v in the future", lead)
+			}
+		})
+	}
+}
+
+func TestEditsWithinOneSecondGetRisingTimes(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		d.pace = second / 100
+		d.end(d.start())
+
+		var last int64
+		for _, name := range []string{"a", "a", "b", "a"} {
+			d.save(name)
+			k := d.start()
+			if k.files[name].Shown <= last {
+				d.t.Errorf("%s has the time %d, want one after %d", name, k.files[name].Shown, last)
+			}
+			last = k.files[name].Shown
+			d.end(k)
+		}
+	})
+}
+
+func TestEditsDuringJobStayInDifferentSeconds(t *testing.T) {
+	withClocks(t, func(d *desk) {
+		k := d.start()
+		d.save("b") // a product that was built here
+		d.save("a")
+		d.now += 10 * second
+		d.end(k)
+		d.now += 10 * second
+
+		if files := d.start().files; files["a"].Shown/second <= files["b"].Shown/second {
+			d.t.Errorf("the times are %+v, want a in a later second", files)
 		}
 	})
 }
