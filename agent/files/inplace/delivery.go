@@ -173,7 +173,7 @@ func (v *delivery) takeUnsynced() []string {
 }
 
 func (v *delivery) addProblem(name string, err error) {
-	if errors.Is(err, conflict(decide.OfOtherTask)) {
+	if errors.Is(err, conflict(decide.OfOtherTask)) || err == conflict(decide.SameAddition) {
 		v.rivalled = append(v.rivalled, name)
 	}
 
@@ -185,8 +185,11 @@ func (v *delivery) addProblem(name string, err error) {
 	}
 
 	text := fmt.Sprintf("%.200q %v", name, err)
-	if err == conflict(decide.OfOtherTask) { // not errors.Is, to exclude removals, which wrap it
+	switch err { // not errors.Is, to exclude removals, which wrap it
+	case conflict(decide.OfOtherTask):
 		text = fmt.Sprintf("tasks wrote different contents to %.200q", name)
+	case conflict(decide.SameAddition):
+		text = fmt.Sprintf("tasks appended the same text to %.200q, and it was added only once", name)
 	}
 	v.problems = append(v.problems, text)
 }

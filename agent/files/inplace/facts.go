@@ -59,6 +59,8 @@ func (s *subject) holds(fact decide.Fact) bool {
 	case decide.IsGitIndex:
 		_, below := gitdir.Split(s.name)
 		return below != "" && gitdir.KindOf(below, false) == gitdir.Index
+	case decide.IsLockFile:
+		return isLockFile(s.name)
 	case decide.SentBeside:
 		return s.Sent != nil && s.Sent.Added
 	case decide.AsCovered:
@@ -99,4 +101,15 @@ func (v *delivery) isInCache(name string) bool {
 		}
 	}
 	return false
+}
+
+// lockFilePatterns match the names of package managers' lock files, such as Cargo.lock and
+// pnpm-lock.yaml.
+var lockFilePatterns = []string{"*.lock", "*.lockfile", "*-lock.*", "*.lock.*", "go.sum", "go.work.sum", "go.mod"}
+
+func isLockFile(name string) bool {
+	return slices.ContainsFunc(lockFilePatterns, func(pattern string) bool {
+		matches, _ := path.Match(pattern, path.Base(name)) // the patterns are valid
+		return matches
+	})
 }

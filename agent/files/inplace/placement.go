@@ -80,7 +80,6 @@ func (v *delivery) carryOut(d decide.Decision, e *Entry, s *subject) error {
 	case decide.Append:
 		return v.append(e, s)
 	case decide.Refresh:
-		v.decided.Add(d, e.Name)
 		return v.refresh(e, s)
 	case decide.Skip, decide.Keep:
 		v.decided.Add(d, e.Name)

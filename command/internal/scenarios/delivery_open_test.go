@@ -96,8 +96,6 @@ func TestTasksThatShareFileAreToldTheCure(t *testing.T) {
 	inProjectPool(t, func(t *testing.T, p *projectPool) {
 		p.edit("write,log,a")
 
-		p.says(0, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `the same text to "log", and it was added only once`+"\nscagent: hint: give each task")
-		p.wantFiles("log=aT")
 		p.says(125, "map -q -project edit append,log,{} ::: x y", "give each task its own file")
 	})
 }

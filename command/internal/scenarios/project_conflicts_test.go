@@ -45,3 +45,38 @@ func versionsBelow(place string) (versions []string) {
 	})
 	return versions
 }
+
+func TestTasksThatAppendTheSameTextConflict(t *testing.T) {
+	for _, sent := range []string{"a", ""} {
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			p.edit("write,log," + sent)
+
+			said := p.says(125, "map -q -project edit append,log,T mkdir,{} rm,{} ::: x y z", `tasks appended the same text to "log"`)
+			if !strings.Contains(said, "give each task its own file") {
+				t.Errorf("the message lacks the remedy:\n%s", said)
+			}
+			p.wantFiles(strings.ReplaceAll("CONFLICT/log=? CONFLICT/log=? log=?", "?", sent+"T"))
+		})
+	}
+}
+
+func TestTasksThatWriteTheSameContentsDoNotConflict(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,app,old write,go.sum,a write,d/Cargo.lock,a write,cache/CACHEDIR.TAG write,cache/index,a")
+
+		p.run(0, "map -project edit write,new,1 write,app,rebuilt append,go.sum,b append,d/Cargo.lock,b append,cache/index,b mkdir,{} rm,{} ::: x y z")
+		p.wantFiles("app=rebuilt cache/CACHEDIR.TAG= cache/index=ab d/Cargo.lock=ab go.sum=ab new=1")
+	})
+}
+
+func TestRetryMayAppendWhatItsFailedAttemptDid(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,log,a")
+		ready := filepath.Join(p.dir, "ready")
+		p.run(1, "submit -project -always edit append,log,T copy,copy,%s", ready)
+
+		p.must(os.WriteFile(ready, nil, 0o644))
+		p.run(0, "retry -wait last")
+		p.wantFiles("copy= log=aT")
+	})
+}

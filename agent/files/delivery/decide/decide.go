@@ -97,7 +97,10 @@ var changeRules = []rule{
 	{when(WasSent, HasAddition), Append, ""},
 	{when(WasSent, OpenForAppending, OnlyExtended), Append, ""},
 
-	{when(WasSent, ChangedSinceSent, FromOtherTask, AsArriving, OnlyExtended), Refresh, SameAddition},
+	// If tasks append the same text, one copy isn't the local result. But tools may well regenerate
+	// caches and lock files with an entry added at the end, and a retry repeats its failed attempt.
+	{when(WasSent, ChangedSinceSent, FromOtherTask, AsArriving, OnlyExtended,
+		not(IsLockFile), not(InCache), not(FromFailedAttempt)), Conflict, SameAddition},
 	{when(AsArriving), Refresh, ""},
 	{when(ArrivesAsSent), Refresh, ""},
 

@@ -49,6 +49,7 @@ const (
 
 	// Facts about the file's name.
 	IsGitIndex // it is the index of a nested clone
+	IsLockFile // it is a package manager's list of versions or checksums
 
 	// Git LFS. A task has no copy of the LFS store, so git checks out pointers instead of files.
 	ArrivesAsPointer // the arriving version is an LFS pointer

@@ -30,7 +30,6 @@ var sentences = []sentence{
 	{decide.Keep, decide.OfOtherTask, Superseded, "several tasks changed %s, and only the first change was applied; hint: to stage the other tasks' files, run git add again"},
 	{decide.Keep, decide.OnlyPointer, LFSPointer, "kept your version of %s, because the task returned only a Git LFS pointer; hint: tasks don't get your LFS store, so check out such files locally"},
 	{decide.Write, decide.OnlyPointer, LFSPointer, "the task created Git LFS pointers instead of real files: %s; hint: tasks don't get your LFS store, so check out such files locally"},
-	{decide.Refresh, decide.SameAddition, CountsOnce, "several tasks appended the same text to %s, and it was added only once; hint: " + SameFileHint},
 }
 
 func (s sentence) decision() decide.Decision {

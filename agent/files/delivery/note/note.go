@@ -24,7 +24,6 @@ const (
 	Kept                         // a local file or directory was kept
 	Removed                      // says where removed files were backed up
 	StaysOpen                    // a file wasn't removed, because it is open
-	CountsOnce                   // several tasks appended the same text, which was added once
 	Superseded                   // the result of a newer job, or of another task, was kept
 	ChangedMeanwhile             // local files are newer than the results
 	Partial                      // some changes of a failed task are missing
