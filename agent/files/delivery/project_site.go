@@ -66,7 +66,7 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	}
 	s.each(func(f *arrival) error { return p.stageLink(s, f) }, isSymbolicLink)
 
-	c := &inplace.Changes{Task: idOf(s.task), Index: s.task.Index, HasFailed: p.hasFailed, IsAlways: p.isAlways, Formers: s.formers}
+	c := &inplace.Changes{Task: idOf(s.task), Run: s.task.Run, Index: s.task.Index, HasFailed: p.hasFailed, IsAlways: p.isAlways, Formers: s.formers}
 	for _, f := range c.Formers {
 		f.Removed = f.Removed && len(p.origin.Outputs) == 0
 	}

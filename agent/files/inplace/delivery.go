@@ -72,7 +72,7 @@ func (d *Directory) apply(stage string, c *Changes) (Report, error) {
 	defer root.Close()
 
 	v := &delivery{Directory: d, Changes: c, disk: newDisk(root), stage: stage, isSynced: c.needsSyncs()}
-	v.done = ledger.Delivery{Task: c.Task, SentAt: d.project.SentAt, Project: d.project, IsAlways: c.IsAlways}
+	v.done = ledger.Delivery{Task: c.Task, Run: c.Run, SentAt: d.project.SentAt, Project: d.project, IsAlways: c.IsAlways}
 	v.formers = map[string]*filetree.Former{}
 	v.covered = map[string]*filetree.Former{}
 	v.arriving = map[string]bool{}

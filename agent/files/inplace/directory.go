@@ -86,7 +86,8 @@ func (d *Directory) Top() string { return d.top }
 // from which an interrupted delivery is finished.
 type Changes struct {
 	Task  tasks.ID
-	Index int // the task's index in its job, which a retry shares
+	Run   tasks.ID // zero in the records of earlier releases
+	Index int      // the task's index in its job, which a retry shares
 
 	Entries []Entry // a directory precedes its entries
 	Formers []*filetree.Former

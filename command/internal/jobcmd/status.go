@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/delivery"
 	"github.com/scagent/scagent/command/internal/cmdmsg"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -48,6 +49,10 @@ func printStatusJSON(ctx context.Context, e *cmdutil.Env, cl *client.Client, id 
 	}
 
 	warnOfData(e, run.Tasks)
+	if conflict := delivery.ConflictOfTasks(run.Tasks...); conflict != "" {
+		e.Warn("%s", conflict)
+	}
+
 	if len(run.Tasks) == 1 && run.Tasks[0].ID == id { // the id of a task
 		return e.WriteJSON(&run.Tasks[0])
 	}
@@ -71,16 +76,16 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 		run.Waits = withListedID(run.Waits, &last)
 		loadAttempts(ctx, cl, run.Tasks[:min(len(run.Tasks), maxShown)], nil)
 		saved, _ := cl.Checkpoints(ctx, id) // the status is useful without them
-		return formatRun(&run, &report, saved, usages, time.Now(), width), nil
+		return formatRun(&run, &report, saved, usages, delivery.ConflictOfJob(&run), time.Now(), width), nil
 	}
 
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
 	t.Waits = withListedID(t.Waits, &last)
-	return formatTask(&t, &run, &report, usages[t.ID], time.Now(), width), err
+	return formatTask(&t, &run, &report, usages[t.ID], delivery.ConflictOfTasks(t), time.Now(), width), err
 }
 
 // messageFields are the fields that contain scagent's own messages.
-var messageFields = []string{"Ended with", "Cancelled", "Notice", "Note", "Hint", "Waits", "Missing", "Left out", "Not saved", "Failed run"}
+var messageFields = []string{"Ended with", "Conflict", "Cancelled", "Notice", "Note", "Hint", "Waits", "Missing", "Left out", "Not saved", "Failed run"}
 
 // terminalLabels replaces some labels with clearer ones on a terminal. Piped output keeps the
 // original labels, because scripts may look for them.
@@ -95,8 +100,8 @@ func jobLabel(width int) string {
 	return "Job"
 }
 
-// formatTask returns all fields of a task except its output. usage may be nil.
-func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usage *api.TaskUsage, now time.Time, width int) string {
+// formatTask returns all fields of a task except its output. usage may be nil, and conflict empty.
+func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usage *api.TaskUsage, conflict string, now time.Time, width int) string {
 	b := &render.Fields{}
 	if isWholeJob := t.ID == run.Run || t.Index == 0 && !run.Several; width > 0 && isWholeJob {
 		b.Add("Job", t.ID.String()) // the ID that submit printed
@@ -113,6 +118,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, report *api.Report, usa
 	addEnvironment(b, t)
 	b.Add("State", string(t.State)+render.If(t.Stopping, ", stopping"))
 	b.Add("Phase", string(t.Phase))
+	b.Add("Conflict", conflict)
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
 		b.Add("Ended with", endText(t, width))
@@ -220,7 +226,7 @@ const maxShown = 20
 
 // formatRun formats the status of a job with several tasks: its progress, the reasons for failures,
 // and a table of tasks. saved contains the tasks that have checkpoints.
-func formatRun(r *api.RunOverview, report *api.Report, saved []api.TaskStatus, usages render.Usages, now time.Time, width int) string {
+func formatRun(r *api.RunOverview, report *api.Report, saved []api.TaskStatus, usages render.Usages, conflict string, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add(jobLabel(width), r.Run.String())
 	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))
@@ -236,6 +242,7 @@ func formatRun(r *api.RunOverview, report *api.Report, saved []api.TaskStatus, u
 	}
 	b.Add("State", string(top.StateOf(&r.RunSummary)))
 	b.Add("Tasks", taskTotals(&r.RunSummary, now))
+	b.Add("Conflict", conflict)
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}

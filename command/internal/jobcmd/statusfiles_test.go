@@ -30,7 +30,7 @@ func TestStatusNamesFilesOfTree(t *testing.T) {
 		"Files: an archive of 900000 bytes. Download it with: scagent": {Name: ".", Type: api.TypeTree, Size: 900000, Blob: "ab"},
 		"File: plain (3 bytes)":                                        {Name: "plain", Size: 3},
 	} {
-		text := formatTask(&api.TaskStatus{Outputs: []api.OutputStatus{out}}, &api.RunOverview{}, &api.Report{}, nil, time.Now(), 0)
+		text := formatTask(&api.TaskStatus{Outputs: []api.OutputStatus{out}}, &api.RunOverview{}, &api.Report{}, nil, "", time.Now(), 0)
 		if got := strings.Join(strings.Fields(text), " "); !strings.Contains(got, want) {
 			t.Errorf("the status is %q, want %q", got, want)
 		}

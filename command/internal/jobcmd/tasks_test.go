@@ -48,14 +48,14 @@ func TestTasksTable(t *testing.T) {
 
 func TestStatusDoesNotDenyInterruptedAttempt(t *testing.T) {
 	task := api.TaskStatus{Attempts: []api.AttemptStatus{{Attempt: 1, Worker: "n2"}}}
-	if got := formatTask(&task, &api.RunOverview{}, &api.Report{}, nil, time.Now(), 0); strings.Contains(got, "not started yet") {
+	if got := formatTask(&task, &api.RunOverview{}, &api.Report{}, nil, "", time.Now(), 0); strings.Contains(got, "not started yet") {
 		t.Errorf("the status is %q, although an attempt has started", got)
 	}
 }
 
 func TestStatusShowsAttempt(t *testing.T) {
 	for n, want := range map[uint32]string{0: "not started yet", 1: "1", 3: "3"} {
-		text := formatTask(&api.TaskStatus{Attempt: n}, &api.RunOverview{}, &api.Report{}, nil, time.Now(), 0)
+		text := formatTask(&api.TaskStatus{Attempt: n}, &api.RunOverview{}, &api.Report{}, nil, "", time.Now(), 0)
 		if got := strings.Join(strings.Fields(text), " "); !strings.HasSuffix(got, "Attempt: "+want) {
 			t.Errorf("the status of attempt %d is %q, want %q", n, got, want)
 		}

@@ -53,6 +53,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 		}
 	case err != nil:
 		n.Tally.Bad++
+		n.Tally.unwritten++
 		n.addLine(index, cmdmsg.Error, label+": "+printable.Text(err.Error()))
 		if n.Several {
 			n.reported = err

@@ -13,9 +13,9 @@ func (n *Tally) SuggestRetry(p cmdmsg.Printer, job tasks.ID) {
 
 // SuggestNextSteps prints a hint on how to see a job's failures. Unless howToRerun is empty, a
 // second hint says how to rerun them. It prints nothing if no task has failed, not counting
-// cancelled tasks.
+// cancelled tasks or those whose files weren't written, which a retry wouldn't run.
 func (n *Tally) SuggestNextSteps(p cmdmsg.Printer, job tasks.ID, howToRerun string) {
-	failed := n.Bad - n.Cancelled
+	failed := n.Bad - n.Cancelled - n.unwritten
 	if failed == 0 {
 		return
 	}

@@ -86,7 +86,8 @@ func WhyCancelled(t *api.TaskStatus) string {
 type Tally struct {
 	Good, Bad, Cancelled int
 
-	notSetUp int // the tasks in Bad whose setup failed
+	notSetUp  int // the tasks in Bad whose setup failed
+	unwritten int // the tasks in Bad that succeeded, but whose files weren't all written
 }
 
 func (n *Tally) Add(t *api.TaskStatus) {

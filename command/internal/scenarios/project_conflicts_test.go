@@ -80,3 +80,33 @@ func TestRetryMayAppendWhatItsFailedAttemptDid(t *testing.T) {
 		p.wantFiles("copy= log=aT")
 	})
 }
+
+func TestStatusShowsConflict(t *testing.T) {
+	inProjectPool(t, func(t *testing.T, p *projectPool) {
+		p.edit("write,a,old")
+		id := p.runDetached("-project", "write,a,its")
+		p.edit("write,a,mine")
+		if said := p.run(0, "status %s", id); strings.Contains(said, "Conflict") {
+			t.Errorf("before the delivery, the status is:\n%s", said)
+		}
+
+		p.run(125, "attach %s", id)
+		p.says(0, "status "+id, `"a" was changed locally`)
+		p.says(0, "status -json "+id, `"a" was changed locally`)
+	})
+}
+
+func TestConflictInListIsNoFailureToRetry(t *testing.T) {
+	for _, count := range []int{2, 1001} { // the overview of the larger job lists none of its tasks
+		inProjectPool(t, func(t *testing.T, p *projectPool) {
+			inputs := "write,a,1 write,a,2" + strings.Repeat(" pause", count-2)
+			p.meanwhile = func() {}
+			p.run(0, "map -detach -project edit {} ::: %s", inputs)
+
+			if said := p.run(125, "attach last"); strings.Contains(said, "scagent retry") {
+				t.Errorf("attach suggests a retry:\n%s", said)
+			}
+			p.says(0, "status last", `tasks wrote different contents to "a"`)
+		})
+	}
+}

@@ -60,6 +60,7 @@ type Delivery struct {
 	Destination string // identifies where the files were written, if there is no project
 
 	Project  *tasks.Project // nil if the task has no project
+	Run      tasks.ID       // the run of the task; may be zero
 	Conflict string         // the text of the conflict error, if any
 	IsAlways bool           // the task has failed, and these are all its changes
 	Failed   []FailedFile   // the files that a failed task returned to a project
@@ -110,6 +111,10 @@ func (d *Delivery) lines() []line {
 		lines = append(lines, failed)
 	}
 
+	if d.IsWhole && d.Conflict != "" && !d.Run.IsZero() {
+		lines = append(lines, line{time: d.Run.Time(), Keys: []string{conflictKey(d.Run)}, Value: d.Conflict})
+	}
+
 	if d.IsWhole {
 		keys := []string{taskKey(d.Task), destinationKey(d.Task, d.Destination)}
 		if d.IsAlways {
@@ -121,6 +126,8 @@ func (d *Delivery) lines() []line {
 }
 
 func taskKey(task tasks.ID) string { return keyOf("task", task) }
+
+func conflictKey(run tasks.ID) string { return keyOf("conflict", run) }
 
 func alwaysKey(task tasks.ID) string { return keyOf("always", task) }
 
@@ -160,6 +167,18 @@ func (l *Ledger) Applied(task tasks.ID, p *tasks.Project) (conflict string, foun
 // one for the same task.
 func (l *Ledger) AppliedAlways(task tasks.ID) (conflict string, found bool) {
 	return l.find(task.Time(), alwaysKey(task))
+}
+
+// ConflictOfTask returns the error text of a task's delivery, or "" unless it had a conflict.
+func (l *Ledger) ConflictOfTask(task tasks.ID) string {
+	conflict, _ := l.find(task.Time(), taskKey(task))
+	return conflict
+}
+
+// ConflictOfRun returns the error text of the last conflict among the tasks of a run, or "".
+func (l *Ledger) ConflictOfRun(run tasks.ID) string {
+	conflict, _ := l.find(run.Time(), conflictKey(run))
+	return conflict
 }
 
 // HasFailedFile reports whether a failed task has returned the file version f to project p.
