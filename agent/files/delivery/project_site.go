@@ -64,12 +64,13 @@ func (p *projectSite) stageChanges(ctx context.Context, s *stage) (*inplace.Chan
 	if err := p.screenRepositories(s); err != nil {
 		return nil, err
 	}
+	for _, f := range s.formers {
+		f.Removed = f.Removed && len(p.origin.Outputs) == 0
+	}
+	p.keepWorkingVirtualenvs(s)
 	s.each(func(f *arrival) error { return p.stageLink(s, f) }, isSymbolicLink)
 
 	c := &inplace.Changes{Task: idOf(s.task), Run: s.task.Run, Index: s.task.Index, HasFailed: p.hasFailed, IsAlways: p.isAlways, Formers: s.formers}
-	for _, f := range c.Formers {
-		f.Removed = f.Removed && len(p.origin.Outputs) == 0
-	}
 	s.each(func(f *arrival) error { return addEntry(c, f) }, func(*arrival) bool { return true })
 
 	_, err := s.report()

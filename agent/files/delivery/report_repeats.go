@@ -11,15 +11,18 @@ import (
 // a large job could produce one.
 const maxDecidedNotes = 100
 
-// repeats filters the notes from note.Decided. It drops duplicates, and only counts the notes
-// beyond maxDecidedNotes.
+// repeats filters the notes from note.Decided and those about virtualenvs. It drops duplicates, and
+// only counts the notes beyond maxDecidedNotes.
 type repeats struct {
 	said    map[string]bool
 	omitted int
 }
 
 func (r *repeats) filter(notes []note.Note) []note.Note {
-	return slices.DeleteFunc(notes, func(n note.Note) bool { return n.IsDecided() && !r.admits(n) })
+	return slices.DeleteFunc(notes, func(n note.Note) bool {
+		mayRepeat := n.IsDecided() || n.Code == note.KeptVirtualenv
+		return mayRepeat && !r.admits(n)
+	})
 }
 
 func (r *repeats) admits(n note.Note) bool {

@@ -33,6 +33,7 @@ const (
 	Replaced                     // a directory replaced a symbolic link from an earlier task
 	SavedInDoubt                 // like Saved, but the task may not have done all its work
 	LFSPointer                   // a task returned Git LFS pointers instead of files
+	KeptVirtualenv               // a task's changes would have broken a local virtualenv, and were dropped
 )
 
 // New returns a note with a formatted text.
