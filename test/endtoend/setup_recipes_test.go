@@ -5,7 +5,6 @@ package endtoend
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,20 +13,7 @@ import (
 )
 
 func TestRecipeForUvRuns(t *testing.T) {
-	suite.Long(t)
-	need(t, "/usr/bin/python3")
-	uv, err := exec.LookPath("uv")
-	if err != nil {
-		t.Skip("uv is not installed")
-	}
-
-	// The user of the tasks may be unable to reach the installed program.
-	h := newLab(t).hosts(1)[0]
-	tools := newProject(h)
-	tools.sh("install -m 755 " + uv + " .")
-	tools.write("dep-1.0.0-py3-none-any.whl", wheel(t, "1.0.0"))
-	h.Env = append(h.Env, systemPath+":"+tools.dir)
-	h.agent()
+	h, tools := startWithUV(t)
 
 	p := newProject(h)
 	pipToolchain.sources(p, "uv")

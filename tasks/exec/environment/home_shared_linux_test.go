@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-const sharedFiles = ".cache/go-build/x .cache/pip/x .cache/uv/x go/pkg/mod/x .npm/x .cargo/registry/x .cargo/.package-cache .cargo/.package-cache-mutate"
+const sharedFiles = ".cache/go-build/x .cache/pip/x .cache/uv/x .local/share/uv/python/x go/pkg/mod/x .npm/x .cargo/registry/x .cargo/.package-cache .cargo/.package-cache-mutate"
 
 // writing returns a shell command that creates the named files in HOME.
 func writing(names string) string { return `cd; for f in ` + names + `; do echo >$f || exit; done` }
@@ -147,6 +147,38 @@ func TestUVGetsTheRealPathOfItsCache(t *testing.T) {
 		setting := w.print(`read line <~/.config/uv/uv.toml; echo $line`)
 		dir := strings.TrimPrefix(setting, "cache-dir = ")
 		w.want("if [ ! -h "+dir+" ] && [ "+dir+" -ef ~/.cache/uv ]; then echo real; fi", "real")
+	})
+}
+
+func TestUVsPythonsHaveOnePathInAllProjects(t *testing.T) {
+	const line = "echo $UV_PYTHON_INSTALL_DIR"
+
+	w := newProjectWorker(t, workerKind{})
+	dir := w.print("echo python >~/.local/share/uv/python/x; " + line)
+	w.project += "2"
+	w.want(line+"; cat $UV_PYTHON_INSTALL_DIR/x", dir+" python")
+
+	w.kind.setup = "mkdir -p ~/.local/share/uv/python" // uv must find the setup's Pythons
+	w.want(line, "")
+}
+
+func TestTasksShareTheLocksOfUVsScripts(t *testing.T) {
+	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
+		run := func(line string) string {
+			a := w.attempt(line)
+			a.Task.Inputs = []tasks.Input{input("tools/a.py", "# /// script\n# ///\n"), input("plain.py", "pass\n")}
+			printed, _ := w.run(a, func() {})
+			return printed
+		}
+
+		want := "shared"
+		if !w.kind.mounts { // each copy has another path, and so another environment
+			want = ""
+		}
+		run(`echo >$TMPDIR/other; for f in $TMPDIR/uv-*.lock; do echo shared >>$f; done`)
+		if got := run(`for f in $TMPDIR/*; do if read line <$f; then echo $line; fi; done`); got != want {
+			t.Errorf("the next task reads %q in its TMPDIR, want %q", got, want)
+		}
 	})
 }
 

@@ -3,7 +3,6 @@ package environment
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -87,7 +86,7 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 // enter makes s run inside the image: it adds the image to s.Box and the image's variables to
 // s.Env. Variables that the attempt sets take precedence.
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
-	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
+	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: d.ImageScratch()}
 	s.Box.Image.HostDirs = img.hostDirs
 	s.Box.Image.Private = img.private
 	s.Box.Image.Caches = d.Caches()

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/internal/dircache"
 	"github.com/scagent/scagent/tasks/store/budget"
 )
@@ -45,6 +46,7 @@ type homeCaches struct {
 type entryUse struct {
 	holders int           // the number of heldCaches
 	shared  []sharedCache // the caches that the project shares; nil until its first task starts
+	scripts inlineScripts // has its own mutex
 }
 
 // NewHomeCaches returns the value of Config.HomeCaches. The user of the tasks must be able to reach dir.
@@ -170,6 +172,14 @@ func labelOfCaches(t *tasks.Task, label string) string {
 
 func (h *heldCaches) files() string       { return dircache.Kept(h.project.Dir()) }
 func (h *heldCaches) sharedFiles() string { return dircache.Kept(h.shared.Dir()) }
+
+// sharedShown returns the path at which a task sees the shared entry's files.
+func (h *heldCaches) sharedShown(t *tasks.Task) string {
+	if t.Image != nil {
+		return sandbox.SharedCachesDir
+	}
+	return h.sharedFiles()
+}
 
 // home returns the path at which a task sees its HOME if its project is mounted and it has no setup
 // or image. The path is the same for all such tasks of the project, because compilers rebuild a

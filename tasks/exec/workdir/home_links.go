@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/project"
 )
 
 // cachePlace is a path in a task's HOME that is linked to a persistent cache.
@@ -23,14 +24,26 @@ type cachePlace struct {
 	isLock   bool   // a lock file, which the tool creates itself
 	isCommon bool   // a directory such as ~/.cache, in which each tool has its own cache
 	system   string // the GOOS that it applies to, or "" for all
+
+	// variable, if set, gives the tool the cache's real path, because HOME's path may change.
+	// If a task has that variable or one in movedBy, it has chosen another place.
+	variable string
+	movedBy  []string
 }
 
-var goModules = cachePlace{inHome: "go/pkg/mod", name: "go"}
+var (
+	// Go recompiles a module when its path changes.
+	goModules = cachePlace{inHome: "go/pkg/mod", name: "go", variable: "GOMODCACHE", movedBy: []string{"GOPATH", "GOENV"}}
+
+	// Virtualenvs contain the path of their Python.
+	uvPythons = cachePlace{inHome: ".local/share/uv/python", name: project.PythonCache, variable: "UV_PYTHON_INSTALL_DIR", movedBy: []string{"XDG_DATA_HOME"}}
+)
 
 var cachePlaces = []cachePlace{
 	{inHome: ".cache", name: "cache", isCommon: true},
 	{inHome: "Library/Caches", name: "library", isCommon: true, system: "darwin"},
 	goModules,
+	uvPythons,
 	{inHome: ".npm", name: "npm"},
 	{inHome: ".gradle/caches", name: "gradle"},
 	{inHome: ".gradle/wrapper", name: "gradle-wrapper"},
@@ -66,7 +79,12 @@ type mixedPlace struct {
 // must be self-contained.
 func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	held := heldCachesOf(ctx)
-	if held == nil || d.isOfSetup() || t.HostHome {
+	if held == nil || d.isOfSetup() {
+		return
+	}
+
+	d.shareUVLocks(held, t)
+	if t.HostHome {
 		return
 	}
 
@@ -77,20 +95,17 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 	l.sharedPath = held.sharedFiles()
 	d.caches = l
 
-	sharedShown := l.sharedPath
 	if t.Image != nil {
 		l.shown = sandbox.CachesDir
-		sharedShown = sandbox.SharedCachesDir
 	}
-	held.linkShared(sharedShown, d.path, d.cfg.User)
+	held.linkShared(held.sharedShown(t), d.path, d.cfg.User)
 
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)
 
-		// Go recompiles a module when its path changes, and HOME's path may change. An image may
-		// have its own modules, so leave it alone.
-		if isLinked && place == goModules && t.Image == nil && !movesGoModules(t, s.Env) {
-			s.Env = append(s.Env, "GOMODCACHE="+l.resolve(place.name))
+		// An image may have its own files for the tool, so leave it alone.
+		if isLinked && place.variable != "" && t.Image == nil && !place.isMoved(t, s.Env) {
+			s.Env = append(s.Env, place.variable+"="+l.resolve(place.name))
 		}
 	}
 	l.linkMixed()
@@ -107,11 +122,11 @@ func (l *homeLinks) resolve(name string) string {
 	return path.Join(l.shown, name)
 }
 
-// movesGoModules reports whether the task or its worker has chosen another place for the modules of Go.
-func movesGoModules(t *tasks.Task, env []string) bool {
+// isMoved reports whether the task or its worker has chosen another place for the cache.
+func (p cachePlace) isMoved(t *tasks.Task, env []string) bool {
 	return HasVariable(t.Env, "HOME") || slices.ContainsFunc(env, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
-		return name == "GOMODCACHE" || name == "GOPATH" || name == "GOENV"
+		return name == p.variable || slices.Contains(p.movedBy, name)
 	})
 }
 

@@ -34,6 +34,7 @@ func sharedCaches() []sharedCache {
 		{inProject: userCacheDir() + "/go-build"},
 		{inProject: userCacheDir() + "/pip"},
 		{inProject: uvCache},
+		{inProject: uvPythons.name},
 		{inProject: "npm"},
 		{inProject: "cargo"},
 		{inProject: "cargo.lock", isLock: true},

@@ -164,6 +164,9 @@ func (d *Dir) makeView() error {
 // only on a Dir that RunIn created.
 func (d *Dir) Scratch() string { return d.view.scratch.path }
 
+// ImageScratch returns the directory for sandbox.Image.Scratch, which is inside Scratch.
+func (d *Dir) ImageScratch() string { return filepath.Join(d.Scratch(), "image") }
+
 func (d *Dir) isOfSetup() bool { return d.view != nil && d.view.Keep }
 
 // Base returns the path of the directory that View.Path describes.

@@ -1,0 +1,186 @@
+package workdir
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir/internal/uvlock"
+)
+
+// uvLocks is the directory for the locks of uv's scripts, in the shared entry.
+const uvLocks = "uv-locks"
+
+// These limit the search for scripts.
+const (
+	maxScriptDepth      = 3 // directories below the top, which leaves out a virtualenv's packages
+	maxScriptCandidates = 5000
+	scriptHeadBytes     = 16 << 10
+)
+
+// shareUVLocks lets tasks run "uv run script.py" at the same time.
+//
+// For a script with inline metadata (PEP 723), uv keeps an environment in its cache, under the
+// script's path. Tasks that see their copies at the same path therefore share it. But uv's lock for
+// it is in TMPDIR, which is private, so each task would delete the environment that another one is
+// building. uv has no setting for either place, so the lock becomes a link to a shared file.
+//
+// After an error, the task runs with a private lock.
+func (d *Dir) shareUVLocks(held *heldCaches, t *tasks.Task) {
+	if !ShowsProject(t) && t.Image == nil { // concurrent copies have different paths
+		return
+	}
+
+	scripts := held.use.scripts.in(d.path, t.Project.SentAt)
+	if len(scripts) == 0 {
+		return
+	}
+
+	shared, err := os.OpenRoot(held.sharedFiles())
+	if err != nil {
+		return
+	}
+	defer shared.Close()
+
+	tmp, err := d.openTmp(t)
+	if err != nil {
+		return
+	}
+	defer tmp.Close()
+
+	giveToUser(d.cfg.User, shared, ".")
+	if err := mkdirAllForUser(d.cfg.User, shared, uvLocks); err != nil {
+		return
+	}
+
+	for _, script := range scripts {
+		for _, spelling := range d.spellingsOf(t, script) {
+			name := uvlock.Name(spelling)
+			lock := path.Join(uvLocks, name)
+
+			// uv can't create the file through a link.
+			if f, err := shared.OpenFile(lock, os.O_CREATE|os.O_EXCL, 0o644); err == nil {
+				f.Close()
+			}
+			giveToUser(d.cfg.User, shared, lock)
+
+			tmp.Symlink(path.Join(held.sharedShown(t), lock), name)
+			giveToUser(d.cfg.User, tmp, name)
+		}
+	}
+}
+
+// openTmp opens the directory that the task will see as TMPDIR.
+func (d *Dir) openTmp(t *tasks.Task) (*os.Root, error) {
+	if t.Image == nil {
+		return os.OpenRoot(d.Tmp())
+	}
+
+	tmp := (&sandbox.Image{Scratch: d.ImageScratch()}).Tmp()
+	if err := os.MkdirAll(tmp, 0o755); err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(tmp, fs.ModeSticky|0o777); err != nil {
+		return nil, err
+	}
+	return os.OpenRoot(tmp)
+}
+
+// spellingsOf returns the absolute paths under which uv may know a file in the project. uv resolves
+// neither symbolic links nor "..".
+func (d *Dir) spellingsOf(t *tasks.Task, name string) []string {
+	paths := []string{path.Join(d.Shown(), name)}
+	if t.Project.Alias != "" {
+		paths = append(paths, path.Join(t.Project.Alias, name))
+	}
+
+	// From the subdirectory a/b, the file a/c is ../c.
+	start := path.Join(d.Shown(), t.Project.Start)
+	up := "/"
+	for dir := start; ; dir = path.Dir(dir) {
+		if below, isBelow := strings.CutPrefix(paths[0], dir+"/"); isBelow || dir == "/" {
+			if dir != start {
+				paths = append(paths, start+up+below)
+			}
+			return paths
+		}
+		up += "../"
+	}
+}
+
+// inlineScripts remembers a project's scripts with inline metadata, so that the tasks of a list
+// search for them only once.
+type inlineScripts struct {
+	mu     sync.Mutex // held during the search
+	sentAt time.Time  // identifies the version of the project that was searched
+	names  []string
+}
+
+// in returns the scripts in dir, a copy of the project that was uploaded at sentAt.
+func (s *inlineScripts) in(dir string, sentAt time.Time) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if sentAt.IsZero() || !sentAt.Equal(s.sentAt) {
+		s.sentAt = sentAt
+		s.names = findInlineScripts(dir)
+	}
+	return s.names
+}
+
+func findInlineScripts(dir string) (names []string) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil
+	}
+	defer root.Close()
+
+	head := make([]byte, scriptHeadBytes)
+	candidates := 0
+	fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil || candidates == maxScriptCandidates:
+			return fs.SkipDir
+		case e.IsDir():
+			if e.Name() == ".git" || e.Name() == "node_modules" || strings.Count(name, "/") >= maxScriptDepth {
+				return fs.SkipDir
+			}
+		case mayBeScript(e):
+			candidates++
+			if hasInlineMetadata(root, name, head) {
+				names = append(names, name)
+			}
+		}
+		return nil
+	})
+	return names
+}
+
+// mayBeScript reports whether a file is named *.py, or is an executable without an extension.
+func mayBeScript(e fs.DirEntry) bool {
+	if ext := path.Ext(e.Name()); ext != "" {
+		return ext == ".py"
+	}
+
+	info, err := e.Info()
+	return err == nil && info.Mode()&0o100 != 0
+}
+
+func hasInlineMetadata(root *os.Root, name string, buffer []byte) bool {
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a setup may have left a pipe
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	n, _ := io.ReadFull(f, buffer) // most files are shorter
+	return bytes.Contains(buffer[:n], []byte("# /// script"))
+}
