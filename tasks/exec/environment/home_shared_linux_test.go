@@ -61,6 +61,25 @@ func TestSharedCachesSeparateOwnersImagesAndUsers(t *testing.T) {
 	w.want(existing(sharedFiles), "")
 }
 
+func TestSharedCachesGoByDigestOfImage(t *testing.T) {
+	w := newProjectWorker(t, workerKind{mounts: true, image: true})
+	run := func(name, digest, line string) string {
+		a := w.attempt(line)
+		a.Task.Image.Name = name
+		a.Task.Image.Digest = digest
+		printed, _ := w.run(a, func() {})
+		return printed
+	}
+	run("./image.tar", "sha256:1", writing(sharedFiles+" .cache/x"))
+
+	if got := run("./image.tar", "sha256:2", existing(sharedFiles+" .cache/x")); got != ".cache/x" {
+		t.Errorf("a task with another image of the same name finds %q, want only the project's own cache", got)
+	}
+	if got := run("app:1", "sha256:1", existing(sharedFiles)); got != sharedFiles {
+		t.Errorf("a task with the same image under another name finds %q, want %q", got, sharedFiles)
+	}
+}
+
 func TestSharedCachesStayWhileAnyProjectUsesThem(t *testing.T) {
 	w := newProjectWorker(t, workerKind{})
 	first := w.project

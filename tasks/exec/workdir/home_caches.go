@@ -104,7 +104,7 @@ func (c *Config) holdCaches(ctx context.Context, a *tasks.Attempt) *heldCaches {
 	if err != nil {
 		return nil
 	}
-	shared, err := c.HomeCaches.acquire(ctx, c.keyOfOwner(a, "shared"), labelOfCaches(t, sharedLabel))
+	shared, err := c.HomeCaches.acquire(ctx, c.keyOfSharedCaches(a), labelOfCaches(t, sharedLabel))
 	if err != nil {
 		project.Release()
 		return nil
@@ -139,22 +139,35 @@ func (c *HomeCaches) acquire(ctx context.Context, key, label string) (*dircache.
 	})
 }
 
-// keyOfCaches returns the key of the project's entry.
+// keyOfCaches returns the key of the project's entry. It stays the same when the project's image is
+// rebuilt, as a build directory does on the user's host.
 func (c *Config) keyOfCaches(a *tasks.Attempt) string {
-	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path))
+	return c.keyOfOwner(a, fmt.Sprintf("project %q", a.Task.Project.Path), func(i *tasks.Image) string { return i.Name })
+}
+
+// keyOfSharedCaches returns the key of the shared entry. Images are told apart by their digest,
+// because a name such as ./image.tar means something else in each project. A snapshot goes by its
+// name, since it is always the owner's own system, and every installed package changes its digest.
+func (c *Config) keyOfSharedCaches(a *tasks.Attempt) string {
+	return c.keyOfOwner(a, "shared", func(i *tasks.Image) string {
+		if i.IsSnapshot() {
+			return i.Name
+		}
+		return cmp.Or(i.Digest, i.Name)
+	})
 }
 
 // keyOfOwner returns the cache key of one of the job owner's entries. scope says which one. The key
 // also differs for each image, whose compiled files may not work elsewhere, and for each -run-as
 // user.
-func (c *Config) keyOfOwner(a *tasks.Attempt, scope string) string {
+func (c *Config) keyOfOwner(a *tasks.Attempt, scope string, identify func(*tasks.Image) string) string {
 	t := a.Task
 	owner := cmp.Or(t.Owner, a.CallerID+" "+t.By) // a job's record may have no owner
 
 	h := sha256.New()
 	fmt.Fprintf(h, "owner %q\n%s\n", owner, scope)
 	if t.Image != nil {
-		fmt.Fprintf(h, "image %q\n", t.Image.Name)
+		fmt.Fprintf(h, "image %q\n", identify(t.Image))
 	}
 	if c.User != nil {
 		fmt.Fprintf(h, "user %d\n", c.User.UID)
