@@ -155,8 +155,8 @@ func existing(names string) string {
 }
 
 func TestOnlyCachesInHomeOutlastTaskAndAgent(t *testing.T) {
-	const lasting = ".cache/x go/pkg/mod/x .npm/x .cargo/registry/x .cargo/git/x .cargo/.package-cache .gradle/caches/x .gradle/wrapper/x"
-	const others = " .profile go/x .cargo/credentials.toml .gradle/gradle.properties"
+	const lasting = ".cache/x go/pkg/mod/x .npm/_cacache/x .cargo/registry/x .cargo/git/x .cargo/.package-cache .gradle/caches/x .gradle/wrapper/x"
+	const others = " .profile .npm/_npx go/x .cargo/credentials.toml .gradle/gradle.properties"
 
 	onAllWorkers(t, func(t *testing.T, w *projectWorker) {
 		w.print(`cd; for f in ` + lasting + others + `; do echo >$f || exit; done`)

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
-const sharedFiles = ".cache/go-build/x .cache/pip/x .cache/uv/x .local/share/uv/python/x go/pkg/mod/x .npm/x .cargo/registry/x .cargo/.package-cache .cargo/.package-cache-mutate"
+const sharedFiles = ".cache/go-build/x .cache/pip/x .cache/uv/x .local/share/uv/python/x go/pkg/mod/x .npm/_cacache/x .cargo/registry/x .cargo/.package-cache .cargo/.package-cache-mutate"
 
 // writing returns a shell command that creates the named files in HOME.
 func writing(names string) string { return `cd; for f in ` + names + `; do echo >$f || exit; done` }
@@ -114,7 +114,7 @@ func TestProjectHasNoLinksToSharedCachesBetweenTasks(t *testing.T) {
 func TestSharedCachesWorkAfterTheyAreDeleted(t *testing.T) {
 	for name, line := range map[string]string{
 		"links":   "rm -rf ~/.cache/* ~/.npm",
-		"targets": "cd; rm -rf $(realpath .cache/uv .npm) $GOMODCACHE",
+		"targets": "cd; rm -rf $(realpath .cache/uv .npm/_cacache) $GOMODCACHE",
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newProjectWorker(t, workerKind{otherUser: true})
@@ -159,6 +159,13 @@ func TestCachesOfRelease10AreAdoptedOrStayInUse(t *testing.T) {
 	if entries := w.budget.Entries(); len(entries) != 2 {
 		t.Errorf("the budget has %+v, want the shared caches and those of b", entries)
 	}
+}
+
+func TestPackagesInNpmCacheOfRelease11AreKept(t *testing.T) {
+	w := newProjectWorker(t, workerKind{})
+	shared := w.print(`cd $GOMODCACHE/..; rmdir npm-cacache; mkdir -p npm/_cacache npm/_npx; echo package >npm/_cacache/x; pwd`)
+
+	w.want("cat ~/.npm/_cacache/x; [ ! -e "+shared+"/npm ]", "package")
 }
 
 func TestUVGetsTheRealPathOfItsCache(t *testing.T) {

@@ -37,6 +37,9 @@ var (
 
 	// Virtualenvs contain the path of their Python.
 	uvPythons = cachePlace{inHome: ".local/share/uv/python", name: project.PythonCache, variable: "UV_PYTHON_INSTALL_DIR", movedBy: []string{"XDG_DATA_HOME"}}
+
+	// The rest of ~/.npm isn't safe to share: concurrent npx commands install into one directory.
+	npmPackages = cachePlace{inHome: ".npm/_cacache", name: "npm-cacache"}
 )
 
 var cachePlaces = []cachePlace{
@@ -44,7 +47,7 @@ var cachePlaces = []cachePlace{
 	{inHome: "Library/Caches", name: "library", isCommon: true, system: "darwin"},
 	goModules,
 	uvPythons,
-	{inHome: ".npm", name: "npm"},
+	npmPackages,
 	{inHome: ".gradle/caches", name: "gradle"},
 	{inHome: ".gradle/wrapper", name: "gradle-wrapper"},
 	{inHome: ".cargo/registry", name: "cargo"},

@@ -35,7 +35,7 @@ func sharedCaches() []sharedCache {
 		{inProject: userCacheDir() + "/pip"},
 		{inProject: uvCache},
 		{inProject: uvPythons.name},
-		{inProject: "npm"},
+		{inProject: npmPackages.name},
 		{inProject: "cargo"},
 		{inProject: "cargo.lock", isLock: true},
 		{inProject: "cargo-mutate.lock", isLock: true},
@@ -87,9 +87,17 @@ func (h *heldCaches) linkShared(shown, dir string, u *process.User) {
 	defer shared.Close()
 
 	giveToUser(u, shared, ".")
+	adoptWholeNpmCache(shared)
 	for _, c := range missing {
 		c.link(project, shared, path.Join(shown, c.name()), u)
 	}
+}
+
+// adoptWholeNpmCache keeps the packages of a shared entry that contains all of ~/.npm, and frees the
+// space of the rest. After an error, npm downloads them again.
+func adoptWholeNpmCache(shared *os.Root) {
+	shared.Rename("npm/_cacache", npmPackages.name)
+	shared.RemoveAll("npm")
 }
 
 // needsRepair reports whether a task has deleted the project's link to the cache, or damaged its
