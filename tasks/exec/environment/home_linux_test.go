@@ -122,7 +122,15 @@ func (w *projectWorker) attempt(line string) *tasks.Attempt {
 func (w *projectWorker) run(a *tasks.Attempt, meanwhile func()) (printed string, cause tasks.Cause) {
 	w.t.Helper()
 
-	out := workdir.Run(w.t.Context(), &w.work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+	out := w.outcome(a, meanwhile)
+	if out.Code != tasks.OK {
+		w.t.Fatalf("%q ends with %+v and %q", a.Task.Shell, out, a.Stderr)
+	}
+	return strings.Join(strings.Fields(fmt.Sprint(a.Stdout)), " "), out.Cause.OrZero()
+}
+
+func (w *projectWorker) outcome(a *tasks.Attempt, meanwhile func()) tasks.Outcome {
+	return workdir.Run(w.t.Context(), &w.work, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
 		exit, err := process.Run(w.t.Context(), s)
 		if err != nil {
 			return process.Failure(w.t.Context(), err)
@@ -130,10 +138,6 @@ func (w *projectWorker) run(a *tasks.Attempt, meanwhile func()) (printed string,
 		meanwhile()
 		return exit.Outcome(w.t.Context())
 	})
-	if out.Code != tasks.OK {
-		w.t.Fatalf("%q ends with %+v and %q", a.Task.Shell, out, a.Stderr)
-	}
-	return strings.Join(strings.Fields(fmt.Sprint(a.Stdout)), " "), out.Cause.OrZero()
 }
 
 func (w *projectWorker) print(line string) string {
@@ -257,6 +261,34 @@ func TestCachesLastBesideThoseOfSetup(t *testing.T) {
 	w.want("cat ~/.cache/model/f ~/.cache/early; echo $GOMODCACHE; echo changed >~/.cache/model/f; mkdir ~/.cache/own", "new early")
 	w.print("echo kept >~/.cache/own/f")
 	w.want("cat ~/.cache/model/f ~/.cache/own/f", "new kept")
+}
+
+func TestReturnedLinkIntoHomeFailsTheTask(t *testing.T) {
+	for line, fails := range map[string]bool{
+		"cp -r ~/.cache/pip saved":                        true,
+		"cp -r ~/.cache saved":                            true,
+		"mkdir saved; cp -r ~/.cache/. saved":             true,
+		"cp -r ~/.cargo saved":                            true,
+		"echo >~/result; ln -s ~/result result":           true,
+		"cp -RL ~/.cache/pip saved":                       false,
+		"mkdir -p ~/.cache/a/b; ln -s ~/.cache/a/b build": false,
+		"ln -s $(realpath ~/.cache)/tool/out out":         false,
+		"echo >a; ln -s $PWD/a b; ln -s /bin/sh sh":       false,
+
+		"echo >~/python; mkdir -p v/bin; echo >v/pyvenv.cfg; ln -s ~/python v/bin/python": false,
+	} {
+		for _, kind := range []string{"plain", "mounts"} {
+			t.Run(kind+"/"+line, func(t *testing.T) {
+				w := newProjectWorker(t, workerKinds[kind])
+				out := w.outcome(w.attempt(line), func() {})
+
+				isRefused := out.Code == tasks.Failed && strings.Contains(out.Text, "cp -RL")
+				if fails && !isRefused || !fails && out.Code != tasks.OK {
+					t.Errorf("the task ends with %v and %q, want it to fail for a link: %t", out.Code, out.Text, fails)
+				}
+			})
+		}
+	}
 }
 
 func TestResultInHomeIsNamed(t *testing.T) {

@@ -66,9 +66,11 @@ type homeLinks struct {
 	path        string        // the path of files on the host
 	shown       string        // the path at which the task sees files
 	sharedPath  string        // the path of the shared caches, which files has links to
+	sharedShown string        // the path at which the task sees the shared caches
 	user        *process.User // of the task; may be nil
 
-	mixed []mixedPlace
+	mixed   []mixedPlace
+	targets map[string]bool // of the links that were made in HOME
 }
 
 // mixedPlace is a common cache directory, such as ~/.cache, that the setup has already created. It
@@ -96,12 +98,13 @@ func (d *Dir) linkCaches(ctx context.Context, t *tasks.Task, s *process.Spec) {
 		return
 	}
 	l.sharedPath = held.sharedFiles()
+	l.sharedShown = held.sharedShown(t)
 	d.caches = l
 
 	if t.Image != nil {
 		l.shown = sandbox.CachesDir
 	}
-	held.linkShared(held.sharedShown(t), d.path, d.cfg.User)
+	held.linkShared(l.sharedShown, d.path, d.cfg.User)
 
 	for _, place := range cachePlaces {
 		isLinked := l.linkPlace(place)
@@ -164,7 +167,7 @@ func (d *Dir) CachePlaces() (names []string) {
 }
 
 func openHomeLinks(home, files string, u *process.User) (l *homeLinks, err error) {
-	l = &homeLinks{path: files, shown: files, user: u}
+	l = &homeLinks{path: files, shown: files, user: u, targets: map[string]bool{}}
 	if l.home, err = os.OpenRoot(home); err != nil {
 		return nil, err
 	}
@@ -202,9 +205,12 @@ func (l *homeLinks) link(inHome, name string) error {
 	if err := mkdirAllForUser(l.user, l.home, path.Dir(inHome)); err != nil {
 		return err
 	}
-	if err := l.home.Symlink(path.Join(l.shown, name), inHome); err != nil {
+
+	target := path.Join(l.shown, name)
+	if err := l.home.Symlink(target, inHome); err != nil {
 		return err
 	}
+	l.targets[target] = true
 	return giveToUser(l.user, l.home, inHome)
 }
 
