@@ -21,12 +21,15 @@ func TestRecipeForUvRuns(t *testing.T) {
 name = "app"
 version = "1"
 requires-python = ">=3.8"
-dependencies = ["dep"]
+dependencies = ["dep", "member"]
 
 [tool.uv]
 no-index = true
 find-links = ["file://%s"]
+workspace.members = ["member"]
+sources.member.workspace = true
 `, tools.dir))
+	p.write("member/pyproject.toml", "[project]\nname = \"member\"\nversion = \"1\"\n") // the setup doesn't get this file
 	p.sh("uv lock --offline --no-cache")
 
 	wantPrinted(t, p.sh(recipe(t, "uv")), "1.0.0 uv", 3)

@@ -22,7 +22,7 @@ def _conda(file: str) -> Recipe:
 RECIPES = [
     Recipe(
         ["uv.lock", "pyproject.toml", ".python-version"],
-        "uv sync --locked --no-install-project",
+        "uv sync --frozen --no-install-local",
     ),
     Recipe(
         ["poetry.lock", "pyproject.toml"],
