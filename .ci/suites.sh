@@ -33,7 +33,7 @@ simulate() {
   GOGC=400 go test -vet=off -count 1 -timeout 3h "$@"
 }
 
-prepare_hosts() { install_client_tools && install_from_conda uv && install_jupyter; }
+prepare_hosts() { install_client_tools && install_tools git-annex && install_from_conda uv && install_jupyter; }
 suite_hosts() { long -skip "$long_lists|^TestWithLastRelease$" ./test/endtoend; }
 
 suite_packages() { with_packages_except '/test/endtoend|/test/chaos|/test/compat' long; }

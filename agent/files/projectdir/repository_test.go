@@ -185,6 +185,21 @@ for dir in lfs/objects git-crypt/keys annex/objects logs info objects/info; do m
 	}
 }
 
+func TestEachFilterIsSentOnce(t *testing.T) {
+	base := t.TempDir()
+	shell(t, base, `git config -f global filter.lfs.clean old; git config -f global --add filter.lfs.clean new
+git config -f global filter.annex.clean global
+git init -q p; cd p; echo '* filter=annex' >.gitattributes; git config filter.annex.clean own`)
+	t.Setenv("GIT_CONFIG_GLOBAL", base+"/global")
+	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+
+	dir, _ := copyOfProject(t, base+"/p")
+	const want = "filter.lfs.clean new\nfilter.annex.clean own"
+	if got := shell(t, dir, "git config --local --get-regexp ^filter"); got != want {
+		t.Errorf("the copy has the filters %q, want %q", got, want)
+	}
+}
+
 func TestRepositoriesOfCheckoutAreOwn(t *testing.T) {
 	base := t.TempDir()
 	shell(t, base, makeRepositories)

@@ -52,6 +52,7 @@ func (c *collector) findChanges() error {
 
 	c.items = slices.DeleteFunc(c.items, p.isAsSent)
 	p.dropLinksIntoHome()
+	p.dropAnnexedFiles()
 	p.checkSize()
 
 	slices.SortFunc(c.items, func(a, b item) int { return strings.Compare(a.name, b.name) })

@@ -174,7 +174,7 @@ func Output(holds Facts) Decision { return withCare(first(outputRules, holds), h
 //   - If several tasks change only the index of a nested repository, the first one wins.
 //   - A local file that is open for writing is never replaced. That is a conflict only if the file
 //     was uploaded or has changed since.
-//   - A Git LFS pointer never replaces real data.
+//   - A pointer of Git LFS or git-annex never replaces real data.
 func Change(holds Facts) Decision { return withCare(first(changeRules, holds), holds) }
 
 // withCare turns Write into Save if the task's success is doubtful, so that the file it replaces is

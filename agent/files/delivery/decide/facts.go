@@ -51,10 +51,10 @@ const (
 	IsGitIndex // it is the index of a nested clone
 	IsLockFile // it is a package manager's list of versions or checksums
 
-	// Git LFS. A task has no copy of the LFS store, so git checks out pointers instead of files.
-	ArrivesAsPointer // the arriving version is an LFS pointer
-	PointsToPresent  // the arriving version is the LFS pointer for the present one
-	PresentIsData    // the present version is a regular file, and not an LFS pointer
+	// Git LFS and git-annex. A task has no copy of their stores, so git checks out pointers instead of files.
+	ArrivesAsPointer // the arriving version is a pointer
+	PointsToPresent  // the arriving version is the pointer for the present one
+	PresentIsData    // the present version is a regular file, and not a pointer
 )
 
 // not returns the opposite of a fact.

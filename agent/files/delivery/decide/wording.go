@@ -25,6 +25,8 @@ func (r Reason) String() string {
 		return "comes from a newer job"
 	case OfAnotherJob:
 		return "another of these jobs has a result with the same name"
+	case OnlyPointer:
+		return "is only a pointer of Git LFS or git-annex in the task's copy"
 	case Doubted:
 		return "is replaced by a result that may be wrong"
 	}

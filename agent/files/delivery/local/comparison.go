@@ -36,7 +36,7 @@ func (c *Comparison) Holds(fact decide.Fact) bool {
 	case decide.OnlyExtended:
 		return c.Arriving.extends(c.Sent)
 	case decide.ArrivesAsPointer:
-		return c.Arriving.lfsPointer() != nil
+		return c.arrivingPointer() != nil
 	}
 	return c.Present != nil && c.holdsForPresent(fact)
 }
@@ -71,9 +71,9 @@ func (c *Comparison) holdsForPresent(fact decide.Fact) bool {
 	case decide.OpenForWriting:
 		return c.Present.HasWriter()
 	case decide.PointsToPresent:
-		return c.Arriving.lfsPointer().pointsTo(c.Present)
+		return c.arrivingPointer().pointsTo(c.Present)
 	case decide.PresentIsData:
-		return c.Present.Mode().IsRegular() && c.Present.lfsPointer() == nil
+		return c.Present.Mode().IsRegular() && c.Present.pointer() == nil
 	}
 	panic(fmt.Sprint("local: a rule needs the fact ", fact, ", which its kind of result does not answer"))
 }

@@ -11,6 +11,8 @@ import (
 // SameFileHint is the hint for tasks that write the same file.
 const SameFileHint = "give each task its own file, for example with {#} in the name"
 
+const pointerHint = "tasks don't share your store of large files, so check out or add such files locally"
+
 // sentence is the template of the note that reports one kind of decision. Its text is a format
 // string for the list of affected files.
 type sentence struct {
@@ -28,8 +30,8 @@ var sentences = []sentence{
 	{decide.Keep, decide.Open, StaysOpen, "kept files that the task removed, because another program is writing to them: %s"},
 	{decide.Keep, decide.OfNewerJob, Superseded, "kept cache files from a newer job: %s"},
 	{decide.Keep, decide.OfOtherTask, Superseded, "several tasks changed %s, and only the first change was applied; hint: to stage the other tasks' files, run git add again"},
-	{decide.Keep, decide.OnlyPointer, LFSPointer, "kept your version of %s, because the task returned only a Git LFS pointer; hint: tasks don't get your LFS store, so check out such files locally"},
-	{decide.Write, decide.OnlyPointer, LFSPointer, "the task created Git LFS pointers instead of real files: %s; hint: tasks don't get your LFS store, so check out such files locally"},
+	{decide.Keep, decide.OnlyPointer, LFSPointer, "kept your version of %s, because the task returned only a Git LFS or git-annex pointer; hint: " + pointerHint},
+	{decide.Write, decide.OnlyPointer, LFSPointer, "the task created Git LFS or git-annex pointers instead of real files: %s; hint: " + pointerHint},
 }
 
 func (s sentence) decision() decide.Decision {

@@ -32,7 +32,7 @@ const (
 	Saved                        // local files were backed up, and then replaced
 	Replaced                     // a directory replaced a symbolic link from an earlier task
 	SavedInDoubt                 // like Saved, but the task may not have done all its work
-	LFSPointer                   // a task returned Git LFS pointers instead of files
+	LFSPointer                   // a task returned pointers of Git LFS or git-annex instead of files
 	KeptVirtualenv               // a task's changes would have broken a local virtualenv, and were dropped
 )
 

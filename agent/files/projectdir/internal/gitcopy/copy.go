@@ -130,7 +130,8 @@ func (r *repository) addSettings(h *history) error {
 	}
 
 	if info := stat(r.common, "config"); info != nil {
-		h.files.addText("config", slices.Concat(slices.Concat(r.globalFilters(), r.config).ForWorkers(), h.settings).String(), info)
+		sent := slices.Concat(r.globalFilters(), r.config).ForWorkers()
+		h.files.addText("config", slices.Concat(sent, r.annexSettings(), h.settings).String(), info)
 	}
 	if info := stat(r.own, "config.worktree"); info != nil {
 		h.files.addText("config.worktree", gitdir.ParseConfig(readText(r.own, "config.worktree")).ForWorkers().String(), info)

@@ -19,9 +19,16 @@ func pointerTo(data string) string {
 	return fmt.Sprintf("version https://git-lfs.github.com/spec/v1\noid sha256:%x\nsize %d\n", sha256.Sum256([]byte(data)), len(data))
 }
 
-func TestLFSPointerNeverReplacesData(t *testing.T) {
-	const kept, created = `kept your version of "data.bin"`, "created Git LFS pointers"
+// link begins a text that stands for a symbolic link.
+const link = "-> "
+
+func TestPointerNeverReplacesData(t *testing.T) {
+	const kept, created = `kept your version of "data.bin"`, "pointers instead of real files"
 	pointer := pointerTo("data")
+	key := fmt.Sprintf("SHA256E-s4--%x.bin", sha256.Sum256([]byte("data")))
+	unlocked := "/annex/objects/" + key + "\n"
+	locked := link + ".git/annex/objects/G0/k8/" + key + "/" + key
+	stored := link + ".git/annex/objects/a/b/stored"
 
 	// An empty text stands for a file that doesn't exist.
 	for name, c := range map[string]struct{ sent, present, arriving, want, warning string }{
@@ -35,6 +42,15 @@ func TestLFSPointerNeverReplacesData(t *testing.T) {
 		"user has a pointer":   {pointer, pointer, pointerTo("other"), pointerTo("other"), ""},
 		"task fetched data":    {pointer, pointer, "data", "data", ""},
 		"text quoting pointer": {"data", "data", "Example:\n" + pointer, "Example:\n" + pointer, ""},
+
+		"annex restored":            {"data", "data", unlocked, "data", ""},
+		"annex edit":                {"edit", "edit", unlocked, "edit", kept},
+		"annex with another hash":   {"data", "data", "/annex/objects/MD5E-s4--8d777f385d3dfec8815d20f7496026dc.bin\n", "data", kept},
+		"annex new file":            {"", "", unlocked, unlocked, created},
+		"annex added by the task":   {"data", "data", locked, "data", ""},
+		"annex link over an edit":   {"edit", "edit", locked, "edit", kept},
+		"annex link to stored file": {"data", "data", stored, "stored", ""},
+		"user has an annex pointer": {unlocked, unlocked, pointer, pointer, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -48,9 +64,18 @@ func TestLFSPointerNeverReplacesData(t *testing.T) {
 			}
 			stage := filepath.Join(top, ".scagent-stage")
 			os.Mkdir(stage, 0o700)
-			os.WriteFile(filepath.Join(stage, "1"), []byte(c.arriving), 0o644)
+			os.MkdirAll(top+"/.git/annex/objects/a/b", 0o755)
+			os.WriteFile(top+"/.git/annex/objects/a/b/stored", []byte("stored"), 0o644)
 
-			changes := &Changes{Task: tasks.ID{1}, Entries: []Entry{{Name: "data.bin", Mode: 0o644, Staged: "1"}}}
+			mode := os.FileMode(0o644)
+			if target, isLink := strings.CutPrefix(c.arriving, link); isLink {
+				mode = os.ModeSymlink | 0o777
+				os.Symlink(target, filepath.Join(stage, "1"))
+			} else {
+				os.WriteFile(filepath.Join(stage, "1"), []byte(c.arriving), mode)
+			}
+
+			changes := &Changes{Task: tasks.ID{1}, Entries: []Entry{{Name: "data.bin", Mode: mode, Staged: "1"}}}
 			if c.sent != "" {
 				sum := fmt.Sprintf("%x", sha256.Sum256([]byte(c.sent)))
 				changes.Formers = []*filetree.Former{{Name: "data.bin", Mode: 0o644, Size: int64(len(c.sent)), Sum: sum}}
