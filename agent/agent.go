@@ -79,30 +79,31 @@ type Agent struct {
 
 	changedRetention atomic.Pointer[keeper.Retention] // nil before SetRetain
 
-	access      reach.Access      // who may connect to this node
-	rotation    rotation.Rotation // follows changes of the secret
-	removals    *removal.Remover  // tracks hosts that were removed from the pool
-	copies      copies            // detects other nodes with this node's identity
-	invitations admission.Invitations
-	secrets     *secret.Source // where the agent has looked for its secret
-	runAs       *process.User  // the user that tasks run as; nil for the agent's own user
-	runners     *host.Runners  // nil without the worker role
-	gpus        *facts.GPUs    // nil without the worker role
-	worker      *worker.Worker // nil without the worker role
-	facts       facts.Facts
-	resources   *host.Resources
-	health      *doctor.Health
-	mounts      *host.Mounts // nil without the worker role
-	hub         *wire.Hub
-	pool        *membership.Pool
-	document    ownDocument
-	directory   server.Directory
-	figures     figures
-	beacon      *beacon.Beacon // nil without Config.Multicast
-	settings    *state.Settings
-	public      reach.Server // serves HTTP requests from other hosts
-	local       localAPI
-	started     time.Time
+	access          reach.Access      // who may connect to this node
+	rotation        rotation.Rotation // follows changes of the secret
+	removals        *removal.Remover  // tracks hosts that were removed from the pool
+	copies          copies            // detects other nodes with this node's identity
+	invitations     admission.Invitations
+	secrets         *secret.Source // where the agent has looked for its secret
+	runAs           *process.User  // the user that tasks run as; nil for the agent's own user
+	runners         *host.Runners  // nil without the worker role
+	gpus            *facts.GPUs    // nil without the worker role
+	worker          *worker.Worker // nil without the worker role
+	facts           facts.Facts
+	resources       *host.Resources
+	health          *doctor.Health
+	mounts          *host.Mounts // nil without the worker role
+	hasProbedImages bool         // the probe at the start has given a final result
+	hub             *wire.Hub
+	pool            *membership.Pool
+	document        ownDocument
+	directory       server.Directory
+	figures         figures
+	beacon          *beacon.Beacon // nil without Config.Multicast
+	settings        *state.Settings
+	public          reach.Server // serves HTTP requests from other hosts
+	local           localAPI
+	started         time.Time
 
 	returnTimer *time.Timer  // makes the worker available again after a set time; guarded by the settings lock
 	returnAt    atomic.Value // the time.Time of that return, for readers that must not wait for the disk

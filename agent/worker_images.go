@@ -17,14 +17,12 @@ import (
 // of disk space or memory.
 const probeInterval = 30 * time.Second
 
-// openMounts sets up the test of whether the worker can run container images. It waits for the
-// result only if the policy requires images, because such a worker must warn at its start if it
-// can't run anything.
+// openMounts sets up the test of whether the worker can run container images. It waits for the result, so that no master sends a project here because it believes that this host can mount. A temporary agent, whose start somebody is waiting for, does that only if its policy requires images.
 func (a *Agent) openMounts() {
 	a.mounts = host.NewMounts(a.hostConfig(), a.runners.Work.Root, a.runAs)
 
-	if a.requiresImages() {
-		a.mounts.ProbeImages()
+	if a.requiresImages() || !a.cfg.Temporary {
+		a.hasProbedImages = a.mounts.ProbeImages()
 	}
 	for _, f := range a.imageFindings() {
 		a.logger.Warn("agent: " + f.Text + " (" + f.Remedy + ")")
@@ -38,7 +36,7 @@ func (a *Agent) requiresImages() bool { return a.cfg.Policy.Images == policy.Req
 // watchImages tests whether the worker can run images, and repeats the test until the result is
 // final.
 func (a *Agent) watchImages() {
-	for again := true; again; again = wake.Wait(a.ctx, a.conns.Beat(probeInterval)) {
+	for again := !a.hasProbedImages; again; again = wake.Wait(a.ctx, a.conns.Beat(probeInterval)) {
 		if final := a.probeImages(); final {
 			return
 		}

@@ -16,9 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/policy"
 )
 
-// Mounts tracks whether this host can run images, based on the policy and a probe. Until the first
-// probe, it assumes that a Linux host can. The agent can then start without waiting, and usually
-// doesn't have to change what it has announced to the pool.
+// Mounts tracks whether this host can run images, based on the policy and a probe. Until the first probe, it assumes that a Linux host can.
 type Mounts struct {
 	policy  *policy.Policy
 	dir     string        // where the probes mount
