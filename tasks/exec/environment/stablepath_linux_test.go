@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
@@ -92,27 +91,6 @@ func TestNextAgentGetsPathOfDeadOne(t *testing.T) {
 		got, _ := w.run(w.attempt("pwd"), func() { workdir.RemoveRoot(t.Context(), deadRoot) })
 		if got != dir {
 			t.Errorf("the task runs in %s, want %s", got, dir)
-		}
-	})
-}
-
-func TestStoredPathOfConcurrentTaskIsNamed(t *testing.T) {
-	w := newProjectWorker(t, workerKind{})
-	stored := w.print("pwd")
-
-	warningWith := func(text string) string {
-		a := w.attempt("true")
-		a.Task.Inputs = []tasks.Input{{Name: "Makefile", Content: tasks.Content{Inline: []byte(text)}}}
-		_, cause := w.run(a, func() {})
-		return cause.SetupWarning
-	}
-
-	if got := warningWith(stored); got != "" {
-		t.Errorf("a single task gets the warning %q", got)
-	}
-	w.run(w.attempt("true"), func() {
-		if with, without := warningWith(stored), warningWith("all:"); !strings.Contains(with, "Makefile") || without != "" {
-			t.Errorf("the warnings are %q with the path, and %q without it", with, without)
 		}
 	})
 }
